@@ -178,11 +178,6 @@ static int init(const struct options *options)
     return 0;
 }
 
-static const char *config_text_or_null(struct config_text text)
-{
-    return text.text;
-}
-
 /* Only the main thread waits for the node's signals. */
 static void wait_for_end(struct run *run, const sigset_t *signals)
 {
@@ -222,11 +217,10 @@ static int run_node(const struct node_config *node)
         .advertise = node->advertise,
         .peers = peers,
         .peers_count = node->peers_count,
-        .peer_tls = {.cert = config_text_or_null(node->tls_peers.cert),
-                     .key = config_text_or_null(node->tls_peers.key),
-                     .ca = config_text_or_null(node->tls_peers.ca)},
-        .client_tls = {.cert = config_text_or_null(node->tls_clients.cert),
-                       .key = config_text_or_null(node->tls_clients.key)},
+        .peer_tls = {.cert = node->tls_peers.cert.text,
+                     .key = node->tls_peers.key.text,
+                     .ca = node->tls_peers.ca.text},
+        .client_tls = {.cert = node->tls_clients.cert.text, .key = node->tls_clients.key.text},
         .election_ms = node->profile == NODE_PROFILE_WAN ? 1000 : 150,
         .heartbeat_ms = node->profile == NODE_PROFILE_WAN ? 200 : 30,
         .future_ms = node->future_ms,

@@ -29,39 +29,7 @@
 
 /* ---- listener -------------------------------------------------------------------------- */
 
-/* Accepts connections, and stops without resetting one that a client has opened.
- *
- * Only the server's thread uses a listener. */
-
-enum { HTTP_PEER_SIZE = 64 };
-
-struct event_base;
-struct http_listener;
-
-/* Receives a non-blocking socket, which it must close, and the client's IP address. */
-typedef void http_on_accept(void *context, int fd, const char *peer);
-
 enum { HANDSHAKE_MS = 50, TCP_FLAGS_OFFSET = 13, TCP_SYN = 0x02 };
-
-struct http_listener {
-    struct evconnlistener *socket;
-    http_on_accept *on_accept;
-    void *context;
-    uint64_t stopped_ms; /* 0: it has not stopped */
-};
-
-static void on_socket(struct evconnlistener *socket, evutil_socket_t fd,
-                      struct sockaddr *address, int size, void *argument)
-{
-    const struct http_listener *listener = argument;
-    char peer[HTTP_PEER_SIZE] = "";
-    const int yes = 1;
-
-    (void)socket;
-    (void)getnameinfo(address, (socklen_t)size, peer, sizeof peer, NULL, 0, NI_NUMERICHOST);
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-    listener->on_accept(listener->context, fd, peer);
-}
 
 /* The socket stays readable while the process is out of file descriptors. */
 static void on_error(struct evconnlistener *socket, void *argument)
@@ -70,38 +38,12 @@ static void on_error(struct evconnlistener *socket, void *argument)
     (void)evconnlistener_disable(socket);
 }
 
-/* Take ownership of the listening socket `fd`. */
-static struct http_listener *http_listener_open(struct event_base *base, int fd,
-                                                http_on_accept *on_accept, void *context)
-{
-    struct http_listener *listener = allocated(malloc(sizeof *listener));
-
-    *listener = (struct http_listener){.on_accept = on_accept, .context = context};
-    listener->socket = allocated(evconnlistener_new(
-        base, on_socket, listener, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, fd));
-    evconnlistener_set_error_cb(listener->socket, on_error);
-    return listener;
-}
-
-/* Close the socket and free the listener. NULL is accepted. */
-static void http_listener_close(struct http_listener *listener)
-{
-    if (listener != NULL) evconnlistener_free(listener->socket);
-    free(listener);
-}
-
-/* Pause or resume. A failure of accept() pauses the listener too. */
-static void http_listener_enable(struct http_listener *listener, bool enabled)
-{
-    (void)(enabled ? evconnlistener_enable : evconnlistener_disable)(listener->socket);
-}
-
 /* Ignore new clients, but still accept those that have begun to connect.
  *
  * Closing the socket resets the connections in its queue, and a proxy does not repeat a POST
  * that it has sent on one. A filter therefore drops SYN packets while the queue empties. Their
  * clients try again after a second and are refused, which a proxy can act on. */
-static void http_listener_stop(struct http_listener *listener)
+static void ignore_new_clients(struct evconnlistener *listener)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS_OFFSET),
@@ -111,19 +53,8 @@ static void http_listener_stop(struct http_listener *listener)
     };
     const struct sock_fprog filter = {COUNT(code), code};
 
-    (void)setsockopt(evconnlistener_get_fd(listener->socket), SOL_SOCKET, SO_ATTACH_FILTER,
-                     &filter, sizeof filter);
-    listener->stopped_ms = clock_monotonic_ms();
-}
-
-/* Return whether it has stopped and accepted these clients, so that it can be closed. */
-static bool http_listener_drained(const struct http_listener *listener)
-{
-    struct pollfd queue = {.fd = evconnlistener_get_fd(listener->socket), .events = POLLIN};
-
-    return listener->stopped_ms != 0 &&
-           clock_monotonic_ms() >= listener->stopped_ms + HANDSHAKE_MS &&
-           poll(&queue, 1, 0) == 0;
+    (void)setsockopt(evconnlistener_get_fd(listener), SOL_SOCKET, SO_ATTACH_FILTER, &filter,
+                     sizeof filter);
 }
 
 /* ---- writer ---------------------------------------------------------------------------- */
@@ -131,8 +62,6 @@ static bool http_listener_drained(const struct http_listener *listener)
 /* Writes a response, with the headers that every response has, to a buffer. */
 
 #define HTTP_RESPONSE_START "HTTP/1.1 "
-
-struct evbuffer;
 
 struct http_framing {
     bool head_only; /* omit the body */
@@ -258,6 +187,7 @@ enum {
     PROBE_MS_FIRST = 10,    /* see probe_client() */
     PROBE_MS_MAX = 1000,
     WRITE_SIZE = 256 * 1024,
+    PEER_SIZE = 64,
 };
 
 enum state {
@@ -273,7 +203,7 @@ struct http_connection {
     enum state state;
     struct bufferevent *stream; /* NULL after the client has left */
     struct event *timer;
-    char peer[HTTP_PEER_SIZE];
+    char peer[PEER_SIZE];
     bool ended; /* the client will send nothing more */
     bool last;  /* it closes after this response */
 
@@ -293,11 +223,12 @@ TAILQ_HEAD(connection_list, http_connection);
 
 struct http_connections {
     struct event_base *base;
-    struct http_listener *listener; /* NULL once it has been closed */
+    struct evconnlistener *listener; /* NULL once it has been closed */
     const struct http_server_options *options;
     const struct http_tls *tls;
     struct http_connection_calls calls;
     bool stopping;
+    uint64_t stopped_ms; /* when the stop began */
     size_t open, reserved;
     struct connection_list waiting; /* for a reservation, the oldest first */
     struct http_connection table[];
@@ -613,16 +544,21 @@ static void on_timer(evutil_socket_t fd, short what, void *argument)
         cut(connection);
 }
 
-static void on_accept(void *context, int fd, const char *peer)
+static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
+                      struct sockaddr *address, int size, void *context)
 {
+    const int yes = 1;
     const int flags = BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS;
     struct http_connections *all = context;
     struct http_connection *connection = all->table;
 
     ASSERT(all->open < all->options->connections);
     while (connection->state != FREE) connection++;
-    if (++all->open == all->options->connections) http_listener_enable(all->listener, false);
-    (void)snprintf(connection->peer, sizeof connection->peer, "%s", peer);
+    if (++all->open == all->options->connections) (void)evconnlistener_disable(listener);
+    connection->peer[0] = '\0';
+    (void)getnameinfo(address, (socklen_t)size, connection->peer, sizeof connection->peer, NULL,
+                      0, NI_NUMERICHOST);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     connection->ended = false;
     connection->stream =
         allocated(all->tls == NULL ? bufferevent_socket_new(all->base, fd, flags)
@@ -653,20 +589,23 @@ struct http_connections *http_connections_open(struct event_base *base, int list
         all->table[i].all = all;
         all->table[i].timer = allocated(evtimer_new(base, on_timer, &all->table[i]));
     }
-    all->listener = http_listener_open(base, listener, on_accept, all);
+    all->listener = allocated(evconnlistener_new(
+        base, on_accept, all, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, listener));
+    evconnlistener_set_error_cb(all->listener, on_error);
     return all;
 }
 
 void http_connections_retry(struct http_connections *all)
 {
     if (all->listener != NULL && all->open < all->options->connections)
-        http_listener_enable(all->listener, true);
+        (void)evconnlistener_enable(all->listener);
 }
 
 void http_connections_stop(struct http_connections *all)
 {
     all->stopping = true;
-    http_listener_stop(all->listener);
+    all->stopped_ms = clock_monotonic_ms();
+    ignore_new_clients(all->listener);
     for (size_t i = 0; i < all->options->connections; i++)
         if (all->table[i].state == READING && all->table[i].reader == NULL)
             set_timer(&all->table[i], LAST_REQUEST_MS);
@@ -674,13 +613,17 @@ void http_connections_stop(struct http_connections *all)
 
 static void close_listener(struct http_connections *all)
 {
-    http_listener_close(all->listener);
+    if (all->listener != NULL) evconnlistener_free(all->listener);
     all->listener = NULL;
 }
 
 bool http_connections_drained(struct http_connections *all)
 {
-    if (all->listener != NULL && http_listener_drained(all->listener)) close_listener(all);
+    if (all->listener != NULL && clock_monotonic_ms() >= all->stopped_ms + HANDSHAKE_MS) {
+        struct pollfd queue = {.fd = evconnlistener_get_fd(all->listener), .events = POLLIN};
+
+        if (poll(&queue, 1, 0) == 0) close_listener(all); /* it has accepted all its clients */
+    }
     return all->listener == NULL && all->open == 0;
 }
 

@@ -17,13 +17,6 @@
 
 /* Converts the URL and the headers of a parsed request, and checks their limits. */
 
-static char *copy_text(struct arena *arena, const char *text)
-{
-    const size_t size = strlen(text) + 1;
-
-    return memcpy(allocated(arena_alloc(arena, size)), text, size);
-}
-
 static struct http_fields split_fields(struct arena *arena, char *name, const char *end)
 {
     struct http_field *items = NULL;
@@ -78,7 +71,7 @@ static bool is_ambiguous(const struct http_request *request)
 static const char *decode(struct arena *arena, const char *text, bool plus_is_space)
 {
     char *decoded = allocated(evhttp_uridecode(text, plus_is_space, NULL));
-    const char *copy = copy_text(arena, decoded);
+    const char *copy = allocated(arena_strdup(arena, decoded));
 
     free(decoded);
     return copy;
@@ -86,7 +79,7 @@ static const char *decode(struct arena *arena, const char *text, bool plus_is_sp
 
 static struct http_fields copy_query(struct arena *arena, const char *query)
 {
-    char *rest = query == NULL ? NULL : copy_text(arena, query), *value;
+    char *rest = query == NULL ? NULL : allocated(arena_strdup(arena, query)), *value;
     struct http_field *items = NULL;
     uint32_t count = 0;
 
@@ -179,7 +172,7 @@ static int convert_head(struct http_reader *reader)
                                                  "/PATH?NAME=VALUE&NAME=VALUE, without %00"});
     const char *authority = http_header(request, "Host");
     http_host(authority == NULL ? "" : authority, host);
-    request->host = copy_text(arena, host);
+    request->host = allocated(arena_strdup(arena, host));
     return 0;
 }
 

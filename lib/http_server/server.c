@@ -25,118 +25,6 @@
 #include "http_server/connections.h"
 #include "http_server/site.h"
 
-/* ---- workers --------------------------------------------------------------------------- */
-
-/* A pool of threads that run tasks in order. A task can be withdrawn until it starts.
- *
- * The functions are called by one thread, which is not a worker. */
-
-struct http_workers;
-
-/* The caller zeroes it and embeds it in its own data. Only the pool uses the fields. */
-struct http_task {
-    bool queued;
-    TAILQ_ENTRY(http_task) link;
-};
-
-/* `worker` is the number of the thread, from 0. */
-typedef void http_run_task(struct http_task *task, unsigned worker);
-
-TAILQ_HEAD(task_list, http_task);
-
-struct http_workers {
-    http_run_task *run;
-    _Atomic unsigned started;
-    unsigned count;
-
-    pthread_mutex_t lock; /* protects `tasks`, their fields and `closed` */
-    pthread_cond_t changed;
-    struct task_list tasks;
-    bool closed;
-    pthread_t threads[];
-};
-
-/* Returns NULL when the worker must end. */
-static struct http_task *take(struct http_workers *workers)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    while (TAILQ_EMPTY(&workers->tasks) && !workers->closed)
-        (void)pthread_cond_wait(&workers->changed, &workers->lock);
-    struct http_task *task = TAILQ_FIRST(&workers->tasks);
-    if (task != NULL) {
-        TAILQ_REMOVE(&workers->tasks, task, link);
-        task->queued = false;
-    }
-    (void)pthread_mutex_unlock(&workers->lock);
-    return task;
-}
-
-static void *workers_work(void *argument)
-{
-    struct http_workers *workers = argument;
-    const unsigned number = workers->started++;
-    struct http_task *task;
-
-    while ((task = take(workers)) != NULL) workers->run(task, number);
-    return NULL;
-}
-
-static void http_workers_close(struct http_workers *workers);
-
-/* Start `count` threads. Errors: TALLY_E_NO_MEMORY. */
-static enum tally_err http_workers_open(unsigned count, http_run_task *run,
-                                        struct http_workers **ret_workers)
-{
-    struct http_workers *workers = malloc(sizeof *workers + count * sizeof workers->threads[0]);
-
-    if (workers == NULL) return TALLY_E_NO_MEMORY;
-    *workers = (struct http_workers){
-        .run = run, .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
-    TAILQ_INIT(&workers->tasks);
-    for (; workers->count < count; workers->count++)
-        if (pthread_create(&workers->threads[workers->count], NULL, workers_work, workers) !=
-            0) {
-            http_workers_close(workers);
-            return TALLY_E_NO_MEMORY;
-        }
-    *ret_workers = workers;
-    return TALLY_OK;
-}
-
-/* Wait until all tasks have run, and free the pool. NULL is accepted. */
-static void http_workers_close(struct http_workers *workers)
-{
-    if (workers == NULL) return;
-    (void)pthread_mutex_lock(&workers->lock);
-    workers->closed = true;
-    (void)pthread_mutex_unlock(&workers->lock);
-    (void)pthread_cond_broadcast(&workers->changed);
-    for (unsigned i = 0; i < workers->count; i++) (void)pthread_join(workers->threads[i], NULL);
-    free(workers);
-}
-
-static void http_workers_add(struct http_workers *workers, struct http_task *task)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    TAILQ_INSERT_TAIL(&workers->tasks, task, link);
-    task->queued = true;
-    (void)pthread_mutex_unlock(&workers->lock);
-    (void)pthread_cond_signal(&workers->changed);
-}
-
-/* Return true if the task was waiting, and so will not run. */
-static bool http_workers_withdraw(struct http_workers *workers, struct http_task *task)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    const bool queued = task->queued;
-    if (queued) TAILQ_REMOVE(&workers->tasks, task, link);
-    task->queued = false;
-    (void)pthread_mutex_unlock(&workers->lock);
-    return queued;
-}
-
-/* ---- server ---------------------------------------------------------------------------- */
-
 enum { LINE_SIZE = 512, STATUS_LEFT = 499, STOP_CHECK_MS = 20, HANDLER_GRACE_MS = 2000 };
 
 enum stage {
@@ -147,7 +35,6 @@ enum stage {
 
 /* A request and its response. The server's thread owns it, except while it is WORKING. */
 struct job {
-    struct http_task task; /* must be first */
     struct http_server *server;
     struct http_connection *connection;
     struct http_request request;
@@ -161,7 +48,8 @@ struct job {
     bool deferred;       /* http_answer() supplies the response */
     _Atomic int holders; /* of a deferred job: its worker and the thread that answers */
     _Atomic bool abandoned;
-    TAILQ_ENTRY(job) link;
+    bool queued;           /* it is in `waiting`; guarded by the server's lock */
+    TAILQ_ENTRY(job) link; /* of `waiting` or `asleep` */
 };
 
 TAILQ_HEAD(job_list, job);
@@ -171,7 +59,6 @@ struct http_server {
     struct http_site site;
     struct event_base *base;
     struct http_connections *connections;
-    struct http_workers *workers;
     struct queue *done; /* has room for a job from every connection */
     int signal;         /* an eventfd: `done` or `wakes` has changed */
     _Atomic uint64_t wakes;
@@ -181,6 +68,14 @@ struct http_server {
     size_t jobs;
     size_t parked; /* the jobs that have a timer */
     struct job_list asleep;
+
+    pthread_t *workers;
+    unsigned workers_count;
+    _Atomic unsigned started; /* numbers the workers */
+    pthread_mutex_t lock;     /* guards the rest */
+    pthread_cond_t changed;
+    struct job_list waiting; /* for a worker, the oldest first */
+    bool closed;
 };
 
 /* ---- jobs ---------------------------------------------------------------------------- */
@@ -213,18 +108,63 @@ void http_answer(const struct http_request *request, struct http_response respon
     if (--job->holders == 0) complete(job);
 }
 
-static void work(struct http_task *task, unsigned worker)
+/* Wait for the next job. Returns NULL when the worker must end. */
+static struct job *next_job(struct http_server *server)
 {
-    struct job *job = (struct job *)task;
-    const struct http_server_options *options = &job->server->options;
+    (void)pthread_mutex_lock(&server->lock);
+    while (TAILQ_EMPTY(&server->waiting) && !server->closed)
+        (void)pthread_cond_wait(&server->changed, &server->lock);
+    struct job *job = TAILQ_FIRST(&server->waiting);
+    if (job != NULL) {
+        TAILQ_REMOVE(&server->waiting, job, link);
+        job->queued = false;
+    }
+    (void)pthread_mutex_unlock(&server->lock);
+    return job;
+}
 
-    job->request.worker = worker;
-    struct http_response response = options->handle(options->context, &job->request);
-    if (job->deferred)
-        http_response_free(&response);
-    else
-        job->response = response;
-    if (!job->deferred || --job->holders == 0) complete(job);
+static void *work(void *argument)
+{
+    struct http_server *server = argument;
+    const unsigned number = server->started++;
+    struct job *job;
+
+    while ((job = next_job(server)) != NULL) {
+        job->request.worker = number;
+        struct http_response response =
+            server->options.handle(server->options.context, &job->request);
+
+        if (job->deferred)
+            http_response_free(&response);
+        else
+            job->response = response;
+        if (!job->deferred || --job->holders == 0) complete(job);
+    }
+    return NULL;
+}
+
+/* Wait until the workers have handled all waiting jobs and have ended. */
+static void join_workers(struct http_server *server)
+{
+    (void)pthread_mutex_lock(&server->lock);
+    server->closed = true;
+    (void)pthread_mutex_unlock(&server->lock);
+    (void)pthread_cond_broadcast(&server->changed);
+    while (server->workers_count > 0)
+        (void)pthread_join(server->workers[--server->workers_count], NULL);
+}
+
+/* Return true if the job was waiting for a worker, and so will not run. */
+static bool withdraw(struct job *job)
+{
+    struct http_server *server = job->server;
+
+    (void)pthread_mutex_lock(&server->lock);
+    const bool queued = job->queued;
+    if (queued) TAILQ_REMOVE(&server->waiting, job, link);
+    job->queued = false;
+    (void)pthread_mutex_unlock(&server->lock);
+    return queued;
 }
 
 static void dispatch(struct job *job)
@@ -235,7 +175,11 @@ static void dispatch(struct job *job)
     job->stage = WORKING;
     job->wakes = server->wakes;
     job->request.expired = job->late;
-    http_workers_add(server->workers, &job->task);
+    (void)pthread_mutex_lock(&server->lock);
+    TAILQ_INSERT_TAIL(&server->waiting, job, link);
+    job->queued = true;
+    (void)pthread_mutex_unlock(&server->lock);
+    (void)pthread_cond_signal(&server->changed);
 }
 
 static void finish(struct job *job)
@@ -264,8 +208,7 @@ static void on_left(void *argument)
 
     job->abandoned = true;
     if (job->stage == ASLEEP) TAILQ_REMOVE(&server->asleep, job, link);
-    if (job->stage != WORKING || http_workers_withdraw(server->workers, &job->task))
-        finish(job);
+    if (job->stage != WORKING || withdraw(job)) finish(job);
 }
 
 static void on_wait_end(evutil_socket_t fd, short what, void *argument)
@@ -521,7 +464,11 @@ static enum tally_err start(struct http_server *server, const struct address *ad
     server->connections = http_connections_open(
         server->base, listener, options, server->site.tls,
         (struct http_connection_calls){on_head, on_request, on_left, server});
-    return http_workers_open(options->workers, work, &server->workers);
+    server->workers = allocated(calloc(options->workers + 1, sizeof *server->workers));
+    for (; server->workers_count < options->workers; server->workers_count++)
+        if (pthread_create(&server->workers[server->workers_count], NULL, work, server) != 0)
+            return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }
 
 enum tally_err http_server_open(const struct http_server_options *options,
@@ -533,10 +480,13 @@ enum tally_err http_server_open(const struct http_server_options *options,
         return fail(diag, TALLY_E_INVALID,
                     "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
                     options->address);
-    struct http_server *server = calloc(1, sizeof *server);
+    struct http_server *server = malloc(sizeof *server);
     if (server == NULL) return TALLY_E_NO_MEMORY;
-    server->options = *options;
-    server->signal = -1;
+    *server = (struct http_server){.options = *options,
+                                   .signal = -1,
+                                   .lock = PTHREAD_MUTEX_INITIALIZER,
+                                   .changed = PTHREAD_COND_INITIALIZER};
+    TAILQ_INIT(&server->waiting);
     TAILQ_INIT(&server->asleep);
     enum tally_err err = http_site_open(options, &server->site, diag);
     if (err == TALLY_OK) err = start(server, &address, diag);
@@ -560,15 +510,15 @@ enum tally_err http_server_run(struct http_server *server, struct tally_diag *di
     if (server->jobs > 0)
         return fail(diag, TALLY_E_IO, "the HTTP server stopped with %zu unfinished requests",
                     server->jobs);
-    http_workers_close(server->workers);
-    server->workers = NULL;
+    join_workers(server);
     return TALLY_OK;
 }
 
 void http_server_close(struct http_server *server)
 {
     if (server == NULL) return;
-    http_workers_close(server->workers);
+    join_workers(server);
+    free(server->workers);
     http_connections_close(server->connections);
     if (server->signalled != NULL) event_free(server->signalled);
     if (server->tick != NULL) event_free(server->tick);

@@ -62,16 +62,6 @@ enum tally_err ledger_read_level(struct store *store, uint32_t *ret_level,
     return bytes_reader_done(&reader) ? TALLY_OK : TALLY_E_CORRUPT;
 }
 
-/* Check that this program supports the store's feature level. Errors: TALLY_E_LEVEL, and those
- * of reading. */
-static enum tally_err level_check(struct ledger *ledger, struct tally_diag *diag)
-{
-    uint32_t level = 0;
-    const enum tally_err err = ledger_read_level(ledger->store, &level, diag);
-
-    return err == TALLY_OK ? take_level(ledger, level, diag) : err;
-}
-
 uint32_t ledger_level(const struct ledger *ledger)
 {
     return ledger->level;
@@ -154,13 +144,6 @@ static enum tally_err apply_term_start(struct apply *apply)
     return ledger_add_record(apply->ledger, &record);
 }
 
-static enum tally_err apply_tick(struct apply *apply)
-{
-    struct record record = {.kind = RECORD_TICK};
-
-    return ledger_add_record(apply->ledger, &record);
-}
-
 enum tally_err apply_config(struct apply *apply)
 {
     struct ledger *ledger = apply->ledger;
@@ -197,7 +180,8 @@ static enum tally_err apply_body(struct apply *apply)
         if (apply->body.size == 0) return apply_term_start(apply);
         break;
     case BLOCK_TICK:
-        if (apply->body.size == 0) return apply_tick(apply);
+        if (apply->body.size == 0)
+            return ledger_add_record(apply->ledger, &(struct record){.kind = RECORD_TICK});
         break;
     case BLOCK_CONFIG:
         return apply_config(apply);
@@ -420,6 +404,7 @@ static enum tally_err restore(struct ledger *ledger, const struct merkle_frontie
                               struct tally_diag *diag)
 {
     struct ledger_identity identity;
+    uint32_t level = 0;
     enum tally_err err = ledger_read_applied(ledger->store, &ledger->applied, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
@@ -430,7 +415,8 @@ static enum tally_err restore(struct ledger *ledger, const struct merkle_frontie
                     store_last(ledger->store));
     err = ledger_read_identity(ledger->store, ledger->scratch, &identity, diag);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT;
-    if (err == TALLY_OK) err = level_check(ledger, diag);
+    if (err == TALLY_OK) err = ledger_read_level(ledger->store, &level, diag);
+    if (err == TALLY_OK) err = take_level(ledger, level, diag);
     if (err != TALLY_OK) return err;
     ledger->govern.ledger_id = identity.ledger_id;
     ledger->flushed = ledger->applied.block;

@@ -29,8 +29,6 @@ struct lookup_addresses {
     size_t count;
 };
 
-struct lookup;
-
 struct lookup {
     char host[LIMIT_URL_SIZE + 1], port[8];
     struct lookup_addresses addresses; /* this field and the next are valid once `done` */

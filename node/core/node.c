@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
@@ -21,14 +22,7 @@
 
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type)
 {
-    if (actions->count == actions->capacity) {
-        const size_t capacity = actions->capacity == 0 ? 32 : actions->capacity * 2;
-        struct node_action *items = realloc(actions->items, capacity * sizeof *items);
-
-        ALLOCATED(items != NULL);
-        actions->items = items;
-        actions->capacity = capacity;
-    }
+    ALLOCATED(ARRAY_RESERVE(actions->items, actions->capacity, actions->count + 1));
     actions->items[actions->count] = (struct node_action){.type = type};
     return &actions->items[actions->count++];
 }
@@ -40,6 +34,23 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
     action->log.name = name;
     action->log.a = a;
     action->log.b = b;
+}
+
+struct node_message *node_message_new(enum node_message_kind kind)
+{
+    struct node_message *message = calloc(1, sizeof *message);
+
+    ALLOCATED(message != NULL);
+    message->kind = kind;
+    return message;
+}
+
+void node_send(struct node *node, uint32_t to, struct node_message *message)
+{
+    struct node_action *action = node_action_add(node->out, NODE_SEND);
+
+    action->send.to = to;
+    action->send.message = message;
 }
 
 void node_message_release(struct node_message *message)
@@ -157,8 +168,8 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
 {
     const struct publish_config *publish = node->config.publish;
     const uint64_t last = start->blocks[0].index + start->blocks_count - 1;
-    uint64_t commit =
-        start->hard_state.commit > start->applied ? start->hard_state.commit : start->applied;
+    /* Blocks may have been committed, but not yet on this disk at shutdown. */
+    const uint64_t commit = min_u64(max_u64(start->hard_state.commit, start->applied), last);
     struct raft_config config = {.self = publish->self,
                                  .election_ms = node->config.election_ms,
                                  .heartbeat_ms = node->config.heartbeat_ms};
@@ -174,7 +185,6 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
     enum tally_err err;
 
     if (entries == NULL) return TALLY_E_NO_MEMORY;
-    if (commit > last) commit = last; /* committed, but not yet on this disk at shutdown */
     core.configs = configs;
     err = node_members_start(node, start, commit, configs, &core.configs_count, diag);
     core.ask_peers =
@@ -388,11 +398,6 @@ struct described {
     const struct raft_members *pointers[RAFT_BATCH_MAX];
 };
 
-static uint32_t from_of(const struct node_message *message)
-{
-    return message->raft.from;
-}
-
 /* Decode the membership if the block is an uncommitted Config. A Config is accepted if it is
  * already in our log or node_members_expect() allows it. Returns false if it cannot be accepted
  * yet. */
@@ -449,7 +454,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
                              &ret_blocks->members[i], &ret_blocks->pointers[i])) {
             /* The Config must wait until its authorising event is applied here. Accept the
              * blocks before it. */
-            node_log(node->out, "config_not_expected", from_of(message), header.index);
+            node_log(node->out, "config_not_expected", message->raft.from, header.index);
             ret_blocks->count = i;
             return true;
         }
@@ -467,7 +472,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
  * The leader resends dropped blocks. */
 static bool backlog(const struct node *node)
 {
-    const uint64_t done = node->durable < node->checked ? node->durable : node->checked;
+    const uint64_t done = min_u64(node->durable, node->checked);
 
     return raft_last_index(node->raft) >
            done + (node->space == SPACE_GOOD ? BACKLOG_BLOCKS_MAX : BACKLOG_BLOCKS_MAX_LOW);

@@ -150,40 +150,32 @@ static void node_wait_settle(struct node *node)
     }
 }
 
-static void node_wait_expire(struct node *node)
+/* Answer with `code` the waits that `ends` selects. */
+static void fail_waits(struct node *node,
+                       bool (*ends)(const struct node *, const struct waiting *),
+                       enum tally_err code)
 {
     for (size_t i = 0; i < node->waits_count;) {
         const struct waiting waiting = node->waits[i];
 
-        if (!node_client_late(node, waiting.deadline_ms)) {
+        if (!ends(node, &waiting)) {
             i++;
             continue;
         }
         node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_TIMEOUT, NULL);
+        answer_wait(node, &waiting, code, NULL);
     }
 }
 
-static void node_wait_stepped_down(struct node *node)
+static bool is_late(const struct node *node, const struct waiting *waiting)
 {
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (waiting.kind != NODE_WAIT_READ || waiting.released) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_NOT_LEADER, NULL);
-    }
+    return node_client_late(node, waiting->deadline_ms);
 }
 
-static void node_wait_abandon(struct node *node)
+static bool is_unreleased_read(const struct node *node, const struct waiting *waiting)
 {
-    for (size_t i = 0; i < node->waits_count; i++) {
-        answer_wait(node, &node->waits[i], TALLY_E_TIMEOUT, NULL);
-    }
-    node->waits_count = 0;
+    (void)node;
+    return waiting->kind == NODE_WAIT_READ && !waiting->released;
 }
 
 /* ---- reads on a leader ----------------------------------------------------------------- */
@@ -662,7 +654,7 @@ void node_client_expire(struct node *node)
             answer(node, pending, TALLY_E_TIMEOUT, NULL);
     }
     expire_list(node, &node->proving);
-    node_wait_expire(node);
+    fail_waits(node, is_late, TALLY_E_TIMEOUT);
 }
 
 void node_client_lost(struct node *node, uint64_t truncated_from)
@@ -683,7 +675,7 @@ void node_client_no_space(struct node *node)
 void node_client_stepped_down(struct node *node)
 {
     answer_all(node, &node->queue, TALLY_E_NOT_LEADER);
-    node_wait_stepped_down(node);
+    fail_waits(node, is_unreleased_read, TALLY_E_NOT_LEADER);
 }
 
 void node_abandon(struct node *node, struct node_actions *actions)
@@ -692,7 +684,9 @@ void node_abandon(struct node *node, struct node_actions *actions)
     answer_all(node, &node->queue, TALLY_E_TIMEOUT);
     answer_all(node, &node->proposed, TALLY_E_TIMEOUT);
     answer_all(node, &node->proving, TALLY_E_TIMEOUT);
-    node_wait_abandon(node);
+    for (size_t i = 0; i < node->waits_count; i++)
+        answer_wait(node, &node->waits[i], TALLY_E_TIMEOUT, NULL);
+    node->waits_count = 0;
     node_forward_abandon(node, 0);
     node->out = NULL;
 }

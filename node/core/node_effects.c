@@ -2,27 +2,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
 /* ---- messages ---- */
 
-static struct node_message *message_new(enum node_message_kind kind)
-{
-    struct node_message *message = calloc(1, sizeof *message);
-
-    ALLOCATED(message != NULL);
-    message->kind = kind;
-    return message;
-}
-
 /* Send a Raft message. Blocks that were evicted from memory are read from disk. Such a message
  * ends at the commit index, for the reason given at node_slots_evict(). */
 static void send_raft(struct node *node, const struct raft_message *raft, uint64_t write)
 {
-    struct node_message *message = message_new(NODE_MESSAGE_RAFT);
+    struct node_message *message = node_message_new(NODE_MESSAGE_RAFT);
 
     message->raft = *raft;
     message->raft.commit = node_backlog_commit(node, raft->commit);
@@ -44,23 +34,18 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
         }
         message->blocks[i] = buffer_hold(slot->block);
     }
-    if (write > 0) {
+    if (write > 0)
         node_hold(node, write, raft->to, message);
-        return;
-    }
-    struct node_action *action = node_action_add(node->out, NODE_SEND);
-
-    action->send.to = raft->to;
-    action->send.message = message;
+    else
+        node_send(node, raft->to, message);
 }
 
 static void send_cosignature(struct node *node, uint32_t to)
 {
-    struct node_action *action = node_action_add(node->out, NODE_SEND);
+    struct node_message *message = node_message_new(NODE_MESSAGE_COSIGNATURE);
 
-    action->send.to = to;
-    action->send.message = message_new(NODE_MESSAGE_COSIGNATURE);
-    action->send.message->cosignature = node->signature;
+    message->cosignature = node->signature;
+    node_send(node, to, message);
 }
 
 /* Send to the leader first, because its clients are waiting. */

@@ -60,15 +60,11 @@ uint64_t node_forward_give_up_ms(const struct node *node)
 void node_forward_send(struct node *node, uint32_t to, struct peer_forward forward,
                        struct buffer *payload)
 {
-    struct node_message *message = calloc(1, sizeof *message);
-    struct node_action *action = node_action_add(node->out, NODE_SEND);
+    struct node_message *message = node_message_new(NODE_MESSAGE_FORWARD);
 
-    ALLOCATED(message != NULL);
-    message->kind = NODE_MESSAGE_FORWARD;
     message->forward = forward;
     if (payload != NULL) message->payload = buffer_hold(payload);
-    action->send.to = to;
-    action->send.message = message;
+    node_send(node, to, message);
 }
 
 void node_forward_learn(struct node *node, uint32_t from, const struct peer_forward *reply)

@@ -142,7 +142,7 @@ struct node {
 
     /* members */
     struct publish_member *known; /* every member that any Config of the log named */
-    uint32_t known_count, known_capacity;
+    size_t known_count, known_capacity;
     bool moved; /* a known member has URLs that the network has not been given yet */
     struct node_peer peers[NODE_PEERS_MAX];
     uint32_t peers_count;
@@ -218,6 +218,9 @@ struct node {
 /* actions.c */
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type);
 void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64_t b);
+struct node_message *node_message_new(enum node_message_kind kind);
+/* Takes ownership of `message`. */
+void node_send(struct node *node, uint32_t to, struct node_message *message);
 
 /* node_effects.c */
 /* Pass one event to Raft and turn its effects into actions. */

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
@@ -22,15 +23,10 @@ enum {
 
 static void send(struct node *node, uint32_t to, const struct peer_memory *memory)
 {
-    struct node_message *message = calloc(1, sizeof *message);
-    struct node_action *action;
+    struct node_message *message = node_message_new(NODE_MESSAGE_MEMORY);
 
-    ALLOCATED(message != NULL);
-    message->kind = NODE_MESSAGE_MEMORY;
     message->memory = *memory;
-    action = node_action_add(node->out, NODE_SEND);
-    action->send.to = to;
-    action->send.message = message;
+    node_send(node, to, message);
 }
 
 static void answer(struct node *node, uint32_t to)
@@ -55,14 +51,12 @@ static void answer(struct node *node, uint32_t to)
  * an upper bound. Index 0 means no rollback. */
 static struct raft_lost beyond(struct node *node, const struct peer_memory *memory)
 {
-    const uint64_t signed_size =
-        node->signed_size > node->signed_before ? node->signed_size : node->signed_before;
+    const uint64_t signed_size = max_u64(node->signed_size, node->signed_before);
     const uint64_t known_lost = raft_lost(node->raft).index;
     const uint64_t last = raft_last_index(node->raft);
     struct raft_lost lost = {0};
 
-    if (memory->match <= (last > known_lost ? last : known_lost) &&
-        memory->signed_size <= signed_size) {
+    if (memory->match <= max_u64(last, known_lost) && memory->signed_size <= signed_size) {
         return lost;
     }
     if (memory->signed_size > signed_size) node->signed_before = memory->signed_size;
@@ -299,14 +293,7 @@ void node_write_begin(struct node *node)
 
 void node_hold(struct node *node, uint64_t write, uint32_t to, struct node_message *message)
 {
-    if (node->held_count == node->held_capacity) {
-        const size_t capacity = node->held_capacity == 0 ? 64 : node->held_capacity * 2;
-        struct held_message *held = realloc(node->held, capacity * sizeof *held);
-
-        ALLOCATED(held != NULL);
-        node->held = held;
-        node->held_capacity = capacity;
-    }
+    ALLOCATED(ARRAY_RESERVE(node->held, node->held_capacity, node->held_count + 1));
     node->held[node->held_count++] =
         (struct held_message){.write = write, .to = to, .message = message};
 }
@@ -318,14 +305,10 @@ void node_held_release(struct node *node)
     for (size_t i = 0; i < node->held_count; i++) {
         const struct held_message held = node->held[i];
 
-        if (held.write > node->write.number || node->write.in_flight) {
+        if (held.write > node->write.number || node->write.in_flight)
             node->held[kept++] = held;
-            continue;
-        }
-        struct node_action *action = node_action_add(node->out, NODE_SEND);
-
-        action->send.to = held.to;
-        action->send.message = held.message;
+        else
+            node_send(node, held.to, held.message);
     }
     node->held_count = kept;
 }

@@ -10,9 +10,9 @@
 #include "base/fail.h"
 #include "core/node_internal.h"
 
-static const struct publish_member *known_find(const struct node *node, uint32_t id)
+const struct publish_member *node_member(const struct node *node, uint32_t id)
 {
-    for (uint32_t i = 0; i < node->known_count; i++) {
+    for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id == id) return &node->known[i];
     }
     return NULL;
@@ -23,7 +23,7 @@ static const struct publish_member *known_find(const struct node *node, uint32_t
  * truncated. Different URLs come from a move. */
 static void know(struct node *node, const struct publish_member *member)
 {
-    for (uint32_t i = 0; i < node->known_count; i++) {
+    for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id != member->id) continue;
         if (strcmp(node->known[i].peer_url, member->peer_url) != 0 ||
             strcmp(node->known[i].client_url, member->client_url) != 0)
@@ -31,14 +31,7 @@ static void know(struct node *node, const struct publish_member *member)
         node->known[i] = *member;
         return;
     }
-    if (node->known_count == node->known_capacity) {
-        const uint32_t capacity = 2 * node->known_capacity + 8;
-        struct publish_member *grown = realloc(node->known, capacity * sizeof *grown);
-
-        ALLOCATED(grown != NULL);
-        node->known = grown;
-        node->known_capacity = capacity;
-    }
+    ALLOCATED(ARRAY_RESERVE(node->known, node->known_capacity, node->known_count + 1));
     node->known[node->known_count++] = *member;
 }
 
@@ -73,11 +66,6 @@ bool node_members_expect(const struct node *node, struct bytes config)
            node_log_key_names(node, config);
 }
 
-const struct publish_member *node_member(const struct node *node, uint32_t id)
-{
-    return known_find(node, id);
-}
-
 /* ---- peers ---- */
 
 static bool listed(const uint32_t *ids, uint32_t count, uint32_t id)
@@ -97,7 +85,7 @@ static void connect(struct node *node)
     action->members.list = calloc(NODE_PEERS_MAX, sizeof *action->members.list);
     ALLOCATED(action->members.list != NULL);
     for (uint32_t i = 0; i < node->peers_count && count < NODE_PEERS_MAX; i++) {
-        const struct publish_member *member = known_find(node, node->peers[i].id);
+        const struct publish_member *member = node_member(node, node->peers[i].id);
 
         if (member == NULL || member->id == node->config.publish->self) continue;
         action->members.list[count] = *member;

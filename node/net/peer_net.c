@@ -211,11 +211,6 @@ static void peer_close(struct peer *peer)
     free(peer);
 }
 
-static void peer_net_free_peers(struct peer_net *net)
-{
-    for (size_t i = 0; i < net->peers_count; i++) peer_close(net->peers[i]);
-}
-
 enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *config,
                             struct tally_diag *diag)
 {
@@ -276,17 +271,6 @@ void peer_net_remove(struct peer_net *net, uint32_t id)
 
 /* ---- opening and closing ---- */
 
-static enum tally_err config_check(const struct peer_net_config *config,
-                                   struct tally_diag *diag)
-{
-    ASSERT(config->self != 0);
-    ASSERT(config->peers_count <= LIMIT_MEMBERS);
-    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL)
-        return fail(diag, TALLY_E_INVALID, "listening on %.120s requires a certificate",
-                    config->listen_url);
-    return TALLY_OK;
-}
-
 static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *diag)
 {
     struct listener_config config = {.url = net->config.listen_url,
@@ -309,10 +293,13 @@ static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *
 enum tally_err peer_net_open(const struct peer_net_config *config, struct peer_net **ret_net,
                              struct tally_diag *diag)
 {
-    enum tally_err err = config_check(config, diag);
-    struct peer_net *net = err == TALLY_OK ? calloc(1, sizeof *net) : NULL;
+    ASSERT(config->self != 0 && config->peers_count <= LIMIT_MEMBERS);
+    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL)
+        return fail(diag, TALLY_E_INVALID, "listening on %.120s requires a certificate",
+                    config->listen_url);
+    struct peer_net *net = calloc(1, sizeof *net);
+    enum tally_err err = TALLY_OK;
 
-    if (err != TALLY_OK) return err;
     if (net == NULL) return TALLY_E_NO_MEMORY;
     net->config = *config;
     (void)pthread_mutex_init(&net->lock, NULL);
@@ -342,7 +329,7 @@ void peer_net_close(struct peer_net *net)
 {
     if (net == NULL) return;
     atomic_store(&net->wake_pending, true); /* suppresses further calls of `wake` */
-    peer_net_free_peers(net);
+    for (size_t i = 0; i < net->peers_count; i++) peer_close(net->peers[i]);
     listener_close(net->listener);
     for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
         inbox_free(&net->inboxes[channel]);

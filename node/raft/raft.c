@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "raft/raft_internal.h"
 
 /* ---- note ------------------------------------------------------------------------------ */
@@ -12,57 +13,35 @@
 
 const char *raft_note_name(enum raft_note_code code)
 {
-    switch (code) {
-    case RAFT_NOTE_TERM_ADOPTED:
-        return "term_adopted";
-    case RAFT_NOTE_PREVOTE_STARTED:
-        return "prevote_started";
-    case RAFT_NOTE_ELECTION_STARTED:
-        return "election_started";
-    case RAFT_NOTE_VOTE_GRANTED:
-        return "vote_granted";
-    case RAFT_NOTE_VOTE_DENIED:
-        return "vote_denied";
-    case RAFT_NOTE_ELECTED:
-        return "elected";
-    case RAFT_NOTE_STEPPED_DOWN:
-        return "stepped_down";
-    case RAFT_NOTE_LEADER_KNOWN:
-        return "leader_known";
-    case RAFT_NOTE_TRUNCATED:
-        return "log_truncated";
-    case RAFT_NOTE_BLOCK_REFUSED:
-        return "block_refused";
-    case RAFT_NOTE_TERM_ABSURD:
-        return "term_absurd";
-    case RAFT_NOTE_SECOND_LEADER:
-        return "second_leader";
-    case RAFT_NOTE_EVIDENCE:
-        return "two_blocks_one_place";
-    case RAFT_NOTE_HASH_DIFFERS:
-        return "previous_hash_differs";
-    case RAFT_NOTE_NO_ROOM:
-        return "blocks_dropped_no_room";
-    case RAFT_NOTE_PEER_BEHIND:
-        return "peer_behind";
-    case RAFT_NOTE_MEMBERS_CHANGED:
-        return "members_changed";
-    case RAFT_NOTE_MEMBERS_BACK:
-        return "members_taken_back";
-    case RAFT_NOTE_TRANSFER_BEGUN:
-        return "transfer_begun";
-    case RAFT_NOTE_TRANSFER_REFUSED:
-        return "transfer_refused";
-    case RAFT_NOTE_TRANSFER_ENDED:
-        return "transfer_timed_out";
-    case RAFT_NOTE_TIMEOUT_NOW:
-        return "asked_to_lead";
-    case RAFT_NOTE_LOST:
-        return "log_lost";
-    case RAFT_NOTE_RECOVERED:
-        return "log_recovered";
-    }
-    UNREACHABLE("note code");
+    static const char *const names[] = {
+        [RAFT_NOTE_TERM_ADOPTED] = "term_adopted",
+        [RAFT_NOTE_PREVOTE_STARTED] = "prevote_started",
+        [RAFT_NOTE_ELECTION_STARTED] = "election_started",
+        [RAFT_NOTE_VOTE_GRANTED] = "vote_granted",
+        [RAFT_NOTE_VOTE_DENIED] = "vote_denied",
+        [RAFT_NOTE_ELECTED] = "elected",
+        [RAFT_NOTE_STEPPED_DOWN] = "stepped_down",
+        [RAFT_NOTE_LEADER_KNOWN] = "leader_known",
+        [RAFT_NOTE_TRUNCATED] = "log_truncated",
+        [RAFT_NOTE_BLOCK_REFUSED] = "block_refused",
+        [RAFT_NOTE_TERM_ABSURD] = "term_absurd",
+        [RAFT_NOTE_SECOND_LEADER] = "second_leader",
+        [RAFT_NOTE_EVIDENCE] = "two_blocks_one_place",
+        [RAFT_NOTE_HASH_DIFFERS] = "previous_hash_differs",
+        [RAFT_NOTE_NO_ROOM] = "blocks_dropped_no_room",
+        [RAFT_NOTE_PEER_BEHIND] = "peer_behind",
+        [RAFT_NOTE_MEMBERS_CHANGED] = "members_changed",
+        [RAFT_NOTE_MEMBERS_BACK] = "members_taken_back",
+        [RAFT_NOTE_TRANSFER_BEGUN] = "transfer_begun",
+        [RAFT_NOTE_TRANSFER_REFUSED] = "transfer_refused",
+        [RAFT_NOTE_TRANSFER_ENDED] = "transfer_timed_out",
+        [RAFT_NOTE_TIMEOUT_NOW] = "asked_to_lead",
+        [RAFT_NOTE_LOST] = "log_lost",
+        [RAFT_NOTE_RECOVERED] = "log_recovered",
+    };
+
+    ASSERT((size_t)code < COUNT(names) && names[code] != NULL);
+    return names[code];
 }
 
 void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t b)

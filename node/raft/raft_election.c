@@ -86,13 +86,6 @@ bool raft_has_won(const struct raft *raft)
     return raft->role == RAFT_CANDIDATE && granted_count(raft) >= raft_majority(raft);
 }
 
-/* without a pre-vote: the leader asks */
-static void raft_campaign_handover(struct raft *raft)
-{
-    raft->handover = true;
-    start_election(raft);
-}
-
 void raft_campaign(struct raft *raft)
 {
     raft->leader = RAFT_NOBODY; /* forget it even if we may not campaign */
@@ -267,7 +260,8 @@ void raft_on_timeout_now(struct raft *raft, const struct raft_message *m)
     if (m->term != raft->term || raft->role != RAFT_FOLLOWER || raft->leader != m->from) return;
     if (!raft_may_campaign(raft)) return;
     raft_note(raft, RAFT_NOTE_TIMEOUT_NOW, m->from, m->term);
-    raft_campaign_handover(raft);
+    raft->handover = true;
+    start_election(raft); /* without a pre-vote, because the leader asks */
 }
 
 uint32_t raft_successor(const struct raft *raft)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -269,10 +270,8 @@ void run_step_back(void)
 
 static void *run_request_worker_main(void *context)
 {
-    struct run *run = context;
-
     run_step_back();
-    serve_class(run, SCHEDULE_ASKS);
+    serve_class(context, SCHEDULE_ASKS);
     return NULL;
 }
 
@@ -285,10 +284,8 @@ static void *run_query_worker_main(void *context)
 
 static void *run_reader_main(void *context)
 {
-    struct run *run = context;
-
     run_step_back();
-    serve_class(run, SCHEDULE_READS);
+    serve_class(context, SCHEDULE_READS);
     return NULL;
 }
 
@@ -356,6 +353,15 @@ struct work *run_work_new(enum work_kind kind)
     return work;
 }
 
+/* Return the request that an action answers, or NULL if it is no answer. */
+static struct served_request *request_of(const struct node_action *action)
+{
+    if (action->type == NODE_ANSWER_APPEND)
+        return (struct served_request *)(uintptr_t)action->answer_append.handle;
+    if (action->type != NODE_ANSWER_WAIT) return NULL;
+    return (struct served_request *)(uintptr_t)action->answer_wait.handle;
+}
+
 static void work_drop(struct work *work)
 {
     switch (work->kind) {
@@ -366,13 +372,7 @@ static void work_drop(struct work *work)
         run_request_drop(work->request);
         break;
     case WORK_ACTION:
-        if (work->action.type == NODE_ANSWER_APPEND) {
-            run_request_drop(
-                (struct served_request *)(uintptr_t)work->action.answer_append.handle);
-        } else if (work->action.type == NODE_ANSWER_WAIT) {
-            run_request_drop(
-                (struct served_request *)(uintptr_t)work->action.answer_wait.handle);
-        }
+        run_request_drop(request_of(&work->action));
         node_action_release(&work->action);
         break;
     case WORK_BLOCK:
@@ -391,7 +391,7 @@ static bool enqueue(struct run *run, struct work *work)
     if (work->kind == WORK_ACTION) {
         /* No client request delays block verification or the answers to recorded appends. */
         if (work->action.type != NODE_ANSWER_WAIT) return queue_push(run->works, work);
-        request = (struct served_request *)(uintptr_t)work->action.answer_wait.handle;
+        request = request_of(&work->action);
     }
     if (request != NULL) client = request->client;
 
@@ -409,12 +409,6 @@ void run_work(struct run *run, struct work *work)
 }
 
 /* ---- interruptible sleep ---- */
-
-static void rest_open(struct run *run)
-{
-    clock_condition_init(&run->rest.wake);
-    (void)pthread_mutex_init(&run->rest.lock, NULL);
-}
 
 /* end all current and future sleeps */
 static void run_rest_end(struct run *run)
@@ -580,46 +574,34 @@ static enum tally_err open_queues(struct run *run)
     return err;
 }
 
-/* `name` appears in `top -H`. */
-static bool start(struct run *run, pthread_t *thread, void *(*work)(void *), const char *name)
+/* Start `count` threads. `name` appears in `top -H`. */
+static bool start(struct run *run, struct run_threads *threads, size_t count,
+                  void *(*work)(void *), const char *name)
 {
-    if (pthread_create(thread, NULL, work, run) != 0) return false;
-    (void)pthread_setname_np(*thread, name);
+    ASSERT(threads->count + count <= COUNT(threads->items));
+    for (; count > 0; count--) {
+        if (pthread_create(&threads->items[threads->count], NULL, work, run) != 0) return false;
+        (void)pthread_setname_np(threads->items[threads->count++], name);
+    }
     return true;
 }
 
 static enum tally_err start_threads(struct run *run)
 {
     const long cores = sysconf(_SC_NPROCESSORS_ONLN);
-    const size_t workers = cores < 2                 ? 2
-                           : cores > RUN_WORKERS_MAX ? RUN_WORKERS_MAX
-                                                     : (size_t)cores;
+    const size_t workers = cores < 2 ? 2 : min_u64((uint64_t)cores, RUN_WORKERS_MAX);
+    const size_t scrubs = run->read_only ? 0 : 1; /* it can repair nothing without disk space */
+    const bool started = start(run, &run->servers, 1, run_writer_main, "writer") &&
+                         start(run, &run->servers, 1, run_apply_main, "apply") &&
+                         start(run, &run->servers, workers, run_worker_main, "worker") &&
+                         start(run, &run->servers, workers, run_request_worker_main, "asker") &&
+                         start(run, &run->servers, workers, run_query_worker_main, "query") &&
+                         start(run, &run->servers, 1, run_reader_main, "reader") &&
+                         start(run, &run->servers, 1, run_loop_main, "loop") &&
+                         start(run, &run->sleepers, 1, run_space_main, "space") &&
+                         start(run, &run->sleepers, scrubs, run_scrub_main, "scrub");
 
-    run->writer_started = start(run, &run->writer, run_writer_main, "writer");
-    run->applier_started = start(run, &run->applier, run_apply_main, "apply");
-    while (run->workers_count < workers &&
-           start(run, &run->workers[run->workers_count], run_worker_main, "worker"))
-        run->workers_count++;
-    while (run->request_workers_count < workers &&
-           start(run, &run->request_workers[run->request_workers_count],
-                 run_request_worker_main, "asker"))
-        run->request_workers_count++;
-    while (run->query_workers_count < workers &&
-           start(run, &run->query_workers[run->query_workers_count], run_query_worker_main,
-                 "query"))
-        run->query_workers_count++;
-    run->reader_started = start(run, &run->reader, run_reader_main, "reader");
-    run->loop_started = start(run, &run->loop, run_loop_main, "loop");
-    run->spacer_started = start(run, &run->spacer, run_space_main, "space");
-    /* A scrub cannot repair anything without disk space. */
-    run->scrub_started = !run->read_only && start(run, &run->scrub, run_scrub_main, "scrub");
-    return run->writer_started && run->applier_started && run->workers_count == workers &&
-                   run->request_workers_count == workers &&
-                   run->query_workers_count == workers && run->reader_started &&
-                   run->loop_started && run->spacer_started &&
-                   (run->scrub_started || run->read_only)
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    return started ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 enum tally_err run_open(const struct run_config *config, struct run **ret_run,
@@ -644,7 +626,8 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
     (void)pthread_mutex_init(&run->readers_in_use.lock, NULL);
     run->proofs = proof_cache_open();
     (void)pthread_mutex_init(&run->turn, NULL);
-    rest_open(run);
+    (void)pthread_mutex_init(&run->rest.lock, NULL);
+    clock_condition_init(&run->rest.wake);
     run->started_ms = clock_monotonic_ms();
     limit_connections();
     err = sign_init();
@@ -712,6 +695,11 @@ bool run_signal(struct run *run, int signal)
 
 enum { STOP_S = 3 }; /* time for all threads to finish their work */
 
+static void join(const struct run_threads *threads)
+{
+    for (size_t i = 0; i < threads->count; i++) pthread_join(threads->items[i], NULL);
+}
+
 /* Stop accepting requests, then stop each thread before those that it posts to. */
 static void stop_threads(struct run *run)
 {
@@ -720,23 +708,14 @@ static void stop_threads(struct run *run)
 
     client_net_stop(run->clients);
     run_rest_end(run);
-    if (run->scrub_started) pthread_join(run->scrub, NULL);
-    if (run->spacer_started) pthread_join(run->spacer, NULL);
+    join(&run->sleepers);
     run_follow_stop(run);
     atomic_store(&run->stopping, true);
     for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_close(run->requests[i]);
     for (size_t i = 0; i < COUNT(queues); i++) {
         if (queues[i] != NULL) queue_close(queues[i]);
     }
-    if (run->loop_started) pthread_join(run->loop, NULL);
-    if (run->writer_started) pthread_join(run->writer, NULL);
-    if (run->applier_started) pthread_join(run->applier, NULL);
-    for (size_t i = 0; i < run->workers_count; i++) pthread_join(run->workers[i], NULL);
-    for (size_t i = 0; i < run->request_workers_count; i++)
-        pthread_join(run->request_workers[i], NULL);
-    for (size_t i = 0; i < run->query_workers_count; i++)
-        pthread_join(run->query_workers[i], NULL);
-    if (run->reader_started) pthread_join(run->reader, NULL);
+    join(&run->servers);
 }
 
 static void drain_queues(struct run *run)
@@ -766,14 +745,8 @@ static void drop_waiting(struct run *run)
 {
     if (run->node == NULL) return;
     node_abandon(run->node, &run->actions);
-    for (size_t i = 0; i < run->actions.count; i++) {
-        const struct node_action *action = &run->actions.items[i];
-
-        run_request_drop(
-            (struct served_request *)(uintptr_t)(action->type == NODE_ANSWER_APPEND
-                                                     ? action->answer_append.handle
-                                                     : action->answer_wait.handle));
-    }
+    for (size_t i = 0; i < run->actions.count; i++)
+        run_request_drop(request_of(&run->actions.items[i]));
 }
 
 static void close_network(struct run *run)
@@ -814,7 +787,8 @@ static void stop_in_time(struct run *run)
     bool bounded;
 
     (void)sem_init(&patience.done, 0, 0);
-    bounded = run->loop_started && pthread_create(&thread, NULL, end_anyway, &patience) == 0;
+    bounded =
+        run->servers.count > 0 && pthread_create(&thread, NULL, end_anyway, &patience) == 0;
     stop_threads(run);
     close_network(run);
     (void)sem_post(&patience.done);

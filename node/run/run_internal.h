@@ -234,16 +234,15 @@ struct run {
     uint64_t random;           /* never 0 */
     uint64_t next_poll_ms;
 
-    pthread_t loop, writer, applier, scrub, spacer, reader;
-    pthread_t workers[RUN_WORKERS_MAX], request_workers[RUN_WORKERS_MAX];
-    pthread_t query_workers[RUN_WORKERS_MAX];
-    size_t workers_count, request_workers_count, query_workers_count;
+    /* The threads that sleep on `rest`, and those that serve queues. */
+    struct run_threads {
+        pthread_t items[3 * RUN_WORKERS_MAX + 4];
+        size_t count;
+    } sleepers, servers;
     int stopped_by;            /* the signal; 0: none */
     uint64_t tls_told_ms;      /* when run_on_tls_reason() last logged */
     uint64_t certificates_day; /* epoch day of the last expiry check; scrub thread */
     struct readers_in_use readers_in_use;
-    bool loop_started, writer_started, applier_started, reader_started, scrub_started,
-        spacer_started;
 };
 
 /* data/files.c: for a database that did not open because of damage. If its write-ahead log is
@@ -427,7 +426,7 @@ void run_count_events(struct run *run, const struct ledger_block_result *result)
 void *run_loop_main(void *context);
 /* run_loop.c: callbacks for node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
-                         struct bytes message);
+                         struct bytes bytes);
 void run_on_peer_session(void *context, uint32_t peer);
 void run_on_peer_silent(void *context, uint32_t peer);
 void run_on_tls_reason(void *context, const char *reason);

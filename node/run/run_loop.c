@@ -189,14 +189,16 @@ static void run_perform(struct run *run)
     for (size_t i = 0; i < light_count; i++) run_action(run, &light[i]);
 }
 
-/* perform.c: handle an encoded message from a member. Event loop only. */
-static void run_peer_message(struct run *run, uint32_t from, struct bytes bytes)
+void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
+                         struct bytes bytes)
 {
+    struct run *run = context;
     struct node_event event = {.type = NODE_MESSAGE};
     struct node_message *message = NULL;
     struct peer_message decoded;
     struct arena *arena = NULL;
 
+    (void)channel;
     if (arena_open(0, &arena) != TALLY_OK) return;
     message = arena_zalloc(arena, 1, sizeof *message);
     if (message == NULL || peer_message_decode(bytes, from, run->publish.self, arena, &decoded,
@@ -276,13 +278,6 @@ void run_step(struct run *run, struct node_event *event)
     event->random = next_random(run);
     node_step(run->node, event, &run->actions);
     run_perform(run);
-}
-
-void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
-                         struct bytes message)
-{
-    (void)channel;
-    run_peer_message(context, from, message);
 }
 
 void run_on_peer_session(void *context, uint32_t peer)

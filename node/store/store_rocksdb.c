@@ -54,13 +54,6 @@ static enum tally_err store_rocksdb_error(char *message, const char *doing,
     return err;
 }
 
-static void store_rocksdb_block_key(uint64_t index, uint8_t key[STORE_BLOCK_KEY_SIZE])
-{
-    struct bytes_writer writer = bytes_writer(key, STORE_BLOCK_KEY_SIZE);
-
-    bytes_put_u64(&writer, index);
-}
-
 static void add_hard_state(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
                            const struct store_hard_state *hard_state)
 {
@@ -84,7 +77,7 @@ static void add_block(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
     const char *parts[2] = {(char *)frame, (const char *)block->data.data};
     const size_t key_sizes[1] = {sizeof key}, part_sizes[2] = {sizeof frame, block->data.size};
 
-    store_rocksdb_block_key(block->index, key);
+    (void)store_block_key(block->index, key);
     store_frame(&self->store, block->index, block->data, frame);
     rocksdb_writebatch_putv_cf(batch, self->families[STORE_BLOCKS_FAMILY], 1, keys, key_sizes,
                                2, parts, part_sizes);
@@ -130,7 +123,7 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
         for (uint64_t index = append->truncate_from; index <= last; index++) {
             uint8_t key[STORE_BLOCK_KEY_SIZE];
 
-            store_rocksdb_block_key(index, key);
+            (void)store_block_key(index, key);
             rocksdb_writebatch_delete_cf(batch, self->families[STORE_BLOCKS_FAMILY],
                                          (char *)key, sizeof key);
         }
@@ -175,7 +168,7 @@ static void get_blocks(struct store_rocksdb *self, uint64_t from, size_t count,
 
     *ret_got = (struct got){.count = count};
     for (size_t i = 0; i < count; i++) {
-        store_rocksdb_block_key(from + i, keys[i]);
+        (void)store_block_key(from + i, keys[i]);
         key_pointers[i] = (const char *)keys[i];
         sizes[i] = STORE_BLOCK_KEY_SIZE;
     }
@@ -341,17 +334,14 @@ static enum tally_err get_rocksdb(struct store *store, enum store_family family,
                           diag);
 }
 
-static enum tally_err scan_rocksdb(struct store *store, enum store_family family,
-                                   struct bytes prefix, struct bytes from, store_visit *visit,
-                                   void *context, struct tally_diag *diag)
+/* Visit the keys with the prefix from the iterator's position on, and destroy the iterator. */
+static enum tally_err visit_keys(rocksdb_iterator_t *iterator,
+                                 void (*advance)(rocksdb_iterator_t *), struct bytes prefix,
+                                 store_visit *visit, void *context, struct tally_diag *diag)
 {
-    struct store_rocksdb *self = rocks(store);
-    rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
-        self->db, self->read, self->families[STORE_FIRST_FAMILY + family]);
     char *message = NULL;
 
-    rocksdb_iter_seek(iterator, (const char *)from.data, from.size);
-    for (; rocksdb_iter_valid(iterator); rocksdb_iter_next(iterator)) {
+    for (; rocksdb_iter_valid(iterator); advance(iterator)) {
         size_t key_size = 0, value_size = 0;
         const char *key = rocksdb_iter_key(iterator, &key_size);
         const char *value = rocksdb_iter_value(iterator, &value_size);
@@ -362,6 +352,18 @@ static enum tally_err scan_rocksdb(struct store *store, enum store_family family
     rocksdb_iter_get_error(iterator, &message);
     rocksdb_iter_destroy(iterator);
     return store_rocksdb_error(message, "cannot scan the database", diag);
+}
+
+static enum tally_err scan_rocksdb(struct store *store, enum store_family family,
+                                   struct bytes prefix, struct bytes from, store_visit *visit,
+                                   void *context, struct tally_diag *diag)
+{
+    struct store_rocksdb *self = rocks(store);
+    rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
+        self->db, self->read, self->families[STORE_FIRST_FAMILY + family]);
+
+    rocksdb_iter_seek(iterator, (const char *)from.data, from.size);
+    return visit_keys(iterator, rocksdb_iter_next, prefix, visit, context, diag);
 }
 
 /* Seek to the last key with this prefix or, if there is none, to the key before the
@@ -393,20 +395,9 @@ static enum tally_err scan_back_rocksdb(struct store *store, enum store_family f
     struct store_rocksdb *self = rocks(store);
     rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
         self->db, self->verify, self->families[STORE_FIRST_FAMILY + (int)family]);
-    char *message = NULL;
 
     seek_end(iterator, prefix);
-    for (; rocksdb_iter_valid(iterator); rocksdb_iter_prev(iterator)) {
-        size_t key_size = 0, value_size = 0;
-        const char *key = rocksdb_iter_key(iterator, &key_size);
-        const char *value = rocksdb_iter_value(iterator, &value_size);
-
-        if (!bytes_begin_with(bytes_of(key, key_size), prefix)) break;
-        if (!visit(context, bytes_of(key, key_size), bytes_of(value, value_size))) break;
-    }
-    rocksdb_iter_get_error(iterator, &message);
-    rocksdb_iter_destroy(iterator);
-    return store_rocksdb_error(message, "cannot scan the database", diag);
+    return visit_keys(iterator, rocksdb_iter_prev, prefix, visit, context, diag);
 }
 
 /* Empty the block cache, so that later reads come from disk. */
@@ -762,6 +753,10 @@ static enum tally_err open_families(struct store_rocksdb *self, const char *path
 static enum tally_err open_database(const char *path, enum open_mode mode,
                                     struct store **ret_store, struct tally_diag *diag)
 {
+    struct stat status;
+
+    if (mode != OPEN_CREATE && stat(path, &status) != 0)
+        return fail(diag, TALLY_E_NOT_FOUND, "database %s does not exist", path);
     struct store_rocksdb *self = prepare();
     enum tally_err err;
 
@@ -795,38 +790,28 @@ enum tally_err store_rocksdb_create(const char *path, struct tally_diag *diag)
     return file_sync_directory(path, diag);
 }
 
-static enum tally_err open_existing(const char *path, enum open_mode mode,
-                                    struct store **ret_store, struct tally_diag *diag)
-{
-    struct stat status;
-
-    if (stat(path, &status) != 0)
-        return fail(diag, TALLY_E_NOT_FOUND, "database %s does not exist", path);
-    return open_database(path, mode, ret_store, diag);
-}
-
 enum tally_err store_rocksdb_open(const char *path, struct store **ret_store,
                                   struct tally_diag *diag)
 {
-    return open_existing(path, OPEN_WRITE, ret_store, diag);
+    return open_database(path, OPEN_WRITE, ret_store, diag);
 }
 
 enum tally_err store_rocksdb_open_read_only(const char *path, struct store **ret_store,
                                             struct tally_diag *diag)
 {
-    return open_existing(path, OPEN_READ, ret_store, diag);
+    return open_database(path, OPEN_READ, ret_store, diag);
 }
 
 enum tally_err store_rocksdb_open_remains(const char *path, struct store **ret_store,
                                           struct tally_diag *diag)
 {
-    return open_existing(path, OPEN_REMAINS, ret_store, diag);
+    return open_database(path, OPEN_REMAINS, ret_store, diag);
 }
 
 enum tally_err store_rocksdb_open_torn(const char *path, struct store **ret_store,
                                        struct tally_diag *diag)
 {
-    return open_existing(path, OPEN_TORN, ret_store, diag);
+    return open_database(path, OPEN_TORN, ret_store, diag);
 }
 
 /* RocksDB lists its files and then opens them. If the writer deletes one in between, the

@@ -70,8 +70,10 @@ static enum tally_err replay_void(struct ledger_replay *replay, const struct rep
     return TALLY_OK;
 }
 
-enum tally_err replay_void_run(struct ledger_replay *replay, const struct replay_item *item,
-                               struct tally_diag *diag)
+/* Call this before each record, and with NULL at the end. If a run of Void records ends here,
+ * it checks that the run contained the evidence for its reason. */
+static enum tally_err replay_void_run(struct ledger_replay *replay,
+                                      const struct replay_item *item, struct tally_diag *diag)
 {
     struct replay_void_run *run = &replay->voids;
     const bool needs = run->reason == REASON_SIGNERS || run->reason == REASON_LEDGER;
@@ -407,14 +409,12 @@ enum tally_err replay_push(struct ledger_replay *replay, const struct replay_ite
 enum tally_err replay_end(struct ledger_replay *replay, struct tally_diag *diag)
 {
     const uint64_t size = replay_size(replay) + replay->pending_count;
-    enum tally_err err;
 
     replay->fault = size == 0 ? 0 : size - 1;
     if (size == 0 || replay->last != RECORD_STATE)
         return fail(diag, TALLY_E_MISMATCH,
                     "the last record of a checkpoint should be a StateRoot");
-    err = replay_void_run(replay, NULL, diag);
-    return err;
+    return replay_void_run(replay, NULL, diag);
 }
 
 /* ---- prove ----------------------------------------------------------------------------- */

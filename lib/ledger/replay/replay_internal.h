@@ -68,10 +68,5 @@ TALLY_NODISCARD enum tally_err replay_event(struct ledger_replay *replay,
 TALLY_NODISCARD enum tally_err replay_why(struct ledger_replay *replay,
                                           const struct batch *batch, uint32_t position,
                                           struct tally_diag *diag);
-/* Call this before each record, and with NULL at the end. If a run of Void records ends here,
- * it checks that the run contained the evidence for its reason. */
-TALLY_NODISCARD enum tally_err replay_void_run(struct ledger_replay *replay,
-                                               const struct replay_item *item,
-                                               struct tally_diag *diag);
 
 #endif

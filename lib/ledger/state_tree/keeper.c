@@ -118,11 +118,7 @@ static void add_note(struct changes *changes, struct bytes note)
 {
     const size_t count = note.size / sizeof(struct state_tree_leaf);
 
-    if (changes->count + count > changes->capacity) {
-        changes->capacity = 2 * (changes->count + count);
-        changes->items = realloc(changes->items, changes->capacity * sizeof *changes->items);
-        ALLOCATED(changes->items != NULL);
-    }
+    ALLOCATED(ARRAY_RESERVE(changes->items, changes->capacity, changes->count + count));
     for (size_t i = 0; i < count; i++) {
         struct change *change = &changes->items[changes->count++];
 

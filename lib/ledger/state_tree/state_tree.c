@@ -92,11 +92,7 @@ static void replaced(struct state_tree *state_tree, struct node *node)
 
     newest->size += cost;
     atomic_fetch_add_explicit(&state_tree->retained_size, cost, memory_order_relaxed);
-    if (old->count == old->capacity) {
-        old->capacity = old->capacity == 0 ? 64 : 2 * old->capacity;
-        old->items = realloc(old->items, old->capacity * sizeof *old->items);
-        ALLOCATED(old->items != NULL);
-    }
+    ALLOCATED(ARRAY_RESERVE(old->items, old->capacity, old->count + 1));
     old->items[old->count++] = node;
 }
 

@@ -36,9 +36,6 @@ struct fill_leaves {
     uint32_t above, up_to; /* collect entries introduced at levels in (above, up_to] */
 };
 
-/* Add the leaf of an entry, if it has one, to the struct fill_leaves in `context`. */
-state_visit fill_add;
-
 enum {
     TAGS = sizeof shown_tags - 1,
     LEAF_COST = 256, /* bytes for a leaf that is being inserted: list, sorting and tree */
@@ -69,15 +66,12 @@ struct reader {
 
 static struct state_tree_leaf *next_leaf(struct fill_leaves *leaves)
 {
-    if (leaves->count == leaves->capacity) {
-        leaves->capacity = leaves->capacity == 0 ? 256 : 2 * leaves->capacity;
-        leaves->items = realloc(leaves->items, leaves->capacity * sizeof *leaves->items);
-        ALLOCATED(leaves->items != NULL);
-    }
+    ALLOCATED(ARRAY_RESERVE(leaves->items, leaves->capacity, leaves->count + 1));
     return &leaves->items[leaves->count++];
 }
 
-void fill_add(void *context, struct bytes key, struct bytes value)
+/* Add the leaf of an entry, if it has one, to the struct fill_leaves in `context`. */
+static void fill_add(void *context, struct bytes key, struct bytes value)
 {
     struct fill_leaves *leaves = context;
     const uint32_t since = shown_since(key);

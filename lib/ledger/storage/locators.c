@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
@@ -97,13 +98,7 @@ static enum tally_err append(struct locators *page, struct bytes locator)
 {
     const size_t size = page->size + sizeof(uint32_t) + locator.size;
 
-    if (size > page->capacity) {
-        uint8_t *grown = realloc(page->data, 2 * size);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        page->data = grown;
-        page->capacity = 2 * size;
-    }
+    if (!ARRAY_RESERVE(page->data, page->capacity, size)) return TALLY_E_NO_MEMORY;
     struct bytes_writer writer = bytes_writer(page->data + page->size, size - page->size);
     bytes_put_u32(&writer, (uint32_t)locator.size);
     bytes_put(&writer, locator.data, locator.size);

@@ -7,6 +7,7 @@
 #include <tally/err.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -73,8 +74,6 @@ static bool recent_ids_new(const struct recent_ids *ids, uint64_t beginning, uin
  * therefore modified in place and encoded once per flush. Only state.c calls this
  * module, on the thread that owns the state. */
 
-struct subject_cache;
-
 enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
 
 /* The fields that a lookup reads come before the subject state, which is large. */
@@ -94,26 +93,6 @@ struct subject_cache {
     struct entry *changed, *told;
     struct entry *buckets[BUCKETS];
 };
-
-static enum tally_err subject_cache_open(struct subject_cache **ret_cache)
-{
-    struct subject_cache *subject_cache = calloc(1, sizeof *subject_cache);
-
-    if (subject_cache == NULL || arena_open(0, &subject_cache->arena) != TALLY_OK) {
-        free(subject_cache);
-        return TALLY_E_NO_MEMORY;
-    }
-    *ret_cache = subject_cache;
-    return TALLY_OK;
-}
-
-/* NULL is accepted */
-static void subject_cache_close(struct subject_cache *subject_cache)
-{
-    if (subject_cache == NULL) return;
-    arena_close(subject_cache->arena);
-    free(subject_cache);
-}
 
 /* Read a subject state from the store; a missing one is all zeros. */
 static enum tally_err load(struct store *store, struct bytes key,
@@ -163,49 +142,12 @@ static enum tally_err subject_cache_find(struct subject_cache *subject_cache,
     return TALLY_OK;
 }
 
-static void subject_cache_changed(struct subject_cache *subject_cache,
-                                  struct state_subject *subject_state, bool told)
+static void visit_entry(const struct entry *entry, state_visit *visit, void *context)
 {
-    struct entry *entry =
-        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
+    uint8_t value[SUBJECT_STATE_SIZE_MAX];
 
-    subject_state->found = true;
-    if (told && !entry->told) {
-        entry->told = true;
-        entry->next_told = subject_cache->told;
-        subject_cache->told = entry;
-    }
-    if (entry->changed) return;
-    entry->changed = true;
-    entry->next_changed = subject_cache->changed;
-    subject_cache->changed = entry;
-}
-
-/* Like state_written(), for subject states that changed with `told` set. */
-static void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit,
-                               void *context)
-{
-    for (struct entry *entry = subject_cache->told; entry != NULL; entry = entry->next_told) {
-        uint8_t value[SUBJECT_STATE_SIZE_MAX];
-
-        visit(context, bytes_of(entry->key, entry->key_size),
-              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
-        entry->told = false;
-    }
-    subject_cache->told = NULL;
-}
-
-/* Visit each subject state that changed since the last flush. */
-static void subject_cache_pending(const struct subject_cache *subject_cache, state_visit *visit,
-                                  void *context)
-{
-    for (const struct entry *entry = subject_cache->changed; entry != NULL;
-         entry = entry->next_changed) {
-        uint8_t value[SUBJECT_STATE_SIZE_MAX];
-
-        visit(context, bytes_of(entry->key, entry->key_size),
-              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
-    }
+    visit(context, bytes_of(entry->key, entry->key_size),
+          bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
 }
 
 /* Write the changed subject states with state_add(). Errors: TALLY_E_NO_MEMORY. */
@@ -273,7 +215,7 @@ struct ledger_state {
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
     size_t written_count, written_capacity;
     struct cached *cache;
-    struct subject_cache *subject_cache;
+    struct subject_cache subjects;
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
     void *observer;
@@ -337,7 +279,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
         answer_reads_open(&state->answer_reads) != TALLY_OK ||
-        subject_cache_open(&state->subject_cache) != TALLY_OK) {
+        arena_open(0, &state->subjects.arena) != TALLY_OK) {
         state_close(state);
         return TALLY_E_NO_MEMORY;
     }
@@ -388,7 +330,7 @@ void state_close(struct ledger_state *state)
 {
     if (state == NULL) return;
     arena_close(state->arena);
-    subject_cache_close(state->subject_cache);
+    arena_close(state->subjects.arena);
     answer_reads_close(state->answer_reads);
     free(state->puts);
     free(state->slots);
@@ -529,15 +471,8 @@ enum tally_err state_erase(struct ledger_state *state, enum store_family family,
 
 static enum tally_err note_written(struct ledger_state *state, size_t put)
 {
-    if (state->written_count == state->written_capacity) {
-        const size_t capacity =
-            state->written_capacity == 0 ? PUTS_FIRST : 2 * state->written_capacity;
-        uint32_t *written = realloc(state->written, capacity * sizeof *written);
-
-        if (written == NULL) return TALLY_E_NO_MEMORY;
-        state->written = written;
-        state->written_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(state->written, state->written_capacity, state->written_count + 1))
+        return TALLY_E_NO_MEMORY;
     state->written[state->written_count++] = (uint32_t)put;
     return TALLY_OK;
 }
@@ -616,14 +551,26 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
 enum tally_err state_subject(struct ledger_state *state, struct bytes key,
                              struct state_subject **ret_subject_state, struct tally_diag *diag)
 {
-    return subject_cache_find(state->subject_cache, state->store, key,
+    return subject_cache_find(&state->subjects, state->store, key,
                               hash_of(state, STORE_STATE, key), ret_subject_state, diag);
 }
 
 void state_subject_changed(struct ledger_state *state, struct state_subject *subject_state,
                            bool told)
 {
-    subject_cache_changed(state->subject_cache, subject_state, told);
+    struct entry *entry =
+        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
+
+    subject_state->found = true;
+    if (told && !entry->told) {
+        entry->told = true;
+        entry->next_told = state->subjects.told;
+        state->subjects.told = entry;
+    }
+    if (entry->changed) return;
+    entry->changed = true;
+    entry->next_changed = state->subjects.changed;
+    state->subjects.changed = entry;
 }
 
 void state_written(struct ledger_state *state, state_visit *visit, void *context)
@@ -634,7 +581,11 @@ void state_written(struct ledger_state *state, state_visit *visit, void *context
         visit(context, put->key, put->value);
     }
     state->written_count = 0;
-    subject_cache_told(state->subject_cache, visit, context);
+    for (struct entry *entry = state->subjects.told; entry != NULL; entry = entry->next_told) {
+        visit_entry(entry, visit, context);
+        entry->told = false;
+    }
+    state->subjects.told = NULL;
 }
 
 void state_pending(struct ledger_state *state, state_visit *visit, void *context)
@@ -646,7 +597,9 @@ void state_pending(struct ledger_state *state, state_visit *visit, void *context
 
 void state_pending_subjects(struct ledger_state *state, state_visit *visit, void *context)
 {
-    subject_cache_pending(state->subject_cache, visit, context);
+    for (const struct entry *entry = state->subjects.changed; entry != NULL;
+         entry = entry->next_changed)
+        visit_entry(entry, visit, context);
 }
 
 /* Order by family and key, because the store inserts faster next to the previous key. Each key
@@ -661,7 +614,7 @@ static int compare_puts(const void *a, const void *b)
 
 enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 {
-    enum tally_err err = subject_cache_put(state->subject_cache, state);
+    enum tally_err err = subject_cache_put(&state->subjects, state);
 
     if (err != TALLY_OK || state->puts_count == 0) return err;
     qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
@@ -669,7 +622,7 @@ enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
     err = store_put(state->store, state->puts, state->puts_count, diag);
     if (err != TALLY_OK) return err;
     answer_reads_flushed(state->answer_reads);
-    subject_cache_flushed(state->subject_cache);
+    subject_cache_flushed(&state->subjects);
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);
     arena_reset(state->arena, 0);

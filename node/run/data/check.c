@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -51,7 +52,7 @@ struct check {
     struct safety_file_data safety_file;
     struct node_keys keys;
     struct signer *signers;
-    size_t signers_count;
+    size_t signers_count, signers_capacity;
     struct tally_diag *diag;
 };
 
@@ -154,18 +155,16 @@ static enum tally_err check_genesis(struct check *check, struct bytes block)
 static enum tally_err add_signers(struct check *check, struct bytes encoded)
 {
     struct ledger_config *config = arena_zalloc(check->arena, 1, sizeof *config);
-    struct signer *more;
     enum tally_err err;
 
     if (config == NULL) return TALLY_E_NO_MEMORY;
     err = ledger_config_decode(encoded, check->arena, config, check->diag);
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? TALLY_OK : err; /* it is Void */
-    more =
-        realloc(check->signers, (check->signers_count + config->members_count) * sizeof *more);
-    if (more == NULL) return TALLY_E_NO_MEMORY;
-    check->signers = more;
+    if (!ARRAY_RESERVE(check->signers, check->signers_capacity,
+                       check->signers_count + config->members_count))
+        return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < config->members_count; i++) {
-        struct signer *signer = &more[check->signers_count++];
+        struct signer *signer = &check->signers[check->signers_count++];
 
         signer->id = config->members[i].id;
         memcpy(signer->key, config->members[i].peer_key, sizeof signer->key);

@@ -33,11 +33,10 @@ static bool is_by_recovery(const char *path)
     static const char key[] = "\nrecovery_size=";
     uint8_t *text = NULL;
     size_t size = 0;
-    bool found = false;
 
     if (file_read(path, HALT_FILE_MAX, &text, &size, NULL) != TALLY_OK) return false;
-    for (size_t at = 0; !found && at + strlen(key) <= size; at++)
-        found = memcmp(text + at, key, strlen(key)) == 0;
+    const bool found = memmem(text, size, key, strlen(key)) != NULL;
+
     free(text);
     return found;
 }

@@ -84,8 +84,7 @@ static enum tally_err check_address(const char *address, struct tally_diag *diag
 enum tally_err setup_write(const char *path, const char *name, const char *address,
                            const char *data, bool restricted, struct tally_diag *diag)
 {
-    const char *slash = strrchr(path, '/');
-    const char *file = slash == NULL ? path : slash + 1;
+    const char *file = text_last_segment(path);
     char key[DISK_PATH_MAX], stem[DISK_PATH_MAX], own[DISK_PATH_MAX + 8];
     char config[CONFIG_TEXT_SIZE + DISK_PATH_MAX];
     struct text text = text_begin(config, sizeof config);
@@ -217,7 +216,7 @@ static bool is_loopback(const char *url)
 {
     static const char prefix[] = "tls+tcp://127.";
 
-    if (url == NULL || strncmp(url, prefix, sizeof prefix - 1) != 0) return false;
+    if (url == NULL || !text_begins(url, prefix)) return false;
     const char *rest = url + sizeof prefix - 1;
 
     return rest[strspn(rest, "0123456789.:")] == '\0';

@@ -61,6 +61,16 @@ static enum tally_err checkpoint_size(struct bytes note, uint64_t *ret_size,
 
 /* ---- proofs against a checkpoint ------------------------------------------------------- */
 
+/* Add a record and the keys of its signers to a proof's extra data. */
+static void show_leaf(const struct ledger_leaf *leaf, struct proof_extra *extra)
+{
+    extra->record = leaf->record;
+    extra->public_keys_count = leaf->public_keys_count;
+    extra->public_keys = leaf->public_keys;
+    extra->batch_path_count = leaf->batch_path_count;
+    extra->batch_path = leaf->batch_path;
+}
+
 /* `shown` holds the proof's extra data other than the record. */
 static enum tally_err make_receipt(struct store *store, uint64_t index, struct bytes checkpoint,
                                    const struct proof_extra *shown, struct arena *arena,
@@ -86,11 +96,7 @@ static enum tally_err make_receipt(struct store *store, uint64_t index, struct b
         err = ledger_read_inclusion(store, index, size, leaf->nodes, path, &parts.path_count,
                                     diag);
     if (err != TALLY_OK) return err;
-    parts.extra.record = leaf->record;
-    parts.extra.public_keys_count = leaf->public_keys_count;
-    parts.extra.public_keys = leaf->public_keys;
-    parts.extra.batch_path_count = leaf->batch_path_count;
-    parts.extra.batch_path = leaf->batch_path;
+    show_leaf(leaf, &parts.extra);
     return receipt_format(&parts, arena, ret_proof);
 }
 
@@ -199,11 +205,8 @@ static enum tally_err read_extra(struct store *store, uint64_t index, struct are
     enum tally_err err = ledger_read_leaf(store, index, arena, &leaf, diag);
 
     if (err == TALLY_OK) err = ledger_leaf_signers(arena, &leaf);
-    *ret_extra = (struct proof_extra){.record = leaf.record,
-                                      .public_keys = leaf.public_keys,
-                                      .public_keys_count = leaf.public_keys_count,
-                                      .batch_path = leaf.batch_path,
-                                      .batch_path_count = leaf.batch_path_count};
+    *ret_extra = (struct proof_extra){.shown_count = 0};
+    show_leaf(&leaf, ret_extra);
     return err;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "run/jobs/jobs.h"
@@ -60,24 +61,16 @@ struct store_hard_state job_hard_state(struct store *store,
 /* Add the Config in a block; nothing when there is none. */
 static enum tally_err add_config(const struct store_block *block, struct arena *arena,
                                  struct node_config_block **configs, uint32_t *count,
-                                 uint32_t *capacity, struct tally_diag *diag)
+                                 struct tally_diag *diag)
 {
     struct block_header header;
-    struct bytes config;
     const enum tally_err err = block_header_decode(block->data, &header, diag);
 
     if (err != TALLY_OK || header.kind != BLOCK_CONFIG) return err;
-    if (*count == *capacity) {
-        const uint32_t more = 2 * *capacity + 8;
-        struct node_config_block *grown = arena_zalloc(arena, more, sizeof *grown);
+    const struct bytes config = arena_copy(arena, block_body(block->data));
 
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        if (*count > 0) memcpy(grown, *configs, *count * sizeof *grown);
-        *configs = grown;
-        *capacity = more;
-    }
-    config = arena_copy(arena, block_body(block->data));
-    if (config.data == NULL) return TALLY_E_NO_MEMORY;
+    *configs = arena_grow(arena, *configs, *count, sizeof **configs);
+    if (config.data == NULL || *configs == NULL) return TALLY_E_NO_MEMORY;
     (*configs)[(*count)++] =
         (struct node_config_block){.index = block->index, .config = config};
     return TALLY_OK;
@@ -89,7 +82,6 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
                                    struct node_start *start, struct tally_diag *diag)
 {
     struct node_config_block *configs = NULL;
-    uint32_t capacity = 0;
     enum tally_err err = TALLY_OK;
 
     for (uint64_t from = applied + 1; from <= store_last(store) && err == TALLY_OK;) {
@@ -98,8 +90,7 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
 
         err = store_read(store, from, SCAN_BLOCKS, SCAN_SIZE, &blocks, &count, diag);
         for (size_t i = 0; i < count && err == TALLY_OK; i++) {
-            err =
-                add_config(&blocks[i], arena, &configs, &start->configs_count, &capacity, diag);
+            err = add_config(&blocks[i], arena, &configs, &start->configs_count, diag);
         }
         free(blocks);
         from += count;
@@ -121,12 +112,10 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
         .size = ledger_size(ledger),
         .boundary = ledger_boundary(ledger),
     };
-    uint64_t from =
-        start.hard_state.commit > start.applied ? start.hard_state.commit : start.applied;
+    const uint64_t from = min_u64(max_u64(start.hard_state.commit, start.applied), last);
     struct store_value checkpoint = {0};
     enum tally_err err;
 
-    if (from > last) from = last;
     if (start.applied > last || from == 0)
         return fail(diag, TALLY_E_CORRUPT, "block %llu was applied, but the log ends at %llu",
                     (unsigned long long)start.applied, (unsigned long long)last);
@@ -326,7 +315,7 @@ enum tally_err job_salvage(struct store *from, struct store *to, struct tally_di
 {
     struct store_hard_state hard_state = store_hard_state(from);
     const uint64_t given = store_last(to); /* the genesis, and the history of a recovery */
-    const uint64_t commit = hard_state.commit > given ? hard_state.commit : given;
+    const uint64_t commit = max_u64(hard_state.commit, given);
     struct tally_hash previous;
     enum tally_err err = job_block_hash(to, given, &previous, diag);
 
@@ -347,7 +336,7 @@ enum tally_err job_salvage(struct store *from, struct store *to, struct tally_di
             if (!hash_equal(&header.previous, &previous)) break;
             block_hash(&header, &previous);
         }
-        hard_state.commit = commit < next + good - 1 ? commit : next + good - 1;
+        hard_state.commit = min_u64(commit, next + good - 1);
         const struct store_append append = {
             .hard_state = &hard_state, .blocks = blocks, .blocks_count = good};
 

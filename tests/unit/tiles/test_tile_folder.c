@@ -352,7 +352,8 @@ enum { STEPS = 60, STEP = 11, READERS = 3 };
 static void *read_newest(void *folder)
 {
     for (uint64_t size = 0; size < (uint64_t)STEPS * STEP;) {
-        size = tile_folder_wait(folder, TILE_LATEST, 0, 60 * 1000);
+        size = tile_folder_size(folder, TILE_LATEST);
+        if (size == 0) continue;
         check_bundle(folder, (size - 1) / TILES_WIDTH,
                      (uint32_t)((size - 1) % TILES_WIDTH) + 1);
     }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 
@@ -111,16 +112,9 @@ static enum tally_err copy_assertion(struct arena *arena, struct batch_signer *s
 enum tally_err audit_window_add(struct audit_window *window,
                                 const struct replay_signature *signature)
 {
-    if (window->signatures_count == window->signatures_capacity) {
-        const size_t capacity =
-            window->signatures_capacity == 0 ? 1024 : 2 * window->signatures_capacity;
-        struct replay_signature *grown =
-            realloc(window->signatures, capacity * sizeof *window->signatures);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        window->signatures = grown;
-        window->signatures_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(window->signatures, window->signatures_capacity,
+                       window->signatures_count + 1))
+        return TALLY_E_NO_MEMORY;
     struct replay_signature *added = &window->signatures[window->signatures_count];
     const struct bytes key = signature->signer.public_key;
 
@@ -155,13 +149,8 @@ enum tally_err audit_window_verify(struct audit_window *window, struct pool *poo
     const size_t count =
         (window->signatures_count + AUDIT_CHECK_SIGNATURES - 1) / AUDIT_CHECK_SIGNATURES;
 
-    if (count > window->checks_capacity) {
-        struct audit_check *grown = realloc(window->checks, count * sizeof *window->checks);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        window->checks = grown;
-        window->checks_capacity = count;
-    }
+    if (!ARRAY_RESERVE(window->checks, window->checks_capacity, count))
+        return TALLY_E_NO_MEMORY;
     window->checks_count = count;
     for (size_t i = 0; i < count; i++) {
         const size_t from = i * AUDIT_CHECK_SIGNATURES;

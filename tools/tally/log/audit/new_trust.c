@@ -162,14 +162,6 @@ enum tally_err former_members_write(const struct past_configs *past, struct byte
     return write_history(past, file, false, arena, ret_history, diag);
 }
 
-/* The same for a file that describes the last Config, and has no history yet. */
-static enum tally_err former_members_of_new(const struct past_configs *past, struct bytes file,
-                                            struct arena *arena, struct bytes *ret_history,
-                                            struct tally_diag *diag)
-{
-    return write_history(past, file, true, arena, ret_history, diag);
-}
-
 /* ---- new trust ------------------------------------------------------------------------- */
 
 static struct tally_diag *next_loss(struct new_trust *made)
@@ -272,8 +264,8 @@ enum tally_err new_trust_make(const struct new_trust_spec *spec, struct new_trus
     note_other_losses(spec, old, ret_made);
     trust_carry(text, old, ret_made->trust, &current);
     if (!current.bad)
-        err = former_members_of_new(spec->past, bytes_of(space, current.at), arena, &history,
-                                    diag);
+        err =
+            write_history(spec->past, bytes_of(space, current.at), true, arena, &history, diag);
     if (err != TALLY_OK) return err;
     bytes_put(&file, history.data, history.size);
     bytes_put(&file, space, current.at);

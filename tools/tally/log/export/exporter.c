@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/pool.h"
@@ -65,13 +66,8 @@ static enum tally_err add_to_bundle(struct exporter *exporter, struct bytes leaf
     const size_t size = exporter->bundle_size + tiles_leaf_size(leaf.size);
     struct bytes_writer writer;
 
-    if (size > exporter->bundle_capacity) {
-        uint8_t *grown = realloc(exporter->bundle, 2 * size);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        exporter->bundle = grown;
-        exporter->bundle_capacity = 2 * size;
-    }
+    if (!ARRAY_RESERVE(exporter->bundle, exporter->bundle_capacity, size))
+        return TALLY_E_NO_MEMORY;
     writer = bytes_writer(exporter->bundle, exporter->bundle_capacity);
     writer.at = exporter->bundle_size;
     tiles_bundle_put(&writer, leaf);

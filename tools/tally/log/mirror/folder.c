@@ -13,7 +13,6 @@
 
 #include "base/count.h"
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -98,7 +97,9 @@ static void tiles_prune_size(int folder, uint64_t size, uint64_t latest, uint64_
     }
 }
 
-/* `path` is "" or ends in a slash. The size of a path limits the depth. */
+/* Deletes all other partial files, and the temporary files of a killed process. It reads every
+ * directory, and nobody may be writing. `path` is "" or ends in a slash. The size of a path
+ * limits the depth. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static void prune_below(int folder, const char *path, uint64_t latest, uint64_t checkpoint)
 {
@@ -132,13 +133,6 @@ static void prune_below(int folder, const char *path, uint64_t latest, uint64_t 
     (void)closedir(open);
 }
 
-/* Deletes all other partial files, and the temporary files of a killed process. It reads every
- * directory, and nobody may be writing. */
-static void tiles_prune_all(int folder, uint64_t latest, uint64_t checkpoint)
-{
-    prune_below(folder, "", latest, checkpoint);
-}
-
 /* ---- folder ---------------------------------------------------------------------------- */
 
 const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
@@ -153,7 +147,6 @@ struct tile_folder {
      * while it changes `notes`, and a reader holds `reading` until its file is open. A file is
      * deleted only after the change, so a reader never looks for a deleted file. */
     pthread_mutex_t writing, reading;
-    pthread_cond_t changed;                     /* of `notes`, with `reading` */
     struct export_checkpoint notes[TILE_NOTES]; /* zeroed, or with a note from malloc() */
 };
 
@@ -195,7 +188,6 @@ static enum tally_err replace(struct tile_folder *folder, enum tile_note which,
     }
     (void)pthread_mutex_lock(&folder->reading);
     folder->notes[which] = copy;
-    (void)pthread_cond_broadcast(&folder->changed);
     (void)pthread_mutex_unlock(&folder->reading);
     tiles_prune_size(folder->fd, old.checkpoint.size, size_of(folder, TILE_LATEST),
                      size_of(folder, TILE_CHECKPOINT));
@@ -209,20 +201,6 @@ uint64_t tile_folder_size(struct tile_folder *folder, enum tile_note which)
     const uint64_t size = size_of(folder, which);
     (void)pthread_mutex_unlock(&folder->reading);
     return size;
-}
-
-uint64_t tile_folder_wait(struct tile_folder *folder, enum tile_note which, uint64_t size,
-                          uint64_t timeout_ms)
-{
-    const struct timespec until = clock_deadline(timeout_ms);
-
-    (void)pthread_mutex_lock(&folder->reading);
-    while (size_of(folder, which) <= size &&
-           pthread_cond_timedwait(&folder->changed, &folder->reading, &until) == 0)
-        continue;
-    const uint64_t now = size_of(folder, which);
-    (void)pthread_mutex_unlock(&folder->reading);
-    return now;
 }
 
 enum tally_err tile_folder_note(struct tile_folder *folder, enum tile_note which,
@@ -292,7 +270,6 @@ enum tally_err tile_folder_open(const char *directory, struct tile_folder **ret_
     folder->fd = -1;
     (void)pthread_mutex_init(&folder->writing, NULL);
     (void)pthread_mutex_init(&folder->reading, NULL);
-    clock_condition_init(&folder->changed);
     (void)snprintf(folder->directory, sizeof folder->directory, "%s", directory);
     enum tally_err err = export_dir_make(directory, diag);
     if (err == TALLY_OK) err = state_folder_lock(directory, NULL, &folder->fd, diag);
@@ -314,7 +291,6 @@ void tile_folder_close(struct tile_folder *folder)
     for (size_t i = 0; i < TILE_NOTES; i++) free((void *)folder->notes[i].note.data);
     (void)pthread_mutex_destroy(&folder->writing);
     (void)pthread_mutex_destroy(&folder->reading);
-    (void)pthread_cond_destroy(&folder->changed);
     free(folder);
 }
 
@@ -393,7 +369,7 @@ enum tally_err tile_folder_read(struct tile_folder *folder, int level, uint64_t 
 enum tally_err tile_folder_tidy(struct tile_folder *folder, struct tally_diag *diag)
 {
     (void)pthread_mutex_lock(&folder->writing);
-    tiles_prune_all(folder->fd, size_of(folder, TILE_LATEST), size_of(folder, TILE_CHECKPOINT));
+    prune_below(folder->fd, "", size_of(folder, TILE_LATEST), size_of(folder, TILE_CHECKPOINT));
     (void)pthread_mutex_unlock(&folder->writing);
     /* A directory may exist without being durable. */
     const enum tally_err err = export_dir_sync(folder->directory, diag);

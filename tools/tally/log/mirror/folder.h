@@ -55,9 +55,6 @@ TALLY_NODISCARD enum tally_err tile_folder_set_aside(struct tile_folder *folder,
 
 /* Returns the tree size of a note, or 0 if there is none yet. */
 uint64_t tile_folder_size(struct tile_folder *folder, enum tile_note which);
-/* Likewise, but first waits until it exceeds `size`, for at most `timeout_ms`. */
-uint64_t tile_folder_wait(struct tile_folder *folder, enum tile_note which, uint64_t size,
-                          uint64_t timeout_ms);
 /* Copies a note into the arena. Errors: TALLY_E_NOT_FOUND (none yet), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err tile_folder_note(struct tile_folder *folder,
                                                 enum tile_note which, struct arena *arena,

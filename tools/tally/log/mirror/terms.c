@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_inputs.h"
 
@@ -25,14 +26,7 @@ static void add(struct terms *terms, enum mirror_index index, const void *data, 
     const struct replay_item *item = terms->item;
     uint8_t *key = arena_alloc(terms->arena, size + 2);
 
-    if (key != NULL && terms->count == terms->capacity) {
-        const size_t capacity = 2 * terms->capacity + 1024;
-        struct term *grown = realloc(terms->items, capacity * sizeof *grown);
-
-        if (grown != NULL) terms->items = grown;
-        if (grown != NULL) terms->capacity = capacity;
-    }
-    if (key == NULL || terms->count == terms->capacity) {
+    if (key == NULL || !ARRAY_RESERVE(terms->items, terms->capacity, terms->count + 1)) {
         terms->no_memory = true;
         return;
     }

@@ -234,8 +234,6 @@ enum tally_err source_connect(const struct source *source, struct tally_client *
  * the server, a cache or the network is therefore a read error, and a fault that an audit finds
  * later is in the signed log. A reader belongs to one thread at a time. */
 
-struct source_remote;
-
 enum { ATTEMPTS = 3, PAUSE_MS = 100, RETRY_AFTER_MAX_S = 30 };
 
 struct source_remote {
