@@ -1,3 +1,10 @@
+/* A fixed table of connections, each of which goes from READING through HANDLING and
+ * WRITING, and then back or to LINGERING.
+ *
+ * A connection has one request at a time, and one timer for the deadline of its state. Input
+ * that follows a request stays in the buffer until the response is sent. The listener pauses
+ * while the table is full or the process has no free descriptor, so waiting clients stay in
+ * the kernel's queue and cost nothing. */
 #include "http_server/connections.h"
 
 #include <event2/buffer.h>
@@ -27,12 +34,12 @@
 #include "http_server/allocated.h"
 #include "http_server/message.h"
 
-/* ---- listener -------------------------------------------------------------------------- */
+/* ---- the listener ---------------------------------------------------------------------- */
 
 enum { HANDSHAKE_MS = 50, TCP_FLAGS_OFFSET = 13, TCP_SYN = 0x02 };
 
 /* The socket stays readable while the process is out of file descriptors. */
-static void on_error(struct evconnlistener *socket, void *argument)
+static void on_accept_error(struct evconnlistener *socket, void *argument)
 {
     (void)argument;
     (void)evconnlistener_disable(socket);
@@ -57,9 +64,7 @@ static void ignore_new_clients(struct evconnlistener *listener)
                      sizeof filter);
 }
 
-/* ---- writer ---------------------------------------------------------------------------- */
-
-/* Writes a response, with the headers that every response has, to a buffer. */
+/* ---- writing a response ---------------------------------------------------------------- */
 
 #define HTTP_RESPONSE_START "HTTP/1.1 "
 
@@ -143,8 +148,8 @@ static void put_header(struct evbuffer *to, const char *name, const char *value)
 
 /* Append the response to `to`, and take ownership of its body or file. Afterwards its `status`
  * and `size` describe what was written. */
-static void http_write_response(struct evbuffer *to, struct http_response *response,
-                                struct http_framing framing)
+static void write_response(struct evbuffer *to, struct http_response *response,
+                           struct http_framing framing)
 {
     struct evbuffer *body = allocated(evbuffer_new());
     char date[sizeof "Thu, 01 Jan 1970 00:00:00 GMT"];
@@ -179,7 +184,7 @@ static void http_write_response(struct evbuffer *to, struct http_response *respo
     evbuffer_free(body);
 }
 
-/* ---- connections ----------------------------------------------------------------------- */
+/* ---- one connection -------------------------------------------------------------------- */
 
 enum {
     LINGER_MS = 2000,
@@ -254,9 +259,9 @@ static void resume(struct http_connection *connection)
         bufferevent_trigger(connection->stream, EV_READ, BEV_TRIG_DEFER_CALLBACKS);
 }
 
-/* ---- memory -------------------------------------------------------------------------- */
+/* ---- memory ---------------------------------------------------------------------------- */
 
-static bool reserve(struct http_connection *connection)
+static bool reserve_body(struct http_connection *connection)
 {
     struct http_connections *all = connection->all;
     const size_t size = http_reader_state(connection->reader)->body_bound;
@@ -272,7 +277,7 @@ static bool has_room(struct http_connection *connection)
 {
     if (connection->waiting) return false;
     if (connection->received <= HTTP_SMALL_BODY || connection->reserved > 0 ||
-        reserve(connection))
+        reserve_body(connection))
         return true;
     connection->waiting = true;
     TAILQ_INSERT_TAIL(&connection->all->waiting, connection, link);
@@ -301,13 +306,13 @@ static void end_request(struct http_connection *connection)
     for (struct http_connection *other = TAILQ_FIRST(&all->waiting); other != NULL;
          other = next) {
         next = TAILQ_NEXT(other, link);
-        if (!reserve(other)) continue;
+        if (!reserve_body(other)) continue;
         stop_waiting(other);
         resume(other);
     }
 }
 
-/* ---- closing ------------------------------------------------------------------------- */
+/* ---- closing --------------------------------------------------------------------------- */
 
 static void free_place(struct http_connection *connection)
 {
@@ -318,7 +323,7 @@ static void free_place(struct http_connection *connection)
 }
 
 /* An unanswered request keeps its place until its owner has finished with it. */
-static void cut(struct http_connection *connection)
+static void disconnect(struct http_connection *connection)
 {
     bufferevent_free(connection->stream);
     ERR_clear_error();
@@ -361,7 +366,7 @@ static void discard(struct http_connection *connection)
     (void)evbuffer_drain(bufferevent_get_input(connection->stream), size);
     connection->received += size;
     if (connection->ended)
-        cut(connection);
+        disconnect(connection);
     else if (clock_monotonic_ms() < request_end_ms(connection))
         set_timer(connection, LINGER_MS);
 }
@@ -374,7 +379,7 @@ static void probe_client(struct http_connection *connection)
     struct pollfd socket = {.fd = bufferevent_getfd(connection->stream)};
 
     if (poll(&socket, 1, 0) > 0) { /* POLLERR or POLLHUP */
-        cut(connection);
+        disconnect(connection);
         return;
     }
     if (connection->started < strlen(HTTP_RESPONSE_START)) {
@@ -386,7 +391,7 @@ static void probe_client(struct http_connection *connection)
     set_timer(connection, ms < PROBE_MS_MAX ? ms : PROBE_MS_MAX);
 }
 
-/* ---- requests ------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------- */
 
 static void begin_reading(struct http_connection *connection)
 {
@@ -451,11 +456,11 @@ static void read_request(struct http_connection *connection)
         if (size > 0)
             connection->received = http_reader_state(connection->reader)->request.body.size;
         if (progress == HTTP_READ_ENDLESS) {
-            cut(connection);
+            disconnect(connection);
         } else if (progress != HTTP_READ_MORE) {
             (connection->job == NULL ? pass_head : pass_request)(connection);
         } else if (input_size(connection) == size) {
-            if (connection->ended) cut(connection);
+            if (connection->ended) disconnect(connection);
             return;
         }
     }
@@ -473,7 +478,7 @@ void http_connection_respond(struct http_connection *connection, struct http_res
     connection->state = WRITING;
     connection->last = !connection->complete || !reading->keep_alive || all->stopping ||
                        all->options->embedded;
-    http_write_response(
+    write_response(
         bufferevent_get_output(connection->stream), response,
         (struct http_framing){.head_only = strcmp(reading->request.method, "HEAD") == 0,
                               .last = connection->last,
@@ -487,7 +492,7 @@ void http_connection_release(struct http_connection *connection)
     (connection->stream == NULL ? free_place : end_request)(connection);
 }
 
-/* ---- libevent's callbacks ------------------------------------------------------------ */
+/* ---- libevent's callbacks -------------------------------------------------------------- */
 
 /* Reading continues during a request, to notice when the client leaves. A high watermark cannot
  * limit it: libevent 2.1.12 spins while a buffer is at that mark. */
@@ -518,7 +523,7 @@ static void on_event(struct bufferevent *stream, short what, void *argument)
 
     if ((what & (BEV_EVENT_EOF | BEV_EVENT_ERROR)) == 0) return;
     if ((what & (BEV_EVENT_ERROR | BEV_EVENT_WRITING)) != 0) {
-        cut(connection);
+        disconnect(connection);
         return;
     }
     connection->ended = true;
@@ -541,7 +546,7 @@ static void on_timer(evutil_socket_t fd, short what, void *argument)
              (connection->reader != NULL || input_size(connection) > 0))
         set_timer(connection, end_ms - now_ms);
     else
-        cut(connection);
+        disconnect(connection);
 }
 
 static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
@@ -570,7 +575,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
     begin_reading(connection);
 }
 
-/* ---- the table ----------------------------------------------------------------------- */
+/* ---- the table ------------------------------------------------------------------------- */
 
 struct http_connections *http_connections_open(struct event_base *base, int listener,
                                                const struct http_server_options *options,
@@ -591,7 +596,7 @@ struct http_connections *http_connections_open(struct event_base *base, int list
     }
     all->listener = allocated(evconnlistener_new(
         base, on_accept, all, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, listener));
-    evconnlistener_set_error_cb(all->listener, on_error);
+    evconnlistener_set_error_cb(all->listener, on_accept_error);
     return all;
 }
 
@@ -631,7 +636,7 @@ void http_connections_cut(struct http_connections *all)
 {
     close_listener(all);
     for (size_t i = 0; i < all->options->connections; i++)
-        if (all->table[i].stream != NULL) cut(&all->table[i]);
+        if (all->table[i].stream != NULL) disconnect(&all->table[i]);
 }
 
 void http_connections_close(struct http_connections *all)

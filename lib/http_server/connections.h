@@ -60,7 +60,8 @@ void http_connections_close(struct http_connections *all);
 
 /* Read the body, of at most `limit` bytes, and then call `on_request` with `job`. */
 void http_connection_accept(struct http_connection *connection, void *job, size_t limit);
-/* Send the response as http_write_response() does, or free it if the client has left. */
+/* Send the response, or free it if the client has left. This takes its body or file, and
+ * afterwards its `status` and `size` describe what was sent. */
 void http_connection_respond(struct http_connection *connection,
                              struct http_response *response);
 /* Then end the request's validity. */

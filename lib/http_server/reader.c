@@ -1,3 +1,9 @@
+/* llhttp finds the parts of a request, and pauses after its head and after its body. The
+ * head is copied into one buffer of fixed size, and is converted only when it is complete.
+ *
+ * Every byte outside the body also passes check_framing(), so that no version of llhttp
+ * accepts a line end that a proxy could read differently. The first refusal is kept. No byte
+ * of the body is stored before the caller has set its limit. */
 #include "http_server/reader.h"
 
 #include <event2/buffer.h>
@@ -13,9 +19,7 @@
 #include "http_server/allocated.h"
 #include "wire/http/url.h"
 
-/* ---- head ------------------------------------------------------------------------------ */
-
-/* Converts the URL and the headers of a parsed request, and checks their limits. */
+/* ---- the URL and the headers ----------------------------------------------------------- */
 
 static struct http_fields split_fields(struct arena *arena, char *name, const char *end)
 {
@@ -68,7 +72,7 @@ static bool is_ambiguous(const struct http_request *request)
     return length != NULL && !consists_of(length, "0123456789");
 }
 
-static const char *decode(struct arena *arena, const char *text, bool plus_is_space)
+static const char *percent_decode(struct arena *arena, const char *text, bool plus_is_space)
 {
     char *decoded = allocated(evhttp_uridecode(text, plus_is_space, NULL));
     const char *copy = allocated(arena_strdup(arena, decoded));
@@ -87,8 +91,9 @@ static struct http_fields copy_query(struct arena *arena, const char *query)
         if (value[0] == '\0') continue;
         const char *name = strsep(&value, "=");
         items = allocated(arena_grow(arena, items, count, sizeof *items));
-        items[count++] = (struct http_field){decode(arena, name, true),
-                                             value == NULL ? "" : decode(arena, value, true)};
+        items[count++] =
+            (struct http_field){percent_decode(arena, name, true),
+                                value == NULL ? "" : percent_decode(arena, value, true)};
     }
     return (struct http_fields){items, count};
 }
@@ -97,12 +102,12 @@ static bool copy_url(char *url, struct arena *arena, struct http_request *reques
 {
     if (url[0] != '/' || url[1] == '/' || strstr(url, "%00") != NULL) return false;
     url[strcspn(url, "#")] = '\0';
-    request->path = decode(arena, strsep(&url, "?"), false);
+    request->path = percent_decode(arena, strsep(&url, "?"), false);
     request->query = copy_query(arena, url);
     return true;
 }
 
-/* ---- reader ---------------------------------------------------------------------------- */
+/* ---- limits and refusals --------------------------------------------------------------- */
 
 enum {
     SLICE_SIZE = 16 * 1024,
@@ -128,24 +133,24 @@ struct http_reader {
 static const struct http_refusal malformed = {
     400, "the request is not valid HTTP/1.1, or the length of its body is ambiguous"};
 
-static int refuse(struct http_reader *reader, struct http_refusal refusal)
+static int set_refusal(struct http_reader *reader, struct http_refusal refusal)
 {
     if (reader->state.refusal.status == 0) reader->state.refusal = refusal;
     return -1;
 }
 
-static int refuse_size(struct http_reader *reader)
+static int refuse_body_size(struct http_reader *reader)
 {
     (void)snprintf(reader->too_large, sizeof reader->too_large,
                    "the body is longer than the limit of %zu bytes", reader->limit);
-    return refuse(reader, (struct http_refusal){413, reader->too_large});
+    return set_refusal(reader, (struct http_refusal){413, reader->too_large});
 }
 
 static int refuse_head_size(struct http_reader *reader, unsigned status)
 {
     (void)snprintf(reader->too_large, sizeof reader->too_large,
                    "the request headers are longer than %zu KiB", reader->head_max / 1024);
-    return refuse(reader, (struct http_refusal){status, reader->too_large});
+    return set_refusal(reader, (struct http_refusal){status, reader->too_large});
 }
 
 /* Set the request's path, query, headers and host, which borrow the reader's texts. */
@@ -161,15 +166,17 @@ static int convert_head(struct http_reader *reader)
     if (reader->texts_size - 1 + 2 * request->headers.count > reader->head_max)
         return refuse_head_size(reader, 431);
     if (url_size > reader->url_max)
-        return refuse(reader, (struct http_refusal){414, "the URL is longer than 2047 bytes"});
+        return set_refusal(reader,
+                           (struct http_refusal){414, "the URL is longer than 2047 bytes"});
     if (is_ambiguous(request))
-        return refuse(reader, (struct http_refusal){
-                                  400, "the request has a malformed or repeated header, or "
+        return set_refusal(
+            reader,
+            (struct http_refusal){400, "the request has a malformed or repeated header, or "
                                        "the length of its body is ambiguous"});
     if (!copy_url(url, arena, request))
-        return refuse(reader,
-                      (struct http_refusal){400, "the URL is malformed; use the form "
-                                                 "/PATH?NAME=VALUE&NAME=VALUE, without %00"});
+        return set_refusal(
+            reader, (struct http_refusal){400, "the URL is malformed; use the form "
+                                               "/PATH?NAME=VALUE&NAME=VALUE, without %00"});
     const char *authority = http_header(request, "Host");
     http_host(authority == NULL ? "" : authority, host);
     request->host = allocated(arena_strdup(arena, host));
@@ -185,14 +192,14 @@ static int check_framing(struct http_reader *reader, const char *end)
 
         if ((reader->previous == '\r') != (byte == '\n') || byte == '\0' ||
             (reader->previous == '\n' && (byte == ' ' || byte == '\t')))
-            return refuse(reader, malformed);
+            return set_refusal(reader, malformed);
         reader->previous = byte;
         reader->framing_size++;
     }
     return 0;
 }
 
-/* ---- llhttp's callbacks -------------------------------------------------------------- */
+/* ---- llhttp's callbacks ---------------------------------------------------------------- */
 
 static int on_text(llhttp_t *parser, const char *text, size_t size)
 {
@@ -215,9 +222,9 @@ static int on_body(llhttp_t *parser, const char *data, size_t size)
     struct http_reader *reader = parser->data;
 
     if (check_framing(reader, data) != 0) return -1;
-    if (reader->previous != '\n') return refuse(reader, malformed);
+    if (reader->previous != '\n') return set_refusal(reader, malformed);
     reader->checked = data + size;
-    if (size > reader->limit - reader->state.request.body.size) return refuse_size(reader);
+    if (size > reader->limit - reader->state.request.body.size) return refuse_body_size(reader);
     ALLOCATED(evbuffer_add(reader->body, data, size) == 0);
     reader->state.request.body.size += size;
     return 0;
@@ -241,7 +248,7 @@ static const llhttp_settings_t callbacks = {
     .on_message_complete = on_end,
 };
 
-/* ---- reading ------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 static bool is_standard(const char *method)
 {
@@ -255,7 +262,7 @@ static bool is_standard(const char *method)
 
 /* llhttp refuses a method that it does not know, but a handler answers it with status 405. The
  * parser therefore gets an ordinary method in its place. Returns false to wait for input. */
-static bool begin(struct http_reader *reader, struct evbuffer *input)
+static bool check_method(struct http_reader *reader, struct evbuffer *input)
 {
     char method[METHOD_SIZE] = "";
     const ev_ssize_t available = evbuffer_copyout(input, method, sizeof method - 1);
@@ -285,13 +292,14 @@ static enum http_progress end_head(struct http_reader *reader)
     (void)convert_head(reader);
     if (llhttp_get_http_major(parser) != 1 || reader->previous != '\n' || (chunked && old) ||
         chunked != (http_header(request, "Transfer-Encoding") != NULL))
-        (void)refuse(reader, malformed);
+        (void)set_refusal(reader, malformed);
     request->has_body = chunked || parser->content_length > 0;
     state->keep_alive = llhttp_should_keep_alive(parser) != 0;
     const char *expect = http_header(request, "Expect");
     state->expects_continue = expect != NULL && request->has_body && !old;
     if (state->expects_continue && strcasecmp(expect, "100-continue") != 0)
-        (void)refuse(reader, (struct http_refusal){417, "Expect can only be 100-continue"});
+        (void)set_refusal(reader,
+                          (struct http_refusal){417, "Expect can only be 100-continue"});
     return state->refusal.status == 0 ? HTTP_READ_HEAD : HTTP_READ_REFUSED;
 }
 
@@ -305,7 +313,7 @@ static enum http_progress end_body(struct http_reader *reader)
 
 enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer *input)
 {
-    if (evbuffer_get_length(input) == 0 || (!reader->begun && !begin(reader, input)))
+    if (evbuffer_get_length(input) == 0 || (!reader->begun && !check_method(reader, input)))
         return HTTP_READ_MORE;
     const size_t length = evbuffer_get_length(input);
     const size_t size = length < SLICE_SIZE ? length : SLICE_SIZE;
@@ -314,7 +322,7 @@ enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer 
     reader->checked = data;
     const llhttp_errno_t result = llhttp_execute(&reader->parser, data, size);
     if (result != HPE_OK && result != HPE_PAUSED) {
-        (void)refuse(reader, malformed);
+        (void)set_refusal(reader, malformed);
         return HTTP_READ_REFUSED;
     }
     const char *end = result == HPE_OK ? data + size : llhttp_get_error_pos(&reader->parser);
@@ -336,7 +344,7 @@ bool http_reader_allow(struct http_reader *reader, size_t limit)
     const bool chunked = (reader->parser.flags & F_CHUNKED) != 0;
 
     reader->limit = limit;
-    if (!chunked && reader->parser.content_length > limit) return refuse_size(reader) == 0;
+    if (!chunked && reader->parser.content_length > limit) return refuse_body_size(reader) == 0;
     reader->state.body_bound = chunked ? limit : (size_t)reader->parser.content_length;
     reader->body = allocated(evbuffer_new());
     llhttp_resume(&reader->parser);

@@ -1,3 +1,10 @@
+/* Each request is a job. The server's thread reads it, a worker handles it, and the server's
+ * thread sends the response.
+ *
+ * A job has one owner at a time, as its stage says, and returns from other threads only
+ * through the queue `done`. A connection has at most one job, and keeps its place until that
+ * job is finished, even if the client has left. `done` therefore never overflows. A wake
+ * that arrives while a handler runs is not lost, because a job remembers the count of wakes. */
 #include "http_server/server.h"
 
 #include <errno.h>
@@ -78,9 +85,9 @@ struct http_server {
     bool closed;
 };
 
-/* ---- jobs ---------------------------------------------------------------------------- */
+/* ---- workers, and jobs that wait ------------------------------------------------------- */
 
-static void complete(struct job *job)
+static void hand_back(struct job *job)
 {
     const struct http_server *server = job->server;
     const bool queued = queue_push(server->done, job);
@@ -105,7 +112,7 @@ void http_answer(const struct http_request *request, struct http_response respon
     struct job *job = job_of(request);
 
     job->response = response;
-    if (--job->holders == 0) complete(job);
+    if (--job->holders == 0) hand_back(job);
 }
 
 /* Wait for the next job. Returns NULL when the worker must end. */
@@ -123,7 +130,7 @@ static struct job *next_job(struct http_server *server)
     return job;
 }
 
-static void *work(void *argument)
+static void *worker_main(void *argument)
 {
     struct http_server *server = argument;
     const unsigned number = server->started++;
@@ -138,7 +145,7 @@ static void *work(void *argument)
             http_response_free(&response);
         else
             job->response = response;
-        if (!job->deferred || --job->holders == 0) complete(job);
+        if (!job->deferred || --job->holders == 0) hand_back(job);
     }
     return NULL;
 }
@@ -182,7 +189,7 @@ static void dispatch(struct job *job)
     (void)pthread_cond_signal(&server->changed);
 }
 
-static void finish(struct job *job)
+static void send_response(struct job *job)
 {
     struct http_server *server = job->server;
     const struct http_server_options *options = &server->options;
@@ -208,7 +215,7 @@ static void on_left(void *argument)
 
     job->abandoned = true;
     if (job->stage == ASLEEP) TAILQ_REMOVE(&server->asleep, job, link);
-    if (job->stage != WORKING || withdraw(job)) finish(job);
+    if (job->stage != WORKING || withdraw(job)) send_response(job);
 }
 
 static void on_wait_end(evutil_socket_t fd, short what, void *argument)
@@ -268,7 +275,7 @@ static void on_signal(evutil_socket_t fd, short what, void *argument)
         if (job->response.park_ms > 0 && !job->request.expired && !job->abandoned)
             park(job);
         else
-            finish(job);
+            send_response(job);
     }
     for (job = TAILQ_FIRST(&server->asleep); job != NULL; job = next) {
         next = TAILQ_NEXT(job, link);
@@ -288,10 +295,10 @@ void http_server_stop(struct http_server *server)
     (void)eventfd_write(server->signal, 1);
 }
 
-/* ---- new requests -------------------------------------------------------------------- */
+/* ---- new requests ---------------------------------------------------------------------- */
 
-static struct http_response refuse(const struct http_server *server,
-                                   struct http_refusal refusal)
+static struct http_response format_refusal(const struct http_server *server,
+                                           struct http_refusal refusal)
 {
     char line[LINE_SIZE];
 
@@ -328,7 +335,7 @@ static bool answer_head(struct job *job, struct http_refusal refusal)
         refusal = (struct http_refusal){403, http_site_admit(&server->site, &job->request)};
     }
     if (refusal.text != NULL) {
-        job->response = refuse(server, refusal);
+        job->response = format_refusal(server, refusal);
         return true;
     }
     log_user(server, &job->request);
@@ -356,7 +363,7 @@ static void on_head(void *context, struct http_connection *connection,
     job->request.abandoned = &job->abandoned;
     server->jobs++;
     if (answer_head(job, reading->refusal)) {
-        finish(job);
+        send_response(job);
         return;
     }
     job->response = (struct http_response){0};
@@ -372,15 +379,15 @@ static void on_request(void *argument, const struct http_reading *reading)
     struct job *job = argument;
 
     if (reading->refusal.status != 0) {
-        job->response = refuse(job->server, reading->refusal);
-        finish(job);
+        job->response = format_refusal(job->server, reading->refusal);
+        send_response(job);
         return;
     }
     job->request.body = reading->request.body;
     dispatch(job);
 }
 
-/* ---- the server ---------------------------------------------------------------------- */
+/* ---- the server ------------------------------------------------------------------------ */
 
 static void on_tick(evutil_socket_t fd, short what, void *argument)
 {
@@ -466,7 +473,8 @@ static enum tally_err start(struct http_server *server, const struct address *ad
         (struct http_connection_calls){on_head, on_request, on_left, server});
     server->workers = allocated(calloc(options->workers + 1, sizeof *server->workers));
     for (; server->workers_count < options->workers; server->workers_count++)
-        if (pthread_create(&server->workers[server->workers_count], NULL, work, server) != 0)
+        if (pthread_create(&server->workers[server->workers_count], NULL, worker_main,
+                           server) != 0)
             return TALLY_E_NO_MEMORY;
     return TALLY_OK;
 }

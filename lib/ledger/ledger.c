@@ -1,3 +1,11 @@
+/* Applies blocks: each becomes records, which extend the Merkle tree, and changes of the
+ * state.
+ *
+ * The records depend only on the blocks, so every member derives the same ones. A committed
+ * block is never rejected for its body: what is invalid becomes a Void record. A flush
+ * writes the changes and the applied index in one put, so after a crash the store is at the
+ * end of some block, and apply continues from there. Only the feature level is written
+ * earlier. */
 #include "ledger/ledger.h"
 
 #include <inttypes.h>
@@ -15,14 +23,15 @@
 #include "ledger/read/read.h"
 #include "ledger/state_tree/update.h"
 
-/* ---- level ----------------------------------------------------------------------------- */
+/* ---- the feature level ----------------------------------------------------------------- */
 
 /* Stores and checks the feature level that a program must support (formats/event/level.h), in
  * META "level". */
 
 /* Adopt the level and check that this program supports it. The store may then use the block
  * formats that all programs for that level can read. */
-static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
+static enum tally_err adopt_level(struct ledger *ledger, uint32_t level,
+                                  struct tally_diag *diag)
 {
     ledger->level = level;
     if (level >= LEVEL_STATUS_PROOFS) store_new_forms(ledger->store);
@@ -45,7 +54,7 @@ enum tally_err level_need(struct ledger *ledger, uint32_t level, struct tally_di
 
     bytes_put_u32(&writer, level);
     err = store_put(ledger->store, &put, 1, diag);
-    return err == TALLY_OK ? take_level(ledger, level, diag) : err;
+    return err == TALLY_OK ? adopt_level(ledger, level, diag) : err;
 }
 
 enum tally_err ledger_read_level(struct store *store, uint32_t *ret_level,
@@ -67,11 +76,9 @@ uint32_t ledger_level(const struct ledger *ledger)
     return ledger->level;
 }
 
-/* ---- ledger ---------------------------------------------------------------------------- */
+/* ---- leaves ---------------------------------------------------------------------------- */
 
 enum { VOID_BLOCK_MALFORMED = 1, VOID_HEAD_SIZE = 64 };
-
-/* ---- leaves ---- */
 
 enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t *locator,
                                size_t size)
@@ -133,7 +140,7 @@ enum tally_err ledger_add_void(struct apply *apply, uint8_t reason, struct bytes
     return ledger_add_record(apply->ledger, &record);
 }
 
-/* ---- blocks ---- */
+/* ---- blocks ---------------------------------------------------------------------------- */
 
 static enum tally_err apply_term_start(struct apply *apply)
 {
@@ -258,9 +265,11 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
     return TALLY_OK;
 }
 
+/* ---- flushing -------------------------------------------------------------------------- */
+
 enum { KEPT_SIZE = 4 + 8 };
 
-/* ledger_renew.c: record with each flush that this version of the program derived the data up
+/* Record with each flush that this version of the program derived the data up
  * to the applied index. */
 static enum tally_err renew_record_progress(struct ledger *ledger)
 {
@@ -302,6 +311,8 @@ enum tally_err ledger_write_now(struct ledger *ledger, struct tally_diag *diag)
     keeper_flushed(ledger->keeper, ledger->state_tree);
     return TALLY_OK;
 }
+
+/* ---- queries --------------------------------------------------------------------------- */
 
 uint64_t ledger_applied(const struct ledger *ledger)
 {
@@ -356,7 +367,7 @@ struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag)
     return &ledger->govern;
 }
 
-/* ---- open, close, create ---- */
+/* ---- opening, closing and creating ----------------------------------------------------- */
 
 void ledger_close(struct ledger *ledger)
 {
@@ -416,7 +427,7 @@ static enum tally_err restore(struct ledger *ledger, const struct merkle_frontie
     err = ledger_read_identity(ledger->store, ledger->scratch, &identity, diag);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT;
     if (err == TALLY_OK) err = ledger_read_level(ledger->store, &level, diag);
-    if (err == TALLY_OK) err = take_level(ledger, level, diag);
+    if (err == TALLY_OK) err = adopt_level(ledger, level, diag);
     if (err != TALLY_OK) return err;
     ledger->govern.ledger_id = identity.ledger_id;
     ledger->flushed = ledger->applied.block;
@@ -462,8 +473,8 @@ enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier 
 }
 
 /* Apply block 1 of a store in which nothing was applied, and flush. */
-static enum tally_err ledger_apply_first(struct store *store, struct bytes block,
-                                         struct tally_diag *diag)
+static enum tally_err apply_first(struct store *store, struct bytes block,
+                                  struct tally_diag *diag)
 {
     struct ledger_block_result result;
     struct ledger *ledger = NULL;
@@ -489,7 +500,7 @@ static enum tally_err create_block(struct store *store, struct bytes data,
     if (store_last(store) != 0)
         return fail(diag, TALLY_E_CONFLICT, "the database already contains a ledger");
     err = store_append(store, &append, diag);
-    if (err == TALLY_OK) err = ledger_apply_first(store, data, diag);
+    if (err == TALLY_OK) err = apply_first(store, data, diag);
     /* Sync again to make the applied state durable. Otherwise a power failure could leave a log
      * without the ledger's identity. */
     return err == TALLY_OK ? store_append(store, &sync, diag) : err;
@@ -509,8 +520,8 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
     return create_block(store, block, diag);
 }
 
-static enum tally_err create(struct store *store, struct bytes genesis_file,
-                             struct arena *arena, struct tally_diag *diag)
+static enum tally_err create_from_file(struct store *store, struct bytes genesis_file,
+                                       struct arena *arena, struct tally_diag *diag)
 {
     struct genesis *genesis = arena_alloc(arena, sizeof *genesis);
     struct tally_hash ledger_id;
@@ -532,7 +543,7 @@ enum tally_err ledger_create(struct store *store, struct bytes genesis_file,
     enum tally_err err;
 
     err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = create(store, genesis_file, arena, diag);
+    if (err == TALLY_OK) err = create_from_file(store, genesis_file, arena, diag);
     arena_close(arena);
     return err;
 }
@@ -543,7 +554,8 @@ enum tally_err ledger_create(struct store *store, struct bytes genesis_file,
 
 /* Check that every block was applied by a program that derives as much data as this one. An
  * older program that ran in between leaves a marker with a different version or block. */
-static enum tally_err all_kept(struct store *store, bool *ret_all, struct tally_diag *diag)
+static enum tally_err is_derived_fully(struct store *store, bool *ret_all,
+                                       struct tally_diag *diag)
 {
     struct applied applied;
     struct store_value value;
@@ -565,13 +577,14 @@ enum tally_err ledger_renew(struct store *store, bool *ret_renewed, struct tally
     struct store_block *first = NULL;
     size_t count = 0;
     bool all = true;
-    enum tally_err err = store_last(store) == 0 ? TALLY_OK : all_kept(store, &all, diag);
+    enum tally_err err =
+        store_last(store) == 0 ? TALLY_OK : is_derived_fully(store, &all, diag);
 
     *ret_renewed = err == TALLY_OK && !all;
     if (!*ret_renewed) return err;
     err = store_read(store, 1, 1, 1, &first, &count, diag);
     if (err == TALLY_OK) err = store_clear(store, diag);
-    if (err == TALLY_OK) err = ledger_apply_first(store, first[0].data, diag);
+    if (err == TALLY_OK) err = apply_first(store, first[0].data, diag);
     free(first);
     return err;
 }

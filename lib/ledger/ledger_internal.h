@@ -79,7 +79,7 @@ TALLY_NODISCARD enum tally_err ledger_add_boundary(struct ledger *ledger, uint64
 /* Add a record that is not an event. This function fills in its index and time. */
 TALLY_NODISCARD enum tally_err ledger_add_record(struct ledger *ledger, struct record *record);
 
-/* ledger_level.c: mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this
+/* Mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this
  * program does not support it. */
 TALLY_NODISCARD enum tally_err level_need(struct ledger *ledger, uint32_t level,
                                           struct tally_diag *diag);

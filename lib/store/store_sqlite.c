@@ -1,5 +1,12 @@
 /* One table holds everything. A row's key is a byte for the family, or for the block log,
- * followed by the store's key. */
+ * followed by the store's key. A writer always has a transaction open. After an error SQLite
+ * may have rolled it back, so the store refuses all further statements, and nothing partial
+ * is committed.
+ *
+ * SQLite does not detect most damage to a page, and a damaged B-tree page can hide a key. A
+ * VFS therefore stores a checksum of each page and its position in the reserved bytes at the
+ * page's end. A read of a damaged, misplaced or missing page fails with SQLITE_IOERR_DATA.
+ * The write-ahead log has SQLite's own checksums and passes through unchanged. */
 #include "store/store_sqlite.h"
 
 #include <inttypes.h>
@@ -18,7 +25,7 @@
 #include "crypto/hash.h"
 #include "store/store_internal.h"
 
-/* ---- checksums ------------------------------------------------------------------------- */
+/* ---- the VFS that checks pages --------------------------------------------------------- */
 
 enum {
     CONTENT_SIZE = CHECKSUMS_PAGE_SIZE - CHECKSUMS_RESERVED_SIZE,
@@ -64,7 +71,7 @@ static int write_checked(sqlite3_file *file, const void *from, int size, sqlite3
     return inner(file)->pMethods->xWrite(inner(file), page, size, at);
 }
 
-/* ---- the other methods only forward the call ---- */
+/* The other methods only forward the call. */
 
 static int close_file(sqlite3_file *file)
 {
@@ -192,9 +199,7 @@ static const char *checksums_vfs(void)
     return vfs.zName;
 }
 
-/* State shared by the files that implement the SQLite store.
- *   store_sqlite.c       reads and writes
- *   store_sqlite_open.c  the SQL, opening, commits and marks */
+/* ---- statements ------------------------------------------------------------------------ */
 
 /* Parameter 1 is a key, 2 a value or the end of a range, and 3 the store's `mark`. A result
  * whose value is NULL counts as absent. */
@@ -227,14 +232,12 @@ struct store_sqlite {
     bool failed; /* SQLite may have rolled the transaction back, so nothing more is done */
 };
 
-/* ---- store sqlite ---------------------------------------------------------------------- */
-
 struct row_key {
     uint8_t data[1 + STORE_KEY_SIZE_MAX + 1];
     int size;
 };
 
-static struct store_sqlite *store_sqlite_lock(struct store *store)
+static struct store_sqlite *lock_store(struct store *store)
 {
     struct store_sqlite *self = (struct store_sqlite *)store;
 
@@ -243,8 +246,7 @@ static struct store_sqlite *store_sqlite_lock(struct store *store)
 }
 
 /* Unlock the store, and translate SQLite's result code. */
-static enum tally_err store_sqlite_finish(struct store_sqlite *self, int code,
-                                          struct tally_diag *diag)
+static enum tally_err unlock_with(struct store_sqlite *self, int code, struct tally_diag *diag)
 {
     const int kind = code & 0xff;
     enum tally_err err = TALLY_E_IO;
@@ -274,7 +276,7 @@ static int step(const struct store_sqlite *self, sqlite3_stmt *statement)
 }
 
 /* Returns SQLite's result code. */
-static int store_sqlite_execute(const struct store_sqlite *self, const char *sql)
+static int execute(const struct store_sqlite *self, const char *sql)
 {
     return self->failed ? SQLITE_ABORT : sqlite3_exec(self->db, sql, NULL, NULL, NULL);
 }
@@ -305,7 +307,7 @@ static bool column(sqlite3_stmt *statement, int position, struct bytes *ret_byte
     return true;
 }
 
-/* ---- rows ---- */
+/* ---- rows ------------------------------------------------------------------------------ */
 
 /* A statement without that parameter ignores it. */
 static void bind_mark(const struct store_sqlite *self, sqlite3_stmt *statement)
@@ -347,18 +349,18 @@ static int put_row(const struct store_sqlite *self, int family, const struct sto
 static enum tally_err put_rows(struct store *store, const struct store_put *puts,
                                size_t puts_count, struct tally_diag *diag)
 {
-    struct store_sqlite *self = store_sqlite_lock(store);
+    struct store_sqlite *self = lock_store(store);
     int code = SQLITE_OK;
 
     for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++)
         code = put_row(self, (int)puts[i].family, &puts[i]);
-    return store_sqlite_finish(self, code, diag);
+    return unlock_with(self, code, diag);
 }
 
 static enum tally_err get_row(struct store *store, enum store_family family, struct bytes key,
                               struct store_value *ret_value, struct tally_diag *diag)
 {
-    struct store_sqlite *self = store_sqlite_lock(store);
+    struct store_sqlite *self = lock_store(store);
     sqlite3_stmt *get = self->statements[ROW_GET];
     struct row_key row_key;
     struct bytes value;
@@ -372,7 +374,7 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
         (!column(get, 0, &value) || store_value_copy(value, ret_value) != TALLY_OK))
         code = SQLITE_NOMEM;
     (void)sqlite3_reset(get);
-    const enum tally_err err = store_sqlite_finish(self, code, diag);
+    const enum tally_err err = unlock_with(self, code, diag);
 
     return code == SQLITE_DONE ? TALLY_E_NOT_FOUND : err;
 }
@@ -382,13 +384,13 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
                                  struct bytes prefix, struct bytes start, store_visit *visit,
                                  void *context, struct tally_diag *diag)
 {
-    struct store_sqlite *self = store_sqlite_lock(store);
+    struct store_sqlite *self = lock_store(store);
     sqlite3_stmt *statement = NULL;
     struct row_key first, end;
     struct bytes key, value;
     int code = sqlite3_prepare_v2(self->db, self->dialect->sql[which], -1, &statement, NULL);
 
-    if (code != SQLITE_OK) return store_sqlite_finish(self, code, diag);
+    if (code != SQLITE_OK) return unlock_with(self, code, diag);
     make_key(family, start, &first);
     make_key(family, prefix, &end);
     while (end.size > 1 && end.data[end.size - 1] == UINT8_MAX) end.size--;
@@ -403,7 +405,7 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
             break;
     }
     (void)sqlite3_finalize(statement);
-    return store_sqlite_finish(self, code, diag);
+    return unlock_with(self, code, diag);
 }
 
 static enum tally_err scan_rows(struct store *store, enum store_family family,
@@ -420,16 +422,7 @@ static enum tally_err scan_rows_back(struct store *store, enum store_family fami
     return visit_rows(store, ROW_SCAN_BACK, (int)family, prefix, prefix, visit, context, diag);
 }
 
-static bool take_last(void *context, struct bytes key, struct bytes value)
-{
-    struct bytes_reader reader = bytes_reader(key.data, key.size);
-
-    (void)value;
-    ((struct store *)context)->last = bytes_get_u64(&reader);
-    return false;
-}
-
-/* ---- open ------------------------------------------------------------------------------ */
+/* ---- the SQL --------------------------------------------------------------------------- */
 
 /* With history, a row also has `since`, the newest mark when it was written. Its value belongs
  * to every later mark, until the key is written again. The table `history` then takes the row
@@ -481,10 +474,9 @@ static const struct store_dialect reader = {
 };
 /* NOLINTEND(bugprone-suspicious-missing-comma) */
 
-/* ---- opening and closing ---- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
-/* of store_ops */
-static void store_sqlite_close(struct store *store)
+static void close_sqlite(struct store *store)
 {
     static const char *const suffixes[] = {"", "-wal", "-shm"};
     struct store_sqlite *self = (struct store_sqlite *)store;
@@ -502,8 +494,8 @@ static void store_sqlite_close(struct store *store)
     free(self);
 }
 
-static const struct store_ops store_sqlite_ops = {
-    .close = store_sqlite_close,
+static const struct store_ops ops = {
+    .close = close_sqlite,
     .append = store_rows_append,
     .read = store_rows_read,
     .put = put_rows,
@@ -521,17 +513,26 @@ static int prepare(struct store_sqlite *self)
     if (self->dialect != &plain) (void)sqlite3_busy_timeout(self->db, BUSY_MS);
     if (self->dialect != &reader) {
         (void)snprintf(page_size, sizeof page_size, "PRAGMA page_size=%d", CHECKSUMS_PAGE_SIZE);
-        code = store_sqlite_execute(self, page_size);
+        code = execute(self, page_size);
         if (code == SQLITE_OK)
             code =
                 sqlite3_file_control(self->db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
     }
-    if (code == SQLITE_OK) code = store_sqlite_execute(self, self->dialect->setup);
+    if (code == SQLITE_OK) code = execute(self, self->dialect->setup);
     for (size_t i = 0; i < ROW_SCAN && code == SQLITE_OK; i++)
         if (self->dialect->sql[i] != NULL)
             code = sqlite3_prepare_v2(self->db, self->dialect->sql[i], -1, &self->statements[i],
                                       NULL);
     return code;
+}
+
+static bool note_last_block(void *context, struct bytes key, struct bytes value)
+{
+    struct bytes_reader number = bytes_reader(key.data, key.size);
+
+    (void)value;
+    ((struct store *)context)->last = bytes_get_u64(&number);
+    return false;
 }
 
 static enum tally_err open_as(const struct store_dialect *dialect, const char *path,
@@ -542,7 +543,7 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (self == NULL) return err;
-    store_begin(&self->store, &store_sqlite_ops);
+    store_begin(&self->store, &ops);
     self->dialect = dialect;
     self->alarm = alarm;
     self->path = strdup(path);
@@ -553,11 +554,11 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
             path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, checksums_vfs());
 
         if (self->db != NULL)
-            err = store_sqlite_finish(store_sqlite_lock(&self->store),
-                                      code == SQLITE_OK ? prepare(self) : code, diag);
+            err = unlock_with(lock_store(&self->store),
+                              code == SQLITE_OK ? prepare(self) : code, diag);
     }
     if (err == TALLY_OK)
-        err = scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, take_last,
+        err = scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, note_last_block,
                              &self->store, diag);
     if (err == TALLY_OK && dialect == &with_history)
         err = store_sqlite_seek(&self->store, 0, INT64_MAX, diag);
@@ -589,30 +590,29 @@ enum tally_err store_sqlite_open_reader(const char *path, struct store_alarm ala
 
 void store_sqlite_discard(struct store *store)
 {
-    ASSERT(store->ops == &store_sqlite_ops);
+    ASSERT(store->ops == &ops);
     ((struct store_sqlite *)store)->damaged = true;
 }
 
-/* ---- commits and marks ---- */
+/* ---- commits and marks ----------------------------------------------------------------- */
 
 enum tally_err store_sqlite_commit(struct store *store, struct tally_diag *diag)
 {
-    ASSERT(store->ops == &store_sqlite_ops);
-    struct store_sqlite *self = store_sqlite_lock(store);
+    ASSERT(store->ops == &ops);
+    struct store_sqlite *self = lock_store(store);
 
-    return store_sqlite_finish(self, store_sqlite_execute(self, "COMMIT; BEGIN IMMEDIATE"),
-                               diag);
+    return unlock_with(self, execute(self, "COMMIT; BEGIN IMMEDIATE"), diag);
 }
 
 enum tally_err store_sqlite_mark(struct store *store, uint64_t number, struct tally_diag *diag)
 {
-    struct store_sqlite *self = store_sqlite_lock(store);
+    struct store_sqlite *self = lock_store(store);
     char sql[64];
 
     ASSERT(self->dialect == &with_history && number > self->mark);
     (void)snprintf(sql, sizeof sql, "INSERT INTO marks VALUES(%" PRIu64 ")", number);
     self->mark = number;
-    return store_sqlite_finish(self, store_sqlite_execute(self, sql), diag);
+    return unlock_with(self, execute(self, sql), diag);
 }
 
 uint64_t store_sqlite_marked(const struct store *store)
@@ -625,7 +625,7 @@ enum tally_err store_sqlite_seek(struct store *store, uint64_t least, uint64_t m
 {
     static const char sql[] =
         "SELECT number FROM marks WHERE number BETWEEN ? AND ? ORDER BY 1 DESC LIMIT 1";
-    struct store_sqlite *self = store_sqlite_lock(store);
+    struct store_sqlite *self = lock_store(store);
     sqlite3_stmt *statement = NULL;
     int code = sqlite3_prepare_v2(self->db, sql, -1, &statement, NULL);
 
@@ -636,7 +636,7 @@ enum tally_err store_sqlite_seek(struct store *store, uint64_t least, uint64_t m
     }
     if (code == SQLITE_ROW) self->mark = (uint64_t)sqlite3_column_int64(statement, 0);
     (void)sqlite3_finalize(statement);
-    const enum tally_err err = store_sqlite_finish(self, code, diag);
+    const enum tally_err err = unlock_with(self, code, diag);
 
     return code == SQLITE_DONE ? TALLY_E_NOT_FOUND : err;
 }

@@ -2,9 +2,10 @@
  *
  * It differs from store.h in durability. All writes, including appends, belong to one open
  * transaction, which moves to disk as it outgrows the cache. Closing the store or a crash
- * discards every write since store_sqlite_commit(). The block log cannot be truncated.
+ * discards every write since store_sqlite_commit(). The block log cannot be truncated or
+ * repaired, and the families cannot be cleared.
  *
- * Every page has a checksum (sqlite_checksums.h). A store in which a read found damage deletes
+ * Every page has a checksum. A store in which a read found damage deletes
  * its files when it is closed. See docs/internals/decisions/replay-state-sqlite.md. */
 #ifndef STORE_STORE_SQLITE_H
 #define STORE_STORE_SQLITE_H
@@ -56,17 +57,7 @@ TALLY_NODISCARD enum tally_err store_sqlite_open_reader(const char *path,
 TALLY_NODISCARD enum tally_err store_sqlite_seek(struct store *store, uint64_t least,
                                                  uint64_t most, struct tally_diag *diag);
 
-/* ---- checksums ------------------------------------------------------------------------- */
-
-/* An SQLite VFS that adds a checksum to every page of a database file.
- *
- * SQLite does not detect most damage to a page, and a damaged B-tree page can hide a key. This
- * layer stores a checksum of the page and its position in the reserved bytes at the end of the
- * page. A read of a damaged, misplaced or missing page fails with SQLITE_IOERR_DATA. The
- * write-ahead log has SQLite's own checksums and passes through unchanged.
- *
- * The database must have this page size and this many reserved bytes; otherwise writes fail. */
-
+/* The size of a page, and of the checksum at its end, in bytes. */
 enum { CHECKSUMS_PAGE_SIZE = 4096, CHECKSUMS_RESERVED_SIZE = 8 };
 
 #endif

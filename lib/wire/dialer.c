@@ -1,3 +1,12 @@
+/* A dialer goes through the phases of enum phase, with one attempt at a time. Design notes:
+ * - One timer fires when the current phase ends, or earlier; it is then set again.
+ * - Each attempt resolves a host name again, and dials the first address that the current round
+ *   has not tried. A resolver that reorders its answers therefore cannot hide an address.
+ * - The dialer's lock is taken before its link's. Callbacks run without locks.
+ * - After an attempt is cancelled, threads of the NNG dialer stay busy with it for a moment.
+ *   They would mistake a new attempt for it, and NNG would abort the process. There are
+ *   therefore two NNG dialers, and a timeout switches to the other one. A full timeout passes
+ *   before the first is used again. */
 #include "wire/dialer.h"
 
 #include <arpa/inet.h>
@@ -15,7 +24,7 @@
 #include "wire/identity.h"
 #include "wire/timer.h"
 
-/* ---- lookup ---------------------------------------------------------------------------- */
+/* ---- resolving a host name ------------------------------------------------------------- */
 
 /* Resolves a host name to all of its addresses in the background.
  *
@@ -49,7 +58,7 @@ static bool lookup_needed(const char *address)
     return host[0] != '[' && host[0] != '\0' && inet_pton(AF_INET, host, &number) != 1;
 }
 
-static void add(struct lookup *lookup, const struct addrinfo *info)
+static void add_address(struct lookup *lookup, const struct addrinfo *info)
 {
     struct lookup_addresses *addresses = &lookup->addresses;
     const bool six = info->ai_family == AF_INET6;
@@ -75,7 +84,7 @@ static void *resolve(void *context)
 
     if (rv == 0) {
         for (const struct addrinfo *info = list; info != NULL; info = info->ai_next)
-            add(lookup, info);
+            add_address(lookup, info);
         freeaddrinfo(list);
     }
     lookup->why = rv == 0 || rv == EAI_NONAME || rv == EAI_NODATA
@@ -134,17 +143,7 @@ static void lookup_close(struct lookup *lookup)
     if (done) free(lookup);
 }
 
-/* ---- dialer ---------------------------------------------------------------------------- */
-
-/* Design notes
- * - One timer fires when the current phase ends, or earlier; it is then set again.
- * - Each attempt resolves a host name again, and dials the first address that the current round
- *   has not tried. A resolver that reorders its answers therefore cannot hide an address.
- * - The dialer's lock is taken before its link's. Callbacks run without locks.
- * - After an attempt is cancelled, threads of the NNG dialer stay busy with it for a moment.
- *   They would mistake a new attempt for it, and NNG would abort the process. There are
- *   therefore two NNG dialers, and a timeout switches to the other one. A full timeout passes
- *   before the first is used again. */
+/* ---- the dialer ------------------------------------------------------------------------ */
 
 enum {
     REST_MS_MIN = 20,
@@ -191,7 +190,7 @@ struct dialer {
     char why[WIRE_REASON_SIZE]; /* why there is no link */
 };
 
-/* ---- phases, under the lock -------------------------------------------------------------- */
+/* ---- phases, under the lock ------------------------------------------------------------ */
 
 static void set_phase(struct dialer *dialer, enum phase phase, uint64_t ms)
 {
@@ -207,7 +206,7 @@ static uint32_t timeout_ms(const struct dialer *dialer)
 
 /* End an attempt. A failed handshake explains more than another address of the same name that
  * is down, so its reason is kept for the rest of the round. */
-static void rest(struct dialer *dialer, const char *why, bool rejected)
+static void end_attempt(struct dialer *dialer, const char *why, bool rejected)
 {
     if (rejected || !dialer->rejected || dialer->tried.count <= 1) {
         (void)snprintf(dialer->why, sizeof dialer->why, "%s", why);
@@ -229,7 +228,7 @@ static void give_up(struct dialer *dialer)
 
     dialer->patience_ms = 2 * dialer->patience_ms < max_ms ? 2 * dialer->patience_ms : max_ms;
     if (dialer->phase == RESOLVES) {
-        rest(dialer, "resolving the host name timed out; check the DNS server", false);
+        end_attempt(dialer, "resolving the host name timed out; check the DNS server", false);
     } else if (dialer->phase == DIALS) {
         dialer->current = (dialer->current + 1) % CONNECTORS;
         nng_aio_abort(dialer->dialing, NNG_ETIMEDOUT);
@@ -266,7 +265,7 @@ static void dial_address(struct dialer *dialer, const char *address)
     const int rv = connector_aim(connector, address);
 
     if (rv != 0) {
-        rest(dialer, nng_strerror(rv), false);
+        end_attempt(dialer, nng_strerror(rv), false);
         return;
     }
     set_phase(dialer, DIALS, timeout_ms(dialer));
@@ -290,7 +289,7 @@ static size_t next_untried(const struct dialer *dialer, const struct lookup_addr
 }
 
 /* Dial the next address of the name. Returns false if the lookup is still in progress. */
-static bool take_lookup(struct dialer *dialer)
+static bool dial_next_address(struct dialer *dialer)
 {
     struct lookup_addresses *tried = &dialer->tried;
     const char *why = "";
@@ -299,7 +298,7 @@ static bool take_lookup(struct dialer *dialer)
     if (found == NULL) return false;
     if (next_untried(dialer, found, 0) == found->count) tried->count = 0;
     if (found->count == 0) {
-        rest(dialer, why, false);
+        end_attempt(dialer, why, false);
     } else {
         const size_t next = next_untried(dialer, found, 0);
 
@@ -323,8 +322,8 @@ static void dial(struct dialer *dialer)
     }
     if (dialer->lookup == NULL) dialer->lookup = lookup_open(dialer->address, dialer->timer);
     if (dialer->lookup == NULL)
-        rest(dialer, "out of memory", false);
-    else if (!take_lookup(dialer))
+        end_attempt(dialer, "out of memory", false);
+    else if (!dial_next_address(dialer))
         set_phase(dialer, RESOLVES, dialer->patience_ms);
 }
 
@@ -333,7 +332,7 @@ static void advance(struct dialer *dialer)
     const uint64_t now_ms = clock_monotonic_ms();
 
     if (dialer->closing || dialer->phase == UP || dialer->phase == ENDS) return;
-    if (dialer->phase == RESOLVES && take_lookup(dialer)) return;
+    if (dialer->phase == RESOLVES && dial_next_address(dialer)) return;
     if (now_ms < dialer->until_ms)
         timer_set(dialer->timer, dialer->until_ms - now_ms);
     else if (dialer->phase == RESTS)
@@ -351,7 +350,7 @@ static void on_timer(void *context)
     pthread_mutex_unlock(&dialer->lock);
 }
 
-/* ---- links ------------------------------------------------------------------------------- */
+/* ---- links ----------------------------------------------------------------------------- */
 
 static void on_up(void *context, struct link *link)
 {
@@ -397,14 +396,14 @@ static void on_down(void *context, struct link *link, const char *why)
     if (dialer->closing)
         pthread_cond_signal(&dialer->quiet);
     else
-        rest(dialer, was_up ? why : handshake_failure(why), !was_up);
+        end_attempt(dialer, was_up ? why : handshake_failure(why), !was_up);
     pthread_mutex_unlock(&dialer->lock);
 }
 
 static const struct link_events events = {on_up, on_message, NULL, on_down};
 
 /* Under the lock: create a link on the connected stream. Returns NULL if that fails. */
-static struct link *begin(struct dialer *dialer, int rv)
+static struct link *create_link(struct dialer *dialer, int rv)
 {
     const struct link_config config = {.dialed = true,
                                        .message_max = dialer->config.message_max,
@@ -423,12 +422,12 @@ static struct link *begin(struct dialer *dialer, int rv)
     }
     if (stream != NULL) dialer->link = link_new(stream, &config);
     if (dialer->link == NULL) {
-        rest(dialer,
-             stream != NULL           ? "out of memory"
-             : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
-             : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
-                                      : nng_strerror(rv),
-             false);
+        end_attempt(dialer,
+                    stream != NULL           ? "out of memory"
+                    : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
+                    : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
+                                             : nng_strerror(rv),
+                    false);
         return NULL;
     }
     set_phase(dialer, BEGINS, timeout_ms(dialer));
@@ -440,13 +439,13 @@ static void on_dialed(void *context)
     struct dialer *dialer = context;
 
     pthread_mutex_lock(&dialer->lock);
-    struct link *link = begin(dialer, nng_aio_result(dialer->dialing));
+    struct link *link = create_link(dialer, nng_aio_result(dialer->dialing));
     pthread_mutex_unlock(&dialer->lock);
     if (link != NULL) link_begin(link);
     link_release(link);
 }
 
-/* ---- opening and closing ---------------------------------------------------------------- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 static enum tally_err connectors_open(struct dialer *dialer, const char *url,
                                       struct tally_diag *diag)
@@ -509,7 +508,7 @@ void dialer_close(struct dialer *dialer)
     free(dialer);
 }
 
-/* ---- the link --------------------------------------------------------------------------- */
+/* ---- sending, and the state of the link ------------------------------------------------ */
 
 /* Return a new reference to the link, or NULL if none is up. */
 static struct link *hold_link(struct dialer *dialer)

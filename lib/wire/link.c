@@ -1,4 +1,4 @@
-/* Design notes
+/* The socket I/O, TLS, greeting and framing of one connection. Design notes:
  * - NNG passes each completion to another thread, which costs more than most of the work here.
  *   Each operation is therefore tried immediately, and made asynchronous only if it would
  *   block.
@@ -21,12 +21,8 @@
 #include "wire/tls/session.h"
 #include "wire/wire.h"
 
-/* State shared by the files that implement a link.
- *   link.c         socket I/O and event callbacks
- *   link_format.c  TLS, the greeting and message framing */
-
 enum {
-    LINK_HEAD_SIZE = 8 + 4, /* a message's size and number */
+    HEAD_SIZE = 8 + 4, /* a message's size and number */
     LINK_READ_SIZE = 32 * 1024,
 };
 
@@ -49,7 +45,7 @@ struct link {
     /* receiving */
     size_t read_size;      /* bytes returned by the last read */
     struct bytes received; /* the unconsumed part; with TLS, the session tracks it */
-    uint8_t head[LINK_HEAD_SIZE];
+    uint8_t head[HEAD_SIZE];
     size_t head_size;
     struct buffer *message;
     size_t message_size; /* bytes of `message` received so far */
@@ -61,8 +57,6 @@ struct link {
     uint8_t bytes[LINK_READ_SIZE]; /* received */
 };
 
-/* The caller of the functions below holds the lock. */
-
 /* ---- the socket, under the lock -------------------------------------------------------- */
 
 /* Send or receive without blocking, by cancelling the operation as soon as it has started.
@@ -70,8 +64,8 @@ struct link {
  *
  * In NNG 1.12, aborting a finished operation overwrites its result, so the byte count decides.
  * If that hides an error, the asynchronous operation that follows fails too. */
-static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
-               size_t size, size_t *ret_done)
+static int try_now(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
+                   size_t size, size_t *ret_done)
 {
     const nng_iov iov = {.iov_buf = data, .iov_len = size};
 
@@ -84,7 +78,7 @@ static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), ui
 }
 
 /* Mark the link as closed, and stop all I/O. */
-static void link_is_over(struct link *link, const char *why)
+static void mark_closed(struct link *link, const char *why)
 {
     if (link->over) return;
     link->over = true;
@@ -93,13 +87,13 @@ static void link_is_over(struct link *link, const char *why)
 }
 
 /* Send queued bytes until the kernel accepts no more. */
-static void link_flush(struct link *link)
+static void send_queued(struct link *link)
 {
     while (!link->late && !link->over) {
         size_t done = 0;
 
         if (link->waiting.bad) {
-            link_is_over(link, "out of memory");
+            mark_closed(link, "out of memory");
             return;
         }
         if (link->left == link->leaving.size) {
@@ -113,7 +107,7 @@ static void link_flush(struct link *link)
         }
         uint8_t *const data = link->leaving.data + link->left;
         const size_t size = link->leaving.size - link->left;
-        const int rv = try(link, nng_stream_send, data, size, &done);
+        const int rv = try_now(link, nng_stream_send, data, size, &done);
         link->left += done;
         if (rv == NNG_EAGAIN) {
             const nng_iov iov = {.iov_buf = data, .iov_len = size};
@@ -123,19 +117,18 @@ static void link_flush(struct link *link)
             link->flows++;
             nng_stream_send(link->stream, link->sending);
         } else if (rv != 0) {
-            link_is_over(link, nng_strerror(rv));
+            mark_closed(link, nng_strerror(rv));
         }
     }
 }
 
-/* ---- format ---------------------------------------------------------------------------- */
+/* ---- the greeting and framing, under the lock ------------------------------------------ */
 
-/* The greeting and message framing; see docs/reference/client-protocol.md. */
+/* See docs/reference/client-protocol.md. */
 
 enum {
     GREETING_SIZE = 8,
-    SIZE_SIZE = 8, /* the length prefix; the length includes the number */
-    HEAD_SIZE = LINK_HEAD_SIZE,
+    SIZE_SIZE = 8,           /* the length prefix; the length includes the number */
     RECORD_SIZE = 16 * 1024, /* the largest TLS record */
 };
 
@@ -144,12 +137,12 @@ enum {
 
 enum link_event { LINK_NOTHING, LINK_GREETED, LINK_MESSAGE };
 
-static void put(struct link *link, const uint8_t *data, size_t size)
+static void queue_bytes(struct link *link, const uint8_t *data, size_t size)
 {
     if (link->tls == NULL)
         byte_buffer_put(&link->waiting, data, size);
     else if (size > 0 && !tls_session_write(link->tls, data, size))
-        link_is_over(link, tls_session_why(link->tls));
+        mark_closed(link, tls_session_why(link->tls));
 }
 
 static void greeting_of(bool dialed, uint8_t ret_greeting[GREETING_SIZE])
@@ -160,7 +153,7 @@ static void greeting_of(bool dialed, uint8_t ret_greeting[GREETING_SIZE])
 }
 
 /* Advance the TLS handshake. Returns true once it is complete and the greeting is queued. */
-static bool link_shake(struct link *link)
+static bool advance_handshake(struct link *link)
 {
     uint8_t greeting[GREETING_SIZE];
 
@@ -169,19 +162,19 @@ static bool link_shake(struct link *link)
         const enum tls_progress progress = tls_session_shake(link->tls);
 
         if (progress == TLS_OVER) {
-            link_flush(link); /* send the alert to the other side */
-            link_is_over(link, tls_session_why(link->tls));
+            send_queued(link); /* send the alert to the other side */
+            mark_closed(link, tls_session_why(link->tls));
         }
         if (progress != TLS_GOES_ON) return false;
     }
     link->secure = true;
     greeting_of(link->config.dialed, greeting);
-    put(link, greeting, sizeof greeting);
+    queue_bytes(link, greeting, sizeof greeting);
     return true;
 }
 
 /* Copy up to `size` received bytes to `to`, and return how many were copied. */
-static size_t take(struct link *link, uint8_t *to, size_t size)
+static size_t read_bytes(struct link *link, uint8_t *to, size_t size)
 {
     size_t done = 0;
 
@@ -197,7 +190,7 @@ static size_t take(struct link *link, uint8_t *to, size_t size)
         const enum tls_progress progress =
             tls_session_read(link->tls, to + done, size - done, &more);
 
-        if (progress == TLS_OVER) link_is_over(link, tls_session_why(link->tls));
+        if (progress == TLS_OVER) mark_closed(link, tls_session_why(link->tls));
         if (progress != TLS_GOES_ON) break;
         done += more;
     }
@@ -205,10 +198,11 @@ static size_t take(struct link *link, uint8_t *to, size_t size)
 }
 
 /* Return true once `size` bytes of the header have arrived. */
-static bool take_head(struct link *link, size_t size)
+static bool read_head(struct link *link, size_t size)
 {
     if (link->head_size < size)
-        link->head_size += take(link, link->head + link->head_size, size - link->head_size);
+        link->head_size +=
+            read_bytes(link, link->head + link->head_size, size - link->head_size);
     return link->head_size >= size;
 }
 
@@ -218,43 +212,43 @@ static bool begin_message(struct link *link)
     struct bytes_reader reader = bytes_reader(link->head, sizeof link->head);
 
     if (link->message != NULL) return true;
-    if (!take_head(link, SIZE_SIZE)) return false;
+    if (!read_head(link, SIZE_SIZE)) return false;
     const uint64_t size = bytes_get_u64(&reader);
     if (size < HEAD_SIZE - SIZE_SIZE ||
         size - (HEAD_SIZE - SIZE_SIZE) > link->config.message_max) {
-        link_is_over(link, "the other side sent a message with an invalid size");
+        mark_closed(link, "the other side sent a message with an invalid size");
         return false;
     }
-    if (!take_head(link, HEAD_SIZE)) return false;
+    if (!read_head(link, HEAD_SIZE)) return false;
     if ((bytes_get_u32(&reader) & NUMBER_BIT) == 0) {
-        link_is_over(link, "the other side sent a message without a request number");
+        mark_closed(link, "the other side sent a message without a request number");
         return false;
     }
     link->message = buffer_new((size_t)size - (HEAD_SIZE - SIZE_SIZE));
     link->message_size = 0;
-    if (link->message == NULL) link_is_over(link, "out of memory");
+    if (link->message == NULL) mark_closed(link, "out of memory");
     return link->message != NULL;
 }
 
 /* Parse the next event from the received bytes. LINK_NOTHING means that more are needed. */
-static enum link_event link_next_event(struct link *link, uint32_t *ret_number,
-                                       struct buffer **ret_message)
+static enum link_event next_event(struct link *link, uint32_t *ret_number,
+                                  struct buffer **ret_message)
 {
     struct bytes_reader number = bytes_reader(link->head + SIZE_SIZE, HEAD_SIZE - SIZE_SIZE);
     uint8_t greeting[GREETING_SIZE];
 
-    if (link->over || !link_shake(link)) return LINK_NOTHING;
+    if (link->over || !advance_handshake(link)) return LINK_NOTHING;
     if (!link->up) {
-        if (!take_head(link, GREETING_SIZE)) return LINK_NOTHING;
+        if (!read_head(link, GREETING_SIZE)) return LINK_NOTHING;
         greeting_of(!link->config.dialed, greeting);
         link->up = memcmp(link->head, greeting, sizeof greeting) == 0;
         link->head_size = 0;
-        if (!link->up) link_is_over(link, "the other side uses a different protocol");
+        if (!link->up) mark_closed(link, "the other side uses a different protocol");
         return link->up ? LINK_GREETED : LINK_NOTHING;
     }
     if (!begin_message(link)) return LINK_NOTHING;
-    link->message_size += take(link, link->message->data + link->message_size,
-                               link->message->size - link->message_size);
+    link->message_size += read_bytes(link, link->message->data + link->message_size,
+                                     link->message->size - link->message_size);
     if (link->message_size < link->message->size) return LINK_NOTHING;
     *ret_number = bytes_get_u32(&number) & ~NUMBER_BIT;
     *ret_message = link->message;
@@ -264,7 +258,7 @@ static enum link_event link_next_event(struct link *link, uint32_t *ret_number,
 }
 
 /* Record that `size` bytes were received into link->bytes. */
-static void link_take(struct link *link, size_t size)
+static void note_received(struct link *link, size_t size)
 {
     link->read_size = size;
     link->received = bytes_of(link->bytes, size);
@@ -272,7 +266,7 @@ static void link_take(struct link *link, size_t size)
 }
 
 /* Frame a message and queue it for sending. */
-static void link_put_message(struct link *link, uint32_t number, struct bytes message)
+static void queue_message(struct link *link, uint32_t number, struct bytes message)
 {
     uint8_t first[RECORD_SIZE]; /* the header shares a TLS record with the body */
     struct bytes_writer writer = bytes_writer(first, sizeof first);
@@ -282,11 +276,11 @@ static void link_put_message(struct link *link, uint32_t number, struct bytes me
     bytes_put_u64(&writer, HEAD_SIZE - SIZE_SIZE + message.size);
     bytes_put_u32(&writer, number | NUMBER_BIT);
     bytes_put(&writer, message.data, part);
-    put(link, first, writer.at);
-    put(link, message.data + part, message.size - part);
+    queue_bytes(link, first, writer.at);
+    queue_bytes(link, message.data + part, message.size - part);
 }
 
-/* ---- flows ----------------------------------------------------------- */
+/* ---- flows ----------------------------------------------------------------------------- */
 
 enum { READS_MAX = 64 }; /* consecutive reads before other links get the thread */
 
@@ -311,8 +305,8 @@ static void flow_ends(struct link *link)
     link_release(link);
 }
 
-static void tell(struct link *link, enum link_event event, uint32_t number,
-                 struct buffer *message)
+static void deliver(struct link *link, enum link_event event, uint32_t number,
+                    struct buffer *message)
 {
     const struct link_events *events = link->config.events;
 
@@ -325,7 +319,7 @@ static void tell(struct link *link, enum link_event event, uint32_t number,
 }
 
 /* Deliver all events in the received bytes. */
-static void tell_all(struct link *link)
+static void deliver_all(struct link *link)
 {
     enum link_event event;
 
@@ -334,10 +328,10 @@ static void tell_all(struct link *link)
         uint32_t number = 0;
 
         pthread_mutex_lock(&link->lock);
-        event = link_next_event(link, &number, &message);
-        link_flush(link);
+        event = next_event(link, &number, &message);
+        send_queued(link);
         pthread_mutex_unlock(&link->lock);
-        if (event != LINK_NOTHING) tell(link, event, number, message);
+        if (event != LINK_NOTHING) deliver(link, event, number, message);
     } while (event != LINK_NOTHING);
 }
 
@@ -353,11 +347,11 @@ static enum next receive_more(struct link *link, bool try_first)
     pthread_mutex_lock(&link->lock);
     int rv = link->over || !try_first
                  ? NNG_EAGAIN
-                 : try(link, nng_stream_recv, link->bytes, sizeof link->bytes, &size);
+                 : try_now(link, nng_stream_recv, link->bytes, sizeof link->bytes, &size);
     if (rv == 0) {
-        link_take(link, size);
+        note_received(link, size);
     } else if (rv != NNG_EAGAIN) {
-        link_is_over(link, nng_strerror(rv));
+        mark_closed(link, nng_strerror(rv));
     } else if (!link->over) {
         (void)nng_aio_set_iov(receiving, 1, &iov);
         nng_stream_recv(link->stream, receiving);
@@ -372,7 +366,7 @@ static void *receive_apart(void *context);
 
 /* Move receiving to a dedicated thread if that is configured and possible. Returns true if
  * it was moved. */
-static bool part(struct link *link)
+static bool move_to_own_thread(struct link *link)
 {
     pthread_t thread;
 
@@ -390,20 +384,20 @@ static bool part(struct link *link)
 }
 
 /* Handle a completed receive, which has data or an error. Returns OVER or AWAITED. */
-static enum next go_on(struct link *link, nng_aio *receiving)
+static enum next handle_received(struct link *link, nng_aio *receiving)
 {
     const int rv = nng_aio_result(receiving);
     enum next next = READ;
 
     pthread_mutex_lock(&link->lock);
     if (rv == 0)
-        link_take(link, nng_aio_count(receiving));
+        note_received(link, nng_aio_count(receiving));
     else
-        link_is_over(link, rv == NNG_ECONNSHUT ? "" : nng_strerror(rv));
+        mark_closed(link, rv == NNG_ECONNSHUT ? "" : nng_strerror(rv));
     pthread_mutex_unlock(&link->lock);
     for (int reads = 1; next == READ; reads++) {
-        tell_all(link);
-        if (part(link)) return AWAITED;
+        deliver_all(link);
+        if (move_to_own_thread(link)) return AWAITED;
         next = receive_more(link, link->read_size == LINK_READ_SIZE && reads < READS_MAX);
     }
     return next;
@@ -413,7 +407,7 @@ static void on_received(void *context)
 {
     struct link *link = context;
 
-    (void)go_on(link, link->receiving);
+    (void)handle_received(link, link->receiving);
 }
 
 static void *receive_apart(void *context)
@@ -424,7 +418,7 @@ static void *receive_apart(void *context)
     (void)pthread_setname_np(pthread_self(), "link");
     while (next == AWAITED) {
         nng_aio_wait(link->receiving_apart);
-        next = go_on(link, link->receiving_apart);
+        next = handle_received(link, link->receiving_apart);
     }
     atomic_fetch_sub(&apart_count, 1);
     return NULL;
@@ -439,15 +433,15 @@ static void on_sent(void *context)
     const int rv = nng_aio_result(link->sending);
     link->late = false;
     link->left += nng_aio_count(link->sending);
-    if (rv != 0) link_is_over(link, nng_strerror(rv));
-    link_flush(link);
+    if (rv != 0) mark_closed(link, nng_strerror(rv));
+    send_queued(link);
     const bool all = !link->late && !link->over;
     pthread_mutex_unlock(&link->lock);
     if (all && events->sent != NULL) events->sent(link->config.context, link);
     flow_ends(link);
 }
 
-/* ---- public functions ----------------------------------------------------------------- */
+/* ---- public functions ------------------------------------------------------------------ */
 
 /* Write the remote address and port as text, and return the FNV-1a hash of the address. */
 static uint64_t name_peer(nng_stream *stream, char *text, size_t size)
@@ -504,8 +498,8 @@ void link_begin(struct link *link)
     pthread_mutex_lock(&link->lock);
     link->flows = 1;
     (void)link_hold(link); /* until it is down */
-    if (link->tls == NULL || link->config.dialed) (void)link_shake(link);
-    link_flush(link);
+    if (link->tls == NULL || link->config.dialed) (void)advance_handshake(link);
+    send_queued(link);
     pthread_mutex_unlock(&link->lock);
     (void)receive_more(link, false);
 }
@@ -540,8 +534,8 @@ bool link_send(struct link *link, uint32_t number, struct bytes message)
 {
     pthread_mutex_lock(&link->lock);
     if (link->up && !link->over) {
-        link_put_message(link, number, message);
-        link_flush(link);
+        queue_message(link, number, message);
+        send_queued(link);
     }
     const bool good = link->up && !link->over;
     pthread_mutex_unlock(&link->lock);
@@ -586,8 +580,8 @@ void link_end(struct link *link, const char *why)
     pthread_mutex_lock(&link->lock);
     if (!link->over && link->tls != NULL) {
         tls_session_end(link->tls);
-        link_flush(link);
+        send_queued(link);
     }
-    link_is_over(link, why);
+    mark_closed(link, why);
     pthread_mutex_unlock(&link->lock);
 }

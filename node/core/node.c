@@ -1,6 +1,13 @@
-/* Turns events into actions. Each step applies the event's direct changes, runs the Raft step
- * and its effects, and then, always in this order, proposes, starts a write and starts an
- * apply. */
+/* Turns events into actions. Each step applies the event's direct changes, runs the Raft
+ * step and its effects, and then, always in this order, proposes, starts a write and starts
+ * an apply.
+ *
+ * The node does no I/O and reads no clock, so the simulator runs the same code. Invariants:
+ * - At most one write, one apply and one cosignature are in progress.
+ * - A block is applied only when it is committed, durable here and checked.
+ * - Raft sees a received block only after its header and its hash chain were checked.
+ * - A node that has seen two conflicting signed statements halts, and ignores all later
+ *   events. */
 #include "core/node.h"
 
 #include <inttypes.h>
@@ -16,9 +23,7 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-/* ---- actions --------------------------------------------------------------------------- */
-
-/* The action list: appending to it, and releasing the resources of actions. */
+/* ---- the list of actions --------------------------------------------------------------- */
 
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type)
 {
@@ -121,13 +126,11 @@ void node_actions_free(struct node_actions *actions)
     *actions = (struct node_actions){0};
 }
 
-/* ---- start ----------------------------------------------------------------------------- */
-
-/* Opens a node from its durable state, closes it, and reports its status. */
+/* ---- opening, closing and status ------------------------------------------------------- */
 
 /* Put the stored blocks in the cache, and fill `entries` with their metadata for Raft. */
-static enum tally_err take_start(struct node *node, const struct node_start *start,
-                                 struct raft_entry *entries, struct tally_diag *diag)
+static enum tally_err cache_stored_blocks(struct node *node, const struct node_start *start,
+                                          struct raft_entry *entries, struct tally_diag *diag)
 {
     struct tally_hash previous = {0};
 
@@ -155,7 +158,7 @@ static enum tally_err take_start(struct node *node, const struct node_start *sta
 }
 
 /* Return true if there is another voter to ask in the rollback check. */
-static bool asks(const struct raft_members *members, uint32_t self)
+static bool has_other_voter(const struct raft_members *members, uint32_t self)
 {
     for (uint32_t i = 0; i < members->count; i++) {
         if (members->voters[i] && members->ids[i] != self) return true;
@@ -187,10 +190,10 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
     if (entries == NULL) return TALLY_E_NO_MEMORY;
     core.configs = configs;
     err = node_members_start(node, start, commit, configs, &core.configs_count, diag);
-    core.ask_peers =
-        err == TALLY_OK && asks(&configs[core.configs_count - 1].members, publish->self);
+    core.ask_peers = err == TALLY_OK &&
+                     has_other_voter(&configs[core.configs_count - 1].members, publish->self);
     node->asking = core.ask_peers;
-    if (err == TALLY_OK) err = take_start(node, start, entries, diag);
+    if (err == TALLY_OK) err = cache_stored_blocks(node, start, entries, diag);
     core.commit = commit;
     core.entries = entries;
     if (err == TALLY_OK) err = raft_open(&config, &core, &node->raft);
@@ -305,9 +308,7 @@ const struct raft *node_raft(const struct node *node)
     return node->raft;
 }
 
-/* ---- halt ------------------------------------------------------------------------------ */
-
-/* Halts the node when signed statements contradict each other, and formats them as evidence. */
+/* ---- halting on conflicting signed statements ------------------------------------------ */
 
 enum { HEADER_HEX = 2 * BLOCK_HEADER_SIZE + 1, EVIDENCE_SIZE = 3 * HEADER_HEX + 512 };
 
@@ -383,7 +384,7 @@ void node_halt_roots(struct node *node)
     halt(node, "another member cosigned a different Merkle root for the same tree size", text);
 }
 
-/* ---- node ------------------------------------------------------------------------------ */
+/* ---- messages from members ------------------------------------------------------------- */
 
 enum {
     BACKLOG_BLOCKS_MAX = 512,    /* blocks not yet written or verified */
@@ -470,7 +471,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
 
 /* Return true if writes or verification lag so far that more blocks would only fill memory.
  * The leader resends dropped blocks. */
-static bool backlog(const struct node *node)
+static bool is_backlogged(const struct node *node)
 {
     const uint64_t done = min_u64(node->durable, node->checked);
 
@@ -488,7 +489,7 @@ static void on_raft_message(struct node *node, uint32_t from,
     if (message->raft.from != from || message->raft.to != node->config.publish->self) return;
     /* Drop blocks while the disk is full. Raft treats the message as lost. */
     if (message->raft.entries_count > 0 && node->space == SPACE_FULL) return;
-    if (message->raft.entries_count > 0 && backlog(node)) {
+    if (message->raft.entries_count > 0 && is_backlogged(node)) {
         node_log(node->out, "blocks_dropped_backlog", raft_last_index(node->raft),
                  node->checked);
         return;
@@ -537,6 +538,8 @@ static void on_message(struct node *node, const struct node_event *event)
         return;
     }
 }
+
+/* ---- other events ---------------------------------------------------------------------- */
 
 static void on_written(struct node *node)
 {
@@ -613,6 +616,8 @@ static void on_tick(struct node *node, const struct node_event *event)
     node_sign_begin(node); /* the newest boundary may predate a restart */
     node_repeat_cosignature(node);
 }
+
+/* ---- the step -------------------------------------------------------------------------- */
 
 /* A read-only node only answers clients. It does not vote, acknowledge, apply or sign. */
 static void step_read_only(struct node *node, const struct node_event *event)
@@ -695,4 +700,9 @@ void node_step(struct node *node, const struct node_event *event, struct node_ac
     node_apply_begin(node);
     node_slots_evict(node);
     node->out = NULL;
+
+    ASSERT(node->applied <= node->apply_to && node->apply_to <= raft_commit(node->raft));
+    ASSERT(node->apply_to <= min_u64(node->durable, node->checked));
+    ASSERT(max_u64(node->durable, node->checked) <= raft_last_index(node->raft));
+    ASSERT(node->signed_size <= node->sign_asked);
 }

@@ -1,7 +1,11 @@
-/* Pending appends. An append moves through queue -> proposed ->
- * (proving) -> response. E_NOT_LEADER and E_BUSY mean that it was not proposed. Once it is
- * proposed, the only possible responses are its result and E_TIMEOUT (outcome unknown). Event
- * ids make retries idempotent in either case. A follower passes appends to node_forward.c. */
+/* The requests that wait for the cluster: appends, and waits for a read round, a checkpoint
+ * or new records. Each is answered exactly once, unless the node halts.
+ *
+ * An append moves through queue -> proposed -> (proving) -> response. E_NOT_LEADER and
+ * E_BUSY mean that it was not proposed. Once it is proposed, the only possible responses are
+ * its result and E_TIMEOUT (outcome unknown). Event ids make retries idempotent in either
+ * case. `proposed` is in the order of the log, because results are matched by counting
+ * events. A follower passes appends to node_forward.c. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,11 +23,9 @@ bool node_client_late(const struct node *node, uint64_t deadline_ms)
     return deadline_ms <= node->now_ms + node->paused_ms;
 }
 
-/* node_client.c
- *
- * Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
+/* Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
  * this node is out of disk space, which may be the cause. */
-static enum tally_err node_client_not_leading(const struct node *node)
+static enum tally_err not_leading_error(const struct node *node)
 {
     return raft_leader(node->raft) == RAFT_NOBODY && node_no_space(node) ? TALLY_E_BUSY
                                                                          : TALLY_E_NOT_LEADER;
@@ -38,7 +40,7 @@ static const char *busy_why(const struct node *node)
 }
 
 /* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
-static const char *node_client_why(const struct node *node, enum tally_err code)
+static const char *cause_of(const struct node *node, enum tally_err code)
 {
     if (code != TALLY_E_NOT_LEADER) return code == TALLY_E_BUSY ? busy_why(node) : NULL;
     const char *obstacle = node_forward_obstacle(node);
@@ -66,8 +68,8 @@ static bool waiting_done(const struct node *node, const struct waiting *waiting,
     UNREACHABLE("wait kind");
 }
 
-/* to its `member` */
-static void node_read_reply(struct node *node, const struct waiting *waiting)
+/* Send the read index to the follower that asked for it. */
+static void reply_to_follower(struct node *node, const struct waiting *waiting)
 {
     const struct peer_forward reply = {
         .kind = PEER_FORWARD_READ_REPLY,
@@ -85,7 +87,7 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
                         const struct buffer *checkpoint)
 {
     if (waiting->member != 0) {
-        if (code == TALLY_OK) node_read_reply(node, waiting); /* otherwise it asks again */
+        if (code == TALLY_OK) reply_to_follower(node, waiting); /* otherwise it asks again */
         return;
     }
     struct node_action *action = node_action_add(node->out, NODE_ANSWER_WAIT);
@@ -96,7 +98,7 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
     action->answer_wait.code = code;
     action->answer_wait.index = waiting->index;
     action->answer_wait.leader = raft_leader(node->raft);
-    action->answer_wait.why = node_client_why(node, code);
+    action->answer_wait.why = cause_of(node, code);
     action->answer_wait.size = node->size;
     action->answer_wait.boundary_ms = node->boundary.time_ms;
     if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && node->size > 0)
@@ -107,7 +109,7 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
 }
 
 /* Remove waits[at], whose position the last wait takes, and answer it with E_NOT_LEADER. */
-static void node_wait_redirect(struct node *node, size_t at, const char *why)
+static void redirect_wait(struct node *node, size_t at, const char *why)
 {
     answer_wait(node, &node->waits[at], TALLY_E_NOT_LEADER, NULL);
     node->out->items[node->out->count - 1].answer_wait.why = why;
@@ -133,8 +135,8 @@ static void wait_add(struct node *node, const struct waiting *waiting, bool stat
     }
 }
 
-/* answer the waits whose condition is met */
-static void node_wait_settle(struct node *node)
+/* Answer the waits whose condition is met. */
+static void settle_waits(struct node *node)
 {
     const struct buffer *checkpoint;
 
@@ -180,7 +182,7 @@ static bool is_unreleased_read(const struct node *node, const struct waiting *wa
 
 /* ---- reads on a leader ----------------------------------------------------------------- */
 
-/* Return the block that a read must wait for once its round has ended; see node_backlog.c. */
+/* Return the block that a read must wait for once its round has ended; see node_lead.c. */
 static uint64_t read_index(const struct node *node, const struct waiting *waiting)
 {
     return waiting->store_only ? node->announced : raft_commit(node->raft);
@@ -212,7 +214,7 @@ void node_client_released(struct node *node, uint64_t round)
         waiting->released = true;
         waiting->index = read_index(node, waiting);
     }
-    node_wait_settle(node);
+    settle_waits(node);
 }
 
 void node_wait_read_for(struct node *node, uint32_t member, uint64_t id)
@@ -246,16 +248,16 @@ static bool awaits_index(const struct waiting *waiting)
     return waiting->give_up_ms != 0 && waiting->kind == NODE_WAIT_READ && !waiting->released;
 }
 
-/* Make a new wait of a follower depend on the leader. Call node_read_ask() once it is
+/* Make a new wait of a follower depend on the leader. Call ask_leader() once it is
  * stored. */
-static void node_read_follow(const struct node *node, struct waiting *waiting)
+static void depend_on_leader(const struct node *node, struct waiting *waiting)
 {
     waiting->give_up_ms = node_forward_give_up_ms(node);
     if (waiting->kind == NODE_WAIT_READ) waiting->index = node->read.sent + 1;
 }
 
-/* node_read.c */
-static void node_read_ask(struct node *node)
+/* Ask the leader for the read index and the boundary that the waits need. */
+static void ask_leader(struct node *node)
 {
     const uint64_t again_ms =
         node->now_ms + (uint64_t)node->config.heartbeat_ms * AGAIN_HEARTBEATS;
@@ -293,7 +295,7 @@ static void node_read_ask(struct node *node)
 
 /* Return why this node must not serve reads with this reply, or NULL. Answers are evaluated at
  * this node's time, so a wrong clock could hide that an approval has expired. */
-static const char *unusable(const struct node *node, const struct peer_forward *reply)
+static const char *why_unusable(const struct node *node, const struct peer_forward *reply)
 {
     const uint64_t apart_ms = node->wall_ms > reply->wall_ms ? node->wall_ms - reply->wall_ms
                                                              : reply->wall_ms - node->wall_ms;
@@ -304,7 +306,7 @@ static const char *unusable(const struct node *node, const struct peer_forward *
 
 void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forward *reply)
 {
-    const char *why = unusable(node, reply);
+    const char *why = why_unusable(node, reply);
 
     if (from != raft_leader(node->raft)) return;
     if (reply->id <= node->read.answered || reply->id > node->read.sent) return;
@@ -314,20 +316,20 @@ void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forw
 
         if (!awaits_index(waiting) || waiting->index > reply->id) continue;
         if (why != NULL) {
-            node_wait_redirect(node, i, why);
+            redirect_wait(node, i, why);
             continue;
         }
         waiting->released = true;
         waiting->index = reply->index;
     }
     node_forward_learn(node, from, reply);
-    node_wait_settle(node);
-    node_read_ask(node);
+    settle_waits(node);
+    ask_leader(node);
 }
 
 /* Return why a follower's wait must fail now, or NULL. */
-static const char *hopeless(const struct node *node, const struct waiting *waiting,
-                            const char *obstacle)
+static const char *why_hopeless(const struct node *node, const struct waiting *waiting,
+                                const char *obstacle)
 {
     if (!waiting->released && obstacle != NULL) return obstacle;
     if (node->now_ms < waiting->give_up_ms) return NULL;
@@ -342,11 +344,11 @@ void node_read_tick(struct node *node)
 
     for (size_t i = node->waits_count; i-- > 0;) {
         if (node->waits[i].give_up_ms == 0) continue;
-        const char *why = hopeless(node, &node->waits[i], obstacle);
+        const char *why = why_hopeless(node, &node->waits[i], obstacle);
 
-        if (why != NULL) node_wait_redirect(node, i, why);
+        if (why != NULL) redirect_wait(node, i, why);
     }
-    node_read_ask(node);
+    ask_leader(node);
 }
 
 /* ---- appends --------------------------------------------------------------------------- */
@@ -371,8 +373,8 @@ static void list_remove(struct pending_list *list, size_t at)
 
 /* Answer with an error code, or with the results if `code` is OK. Takes over the resources
  * of `pending`. */
-static void answer(struct node *node, struct pending *pending, enum tally_err code,
-                   const struct buffer *checkpoint)
+static void answer_append(struct node *node, struct pending *pending, enum tally_err code,
+                          const struct buffer *checkpoint)
 {
     struct node_action *action;
 
@@ -387,7 +389,7 @@ static void answer(struct node *node, struct pending *pending, enum tally_err co
     action->answer_append.handle = pending->handle;
     action->answer_append.code = code;
     action->answer_append.leader = raft_leader(node->raft);
-    action->answer_append.why = node_client_why(node, code);
+    action->answer_append.why = cause_of(node, code);
     action->answer_append.rate_limited = pending->rate_limited;
     pending->handle = ANSWERED;
     if (code == TALLY_OK) {
@@ -404,18 +406,18 @@ static void answer(struct node *node, struct pending *pending, enum tally_err co
 
 static void answer_all(struct node *node, struct pending_list *list, enum tally_err code)
 {
-    for (size_t i = 0; i < list->count; i++) answer(node, &list->items[i], code, NULL);
+    for (size_t i = 0; i < list->count; i++) answer_append(node, &list->items[i], code, NULL);
     list->count = 0;
 }
 
 /* A key, an event or a reinstatement may be in a block that is not applied yet. The leader can
  * refuse definitively only after it has applied all earlier terms. */
-static void refuse(struct node *node, struct pending *pending, enum tally_err code)
+static void refuse_if_current(struct node *node, struct pending *pending, enum tally_err code)
 {
     const bool sure =
         node->applied >= node->term_block && node->lead_term == raft_term(node->raft);
 
-    answer(node, pending, sure ? code : TALLY_E_BUSY, NULL);
+    answer_append(node, pending, sure ? code : TALLY_E_BUSY, NULL);
 }
 
 /* Count and log a refusal by one of the limits. */
@@ -443,7 +445,7 @@ void node_client_wait(struct node *node, const struct node_event *event)
     const bool follows = !leads && (waiting.kind == NODE_WAIT_READ || event->wait.needs_leader);
 
     if (follows && node_forward_obstacle(node) != NULL) {
-        answer_wait(node, &waiting, node_client_not_leading(node), NULL);
+        answer_wait(node, &waiting, not_leading_error(node), NULL);
         return;
     }
     if (node->boundary.time_ms < event->wait.since_ms && (leads || follows)) {
@@ -451,9 +453,9 @@ void node_client_wait(struct node *node, const struct node_event *event)
         if (waiting.index < node->size) waiting.index = node->size; /* in the new checkpoint */
     }
     if (leads && waiting.kind == NODE_WAIT_READ) read_begin(node, &waiting);
-    if (follows) node_read_follow(node, &waiting);
+    if (follows) depend_on_leader(node, &waiting);
     wait_add(node, &waiting, event->wait.since_ms != 0);
-    if (follows) node_read_ask(node);
+    if (follows) ask_leader(node);
 }
 
 void node_client_append(struct node *node, const struct node_event *event)
@@ -471,24 +473,24 @@ void node_client_append(struct node *node, const struct node_event *event)
     ASSERT(event->append.events_count > 0);
     if (raft_role(node->raft) != RAFT_LEADER) {
         if (event->append.request.size == 0 || node_forward_obstacle(node) != NULL)
-            answer(node, &pending, node_client_not_leading(node), NULL);
+            answer_append(node, &pending, not_leading_error(node), NULL);
         else if (node_forward_append(node, event))
             buffer_release(pending.batch);
         else
-            answer(node, &pending, TALLY_E_BUSY, NULL);
+            answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (node_no_space(node)) {
-        answer(node, &pending, TALLY_E_BUSY, NULL);
+        answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (event->append.refused != TALLY_OK) {
-        refuse(node, &pending, event->append.refused);
+        refuse_if_current(node, &pending, event->append.refused);
     } else if (in_work >= LIMIT_REQUESTS_IN_WORK) {
-        answer(node, &pending, TALLY_E_BUSY, NULL);
+        answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (!denials_admit(&node->denials, &admission->barred)) {
         note_refusal(node, admission, ADMISSION_DENIALS);
-        refuse(node, &pending, TALLY_E_SIGNERS);
+        refuse_if_current(node, &pending, TALLY_E_SIGNERS);
     } else if (!rates_admit(&node->rates, &admission->charge, event->now_ms)) {
         note_refusal(node, admission, ADMISSION_RATE);
         pending.rate_limited = true;
-        answer(node, &pending, TALLY_E_BUSY, NULL);
+        answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else {
         list_add(&node->queue, &pending);
     }
@@ -511,6 +513,8 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
     struct buffer *body;
 
     ALLOCATED(batches != NULL);
+    ASSERT(node->proposed.count == 0 ||
+           node->proposed.items[node->proposed.count - 1].block < block);
     for (size_t i = 0; i < node->queue.count; i++) {
         const struct pending next = node->queue.items[i];
         const size_t more = block_batch_size(next.batch->size);
@@ -558,7 +562,7 @@ void node_answer_fill(struct node_answer_event *to, const struct ledger_event_re
 
 /* Copy the request's results, which start at `events`, into `pending`. Returns the response
  * code. */
-static enum tally_err take_results(struct pending *pending,
+static enum tally_err copy_results(struct pending *pending,
                                    const struct ledger_event_result *events)
 {
     pending->events = calloc(pending->events_count, sizeof *pending->events);
@@ -585,16 +589,16 @@ void node_client_applied(struct node *node, const struct ledger_block_result *re
          * reused. */
         if (pending.block != result->block || slot == NULL || slot->term != pending.term ||
             at + pending.events_count > result->events_count) {
-            answer(node, &pending, TALLY_E_TIMEOUT, NULL);
+            answer_append(node, &pending, TALLY_E_TIMEOUT, NULL);
             continue;
         }
-        const enum tally_err code = take_results(&pending, result->events + at);
+        const enum tally_err code = copy_results(&pending, result->events + at);
 
         at += pending.events_count;
         if (code == TALLY_OK && pending.proof && pending.handle != ANSWERED) {
             list_add(&node->proving, &pending);
         } else {
-            answer(node, &pending, code, NULL);
+            answer_append(node, &pending, code, NULL);
         }
     }
 }
@@ -623,9 +627,9 @@ void node_client_published(struct node *node)
             continue;
         }
         list_remove(&node->proving, i);
-        answer(node, &pending, TALLY_OK, checkpoint);
+        answer_append(node, &pending, TALLY_OK, checkpoint);
     }
-    node_wait_settle(node);
+    settle_waits(node);
 }
 
 static void expire_list(struct node *node, struct pending_list *list)
@@ -638,7 +642,7 @@ static void expire_list(struct node *node, struct pending_list *list)
             continue;
         }
         list_remove(list, i);
-        answer(node, &pending, TALLY_E_TIMEOUT, NULL);
+        answer_append(node, &pending, TALLY_E_TIMEOUT, NULL);
     }
 }
 
@@ -651,7 +655,7 @@ void node_client_expire(struct node *node)
         struct pending *pending = &node->proposed.items[i];
 
         if (node_client_late(node, pending->deadline_ms))
-            answer(node, pending, TALLY_E_TIMEOUT, NULL);
+            answer_append(node, pending, TALLY_E_TIMEOUT, NULL);
     }
     expire_list(node, &node->proving);
     fail_waits(node, is_late, TALLY_E_TIMEOUT);
@@ -663,7 +667,7 @@ void node_client_lost(struct node *node, uint64_t truncated_from)
            node->proposed.items[node->proposed.count - 1].block >= truncated_from) {
         struct pending pending = node->proposed.items[--node->proposed.count];
 
-        answer(node, &pending, TALLY_E_TIMEOUT, NULL);
+        answer_append(node, &pending, TALLY_E_TIMEOUT, NULL);
     }
 }
 

@@ -1,21 +1,12 @@
 /* node_internal - The definition of struct node, and the functions that its files share.
- *   node.c          event dispatch and the order of one step
- *   node_start.c    opening, closing and status
+ *   node.c          the order of one step, opening, status and halting
  *   node_effects.c  turning Raft effects into actions
- *   node_lead.c     proposing blocks
- *   node_backlog.c  keeping unapplied blocks from delaying checks
- *   node_publish.c  boundaries, cosignatures and checkpoints
- *   node_log.c      the block cache, writes, verification and apply
- *   node_client.c   pending appends
- *   node_wait.c     requests that wait for a read round, a checkpoint or records
+ *   node_lead.c     proposing blocks, the backlog, and fitness to lead
+ *   node_publish.c  boundaries, cosignatures, checkpoints and the ledger's log key
+ *   node_log.c      the rollback check, the block cache, writes and apply
+ *   node_client.c   pending appends, linearizable reads and other waits
  *   node_forward.c  forwarding a follower's appends to the leader
- *   node_read.c     linearizable reads and status proofs on a follower
- *   node_members.c  membership and its changes
- *   node_log_key.c  the ledger's log key
- *   node_memory.c   the rollback check with peers at startup
- *   node_fit.c      fitness to lead: disk, space, clock and publication
- *   node_halt.c     halting on conflicting signed statements
- *   actions.c       the action list */
+ *   node_members.c  membership and its changes */
 #ifndef CORE_NODE_INTERNAL_H
 #define CORE_NODE_INTERNAL_H
 
@@ -215,12 +206,17 @@ struct node {
     } read;
 };
 
-/* actions.c */
+/* node.c */
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type);
 void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64_t b);
 struct node_message *node_message_new(enum node_message_kind kind);
 /* Takes ownership of `message`. */
 void node_send(struct node *node, uint32_t to, struct node_message *message);
+/* Halt because signed statements conflict. node_halt_blocks() handles a received
+ * block at `index` that differs from ours, and does nothing unless its leader signed it.
+ * node_halt_roots() handles publish_divergent(). */
+void node_halt_blocks(struct node *node, uint64_t index);
+void node_halt_roots(struct node *node);
 
 /* node_effects.c */
 /* Pass one event to Raft and turn its effects into actions. */
@@ -228,11 +224,6 @@ void node_feed(struct node *node, struct raft_event *event);
 /* Report finished block verifications to Raft, in log order. */
 void node_checks_advance(struct node *node);
 void node_send_cosignature(struct node *node); /* our newest, to all peers */
-/* node_halt.c: halt because signed statements conflict. node_halt_blocks() handles a received
- * block at `index` that differs from ours, and does nothing unless its leader signed it.
- * node_halt_roots() handles publish_divergent(). */
-void node_halt_blocks(struct node *node, uint64_t index);
-void node_halt_roots(struct node *node);
 
 /* node_members.c */
 /* Decode the membership from a Config and remember its members. Returns false if the Config is
@@ -254,7 +245,7 @@ void node_members_close(struct node *node);
 void node_members_applied(struct node *node, const struct ledger_block_result *result);
 bool node_members_due(const struct node *node); /* a leader may propose node->pending */
 
-/* node_log_key.c */
+/* node_publish.c: the ledger's log key */
 void node_log_key_held(struct node *node, const struct sign_key *key, bool shared);
 /* Return true if this Config only adds a log key. Such a change needs no authorising event. */
 bool node_log_key_names(const struct node *node, struct bytes config);
@@ -262,11 +253,11 @@ bool node_log_key_names(const struct node *node, struct bytes config);
 bool node_log_key_due(const struct node *node);
 struct buffer *node_log_key_config(const struct node *node);
 
-/* node_memory.c */
+/* node_log.c: the rollback check */
 void node_memory_tick(struct node *node);
 void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *memory);
 
-/* node_fit.c */
+/* node_lead.c: fitness to lead */
 bool node_no_space(const struct node *node); /* appends are refused */
 bool node_unfit(const struct node *node);    /* it must not lead */
 enum tally_trouble node_trouble(const struct node *node);
@@ -280,7 +271,7 @@ void node_lead(struct node *node);
 /* Return true while this leader's newest boundary is unpublished. */
 bool node_lead_publishes(const struct node *node);
 
-/* node_backlog.c: every committed index that is sent must pass through one of the first two. */
+/* node_lead.c: every committed index that is sent must pass through one of the first two. */
 void node_backlog_announce(struct node *node, uint64_t index);
 /* Return the part of `commit` that other members may learn now, and announce it. */
 uint64_t node_backlog_commit(struct node *node, uint64_t commit);
@@ -306,8 +297,8 @@ void node_write_collect(struct node *node, bool hard_state, uint64_t truncate_fr
 /* Return the number of the write that makes all requested changes durable, or 0 if they already
  * are. */
 uint64_t node_write_newest(const struct node *node);
-void node_write_begin(
-    struct node *node); /* when none is in flight and something is collected */
+/* Start the collected write, unless one is in flight. */
+void node_write_begin(struct node *node);
 void node_hold(struct node *node, uint64_t write, uint32_t to, struct node_message *message);
 void node_held_release(struct node *node); /* send messages whose write is durable */
 void node_apply_begin(struct node *node);
@@ -332,18 +323,14 @@ void node_forward_settle(struct node *node);
 /* Answer E_TIMEOUT for those that await a response from `member`, or for all if it is 0. */
 void node_forward_abandon(struct node *node, uint32_t member);
 
-/* node_read.c */
+/* node_client.c */
 void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forward *reply);
 void node_read_tick(struct node *node);
-
-/* node_wait.c */
 void node_client_wait(struct node *node, const struct node_event *event);
 /* Allow reads of this and earlier rounds to be served once their read index is applied. */
 void node_client_released(struct node *node, uint64_t round);
 /* On a leader, start a read for a follower's request. */
 void node_wait_read_for(struct node *node, uint32_t member, uint64_t id);
-
-/* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
 bool node_client_late(const struct node *node, uint64_t deadline_ms);
 void node_client_append(struct node *node, const struct node_event *event);
 /* Answer the requests that wait for these results. */

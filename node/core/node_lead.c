@@ -1,4 +1,9 @@
-/* Decides when the leader proposes a block, and what the block contains. */
+/* The decisions of a leader: when it proposes a block and what the block contains, when it
+ * tells others of a commit, and when it gives up leadership.
+ *
+ * The first block of a term is a TermStart. A block's time is never earlier than its
+ * predecessor's, and a Config is proposed only when the previous one is applied and
+ * published. Appends that arrive while the disk or the quorum is busy share the next block. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +13,7 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-/* ---- backlog --------------------------------------------------------------------------- */
+/* ---- the backlog ----------------------------------------------------------------------- */
 
 /* Keeps a leader's backlog of unapplied blocks from delaying checks.
  *
@@ -72,8 +77,8 @@ uint64_t node_backlog_commit(struct node *node, uint64_t commit)
     return commit < node->announced ? commit : node->announced;
 }
 
-/* for the next block */
-static bool node_backlog_wants_boundary(const struct node *node)
+/* Return true if the next block is so large that reads want it published at once. */
+static bool backlog_wants_boundary(const struct node *node)
 {
     return reads_first(node) && node_client_queued_size(node) >= node->config.backlog_size;
 }
@@ -89,16 +94,16 @@ static bool checkpoint_expected(const struct node *node)
 
 /* Status proofs and reads at followers do wait for a backlog, but not for the queue. While
  * there are reads, each large block is therefore applied and published before the next. */
-static bool node_backlog_full(struct node *node)
+static bool backlog_is_full(struct node *node)
 {
     const uint64_t last = raft_last_index(node->raft);
 
-    if (node_backlog_wants_boundary(node) && checkpoint_expected(node)) return true;
+    if (backlog_wants_boundary(node) && checkpoint_expected(node)) return true;
     return unapplied_reach(node, last, NODE_UNAPPLIED_SIZE) ||
            is_large(node, reads_first(node) ? last : raft_commit(node->raft));
 }
 
-/* ---- node lead ------------------------------------------------------------------------- */
+/* ---- proposing ------------------------------------------------------------------------- */
 
 enum {
     CHECKPOINT_MS = 100,                    /* interval when no client waits for a proof */
@@ -187,14 +192,14 @@ static bool boundary_open(const struct node *node)
 static bool boundary_due(const struct node *node, uint64_t since_ms)
 {
     return node->boundary_wanted || node->now_ms >= since_ms + CHECKPOINT_MS ||
-           node_client_wants_proof(node) || node_backlog_wants_boundary(node);
+           node_client_wants_proof(node) || backlog_wants_boundary(node);
 }
 
 /* Group commit: return true if queued appends should wait for more. They wait while a write
  * is in flight. Small ones also wait until the previous block is applied, so more appends share
  * a block as load rises. That wait ends after GATHER_MS, so blocks are pipelined if the quorum
  * is far away. A boundary waits only for the disk. */
-static bool gather(const struct node *node, bool boundary)
+static bool should_gather(const struct node *node, bool boundary)
 {
     const size_t size = node_client_queued_size(node);
 
@@ -241,7 +246,7 @@ void node_lead(struct node *node)
     while (node->queue.count > 0 && raft_may_propose(node->raft, LIMIT_BLOCK_SIZE)) {
         const bool boundary = !boundary_open(node) && boundary_due(node, node->boundary_ms);
 
-        if (gather(node, boundary) || node_backlog_full(node)) break;
+        if (should_gather(node, boundary) || backlog_is_full(node)) break;
         struct buffer *body =
             node_client_body(node, raft_last_index(node->raft) + 1, raft_term(node->raft));
 
@@ -258,7 +263,7 @@ void node_lead(struct node *node)
     tell_boundary(node, raft_last_index(node->raft) > last);
 }
 
-/* ---- fit ------------------------------------------------------------------------------- */
+/* ---- fitness to lead ------------------------------------------------------------------- */
 
 /* Decides whether this node is fit to lead, and when to transfer leadership. A leader delays
  * the whole cluster if its disk is slow, it cannot get checkpoints published, or its clock
@@ -323,7 +328,7 @@ static void hand_over(struct node *node, const char *why, uint64_t detail)
     node_feed(node, &event);
 }
 
-/* ---- disk ---- */
+/* ---- fitness: the disk ----------------------------------------------------------------- */
 
 void node_fit_space(struct node *node, enum space_state space)
 {
@@ -358,7 +363,7 @@ void node_fit_written(struct node *node, uint64_t took_ms)
     }
 }
 
-/* ---- clock ---- */
+/* ---- fitness: the clock ---------------------------------------------------------------- */
 
 void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms)
 {
@@ -449,7 +454,7 @@ static void look_at_clock(struct node *node)
     look_at_clocks(node);
 }
 
-/* ---- publication ---- */
+/* ---- fitness: publication -------------------------------------------------------------- */
 
 static bool unpublished(struct node *node)
 {

@@ -1,5 +1,10 @@
-/* The cache of recent blocks, the single write in flight, and the work that follows once a
- * write is durable. */
+/* This node's copy of the log: the check that it was not rolled back, the cache of recent
+ * blocks, the writes, and the start of apply.
+ *
+ * One write is in flight while the next is collected. Writes are numbered, and a message
+ * that promises something is held until the write with that promise is durable. A block
+ * stays in the cache at least until it is committed, durable and verified, so a write or a
+ * verification never reads the disk. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +14,7 @@
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
-/* ---- memory ---------------------------------------------------------------------------- */
+/* ---- the rollback check ---------------------------------------------------------------- */
 
 /* The rollback check at startup. Restoring a machine snapshot rolls back the log and the safety
  * file together, which only the other members can detect. A starting node therefore asks them
@@ -21,7 +26,7 @@ enum {
     WAIT_HEARTBEATS = 32, /* how long to wait for the rest after a quorum has replied */
 };
 
-static void send(struct node *node, uint32_t to, const struct peer_memory *memory)
+static void send_memory(struct node *node, uint32_t to, const struct peer_memory *memory)
 {
     struct node_message *message = node_message_new(NODE_MESSAGE_MEMORY);
 
@@ -29,7 +34,7 @@ static void send(struct node *node, uint32_t to, const struct peer_memory *memor
     node_send(node, to, message);
 }
 
-static void answer(struct node *node, uint32_t to)
+static void answer_question(struct node *node, uint32_t to)
 {
     const uint64_t last = raft_last_index(node->raft);
     struct peer_memory memory = {
@@ -43,13 +48,13 @@ static void answer(struct node *node, uint32_t to)
     if (raft_role(node->raft) == RAFT_LEADER) {
         raft_peer(node->raft, to, &memory.match, &heard_ms);
     }
-    send(node, to, &memory);
+    send_memory(node, to, &memory);
 }
 
 /* Detect a rollback: the member recorded a later acknowledgement or cosignature than we have
  * or know to be lost. The exact loss is unknown, so the end of that member's log is returned as
  * an upper bound. Index 0 means no rollback. */
-static struct raft_lost beyond(struct node *node, const struct peer_memory *memory)
+static struct raft_lost find_rollback(struct node *node, const struct peer_memory *memory)
 {
     const uint64_t signed_size = max_u64(node->signed_size, node->signed_before);
     const uint64_t known_lost = raft_lost(node->raft).index;
@@ -67,7 +72,7 @@ static struct raft_lost beyond(struct node *node, const struct peer_memory *memo
 
 /* Return true if all other voters have replied, or if enough to form a quorum with us
  * replied WAIT_HEARTBEATS ago. */
-static bool enough(struct node *node)
+static bool enough_have_replied(struct node *node)
 {
     const struct raft_members *members = raft_members(node->raft);
     uint32_t voters = 0, silent = 0;
@@ -89,7 +94,7 @@ static void vote_again(struct node *node)
 {
     struct raft_event event = {.type = RAFT_EVENT_REMEMBERED};
 
-    if (!enough(node)) return;
+    if (!enough_have_replied(node)) return;
     node->asking = false;
     node_feed(node, &event);
 }
@@ -104,7 +109,7 @@ void node_memory_tick(struct node *node)
     node->ask_at_ms = node->now_ms + (uint64_t)node->config.heartbeat_ms * ASK_HEARTBEATS;
     for (uint32_t i = 0; i < members->count; i++) {
         if (!members->voters[i] || members->ids[i] == node->config.publish->self) continue;
-        if ((node->told >> i & 1) == 0) send(node, members->ids[i], &question);
+        if ((node->told >> i & 1) == 0) send_memory(node, members->ids[i], &question);
     }
 }
 
@@ -117,14 +122,14 @@ void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *
     uint32_t position = 0;
 
     if (!memory->answer) {
-        answer(node, from);
+        answer_question(node, from);
         return;
     }
     while (position < members->count && members->ids[position] != from) position++;
     if (!node->asking || position == members->count || (node->told >> position & 1) != 0)
         return;
     node->told |= UINT32_C(1) << position;
-    event.lost = beyond(node, memory);
+    event.lost = find_rollback(node, memory);
     if (event.lost.index > 0) {
         node_log(node->out, "peer_remembers_more", from, memory->signed_size);
         node_feed(node, &event);
@@ -132,7 +137,7 @@ void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *
     vote_again(node);
 }
 
-/* ---- node log -------------------------------------------------------------------------- */
+/* ---- the cache of recent blocks -------------------------------------------------------- */
 
 enum {
     APPLY_BLOCKS_MAX = 64, /* blocks in one APPLY job */
@@ -203,6 +208,8 @@ void node_slots_evict(struct node *node)
         node->cached_from++;
     }
 }
+
+/* ---- writes ---------------------------------------------------------------------------- */
 
 static bool write_collected(const struct node *node)
 {
@@ -312,6 +319,8 @@ void node_held_release(struct node *node)
     }
     node->held_count = kept;
 }
+
+/* ---- applying -------------------------------------------------------------------------- */
 
 /* Return true to defer applying. The leader never defers, because clients wait for it. A
  * follower batches blocks until one is a boundary, because a job costs more than a small block

@@ -1,5 +1,9 @@
-/* Turns applied boundaries into published checkpoints, and answers the requests that wait for
- * them. */
+/* Turns applied boundaries into published checkpoints, and answers the requests that wait
+ * for them. publish.h collects the cosignatures.
+ *
+ * The node cosigns only a boundary that it has applied itself, one at a time and in growing
+ * order, and nothing while its log is rolled back. Cosignatures are sent without
+ * acknowledgement, so the newest one is repeated. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -7,7 +11,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
 
-/* ---- node publish ---------------------------------------------------------------------- */
+/* ---- checkpoints ----------------------------------------------------------------------- */
 
 enum { REPEAT_HEARTBEATS = 10 }; /* resend interval once a cosignature is published */
 
@@ -125,7 +129,7 @@ void node_applied(struct node *node, const struct node_event *event)
     node_sign_begin(node);
 }
 
-/* ---- log key --------------------------------------------------------------------------- */
+/* ---- the log key ----------------------------------------------------------------------- */
 
 /* A ledger has one log key that all members hold, because outside verifiers expect one key per
  * log. Unless the genesis supplies it, the leader generates it, distributes it to a quorum, and

@@ -1,3 +1,12 @@
+/* Each applied boundary becomes a candidate, which collects verified cosignatures.
+ * Cosignatures for a size that is not applied here yet wait in a short list for each signer.
+ * Invariants:
+ * - A candidate has only cosignatures of its own root.
+ * - A candidate is first published only if this node applied it and it is larger than all
+ *   published ones.
+ * - After a change of members, the first checkpoint that covers the new Config satisfies
+ *   both policies, so that it proves the change to clients that trust the old members. Only
+ *   publish_let_go() ends that requirement. */
 #include "core/publish.h"
 
 #include <stdlib.h>
@@ -16,9 +25,7 @@
 #include "formats/receipt/config_proof.h"
 #include "ledger/ledger.h"
 
-/* ---- config ---------------------------------------------------------------------------- */
-
-/* Derives the membership and publication policy from a ledger's identity. */
+/* ---- the members and their policy ------------------------------------------------------ */
 
 const struct publish_member *publish_member(const struct publish_config *config, uint32_t id)
 {
@@ -28,7 +35,7 @@ const struct publish_member *publish_member(const struct publish_config *config,
     return NULL;
 }
 
-static void take_member(const struct ledger_member *from, struct publish_member *to)
+static void copy_member(const struct ledger_member *from, struct publish_member *to)
 {
     to->id = from->id;
     to->voter = from->voter;
@@ -95,8 +102,8 @@ static enum tally_err write_policy(const struct ledger_config *ledger,
 }
 
 /* Members and policy of an encoded Config. */
-static enum tally_err take_config(struct bytes config, struct publish_config *to,
-                                  struct tally_diag *diag)
+static enum tally_err decode_config(struct bytes config, struct publish_config *to,
+                                    struct tally_diag *diag)
 {
     struct ledger_config ledger;
     struct arena *arena = NULL;
@@ -112,7 +119,7 @@ static enum tally_err take_config(struct bytes config, struct publish_config *to
     to->version = err == TALLY_OK ? ledger.version : 0;
     to->members_count = 0;
     for (uint32_t i = 0; err == TALLY_OK && i < ledger.members_count; i++) {
-        take_member(&ledger.members[i], &to->members[to->members_count++]);
+        copy_member(&ledger.members[i], &to->members[to->members_count++]);
     }
     if (err == TALLY_OK) err = write_policy(&ledger, to, diag);
     arena_close(arena);
@@ -129,7 +136,7 @@ enum tally_err publish_config_load(const struct ledger_identity *identity,
     *ret_config = empty;
     ret_config->ledger_id = identity->ledger_id;
     strcpy(ret_config->origin, identity->origin);
-    err = take_config(identity->config, ret_config, diag);
+    err = decode_config(identity->config, ret_config, diag);
     if (err == TALLY_OK && keys != NULL) err = find_self(keys, join_as, ret_config, diag);
     return err;
 }
@@ -138,12 +145,12 @@ enum tally_err publish_config_change(const struct publish_config *now, struct by
                                      struct publish_config *ret_next, struct tally_diag *diag)
 {
     *ret_next = *now;
-    return take_config(config, ret_next, diag);
+    return decode_config(config, ret_next, diag);
 }
 
-static enum tally_err follow(const struct publish_config *now, struct bytes proof,
-                             struct arena *arena, struct publish_config *ret_next,
-                             struct tally_diag *diag)
+static enum tally_err follow_proof(const struct publish_config *now, struct bytes proof,
+                                   struct arena *arena, struct publish_config *ret_next,
+                                   struct tally_diag *diag)
 {
     struct trust *trust = arena_alloc(arena, sizeof *trust);
     struct ledger_config *config = arena_alloc(arena, sizeof *config);
@@ -169,7 +176,7 @@ enum tally_err publish_config_follow(const struct publish_config *now, struct by
     enum tally_err err = arena_open(0, &arena);
 
     if (err != TALLY_OK) return err;
-    err = follow(now, proof, arena, ret_next, diag);
+    err = follow_proof(now, proof, arena, ret_next, diag);
     arena_close(arena);
     return err;
 }
@@ -219,8 +226,7 @@ void publish_cosign(const struct publish_config *config, uint64_t size,
                      time_ms / 1000, ret_cosignature->bytes);
 }
 
-/* The state of checkpoint publication. publish.c updates it and
- * publish_read.c queries it. */
+/* ---- the state ------------------------------------------------------------------------- */
 
 /* The number of boundaries that can still collect cosignatures. A member that lags further
  * behind cosigns a later one. */
@@ -289,7 +295,7 @@ struct publish {
     struct publish_cosignature divergent; /* see publish_divergent() */
 };
 
-/* ---- read ------------------------------------------------------------------------------ */
+/* ---- queries --------------------------------------------------------------------------- */
 
 /* Return a member's index in `signers`, or signers_count if it is not there. */
 static uint32_t publish_position(const struct publish *publish, uint32_t id)
@@ -355,7 +361,7 @@ const struct buffer *publish_find(const struct publish *publish, uint64_t index,
     return best == NULL ? NULL : best->note;
 }
 
-/* ---- publish --------------------------------------------------------------------------- */
+/* ---- opening, and changes of members --------------------------------------------------- */
 
 _Static_assert(PUBLISH_COSIGNATURE_BYTES == COSIGNATURE_BYTES, "one form of cosignature");
 
@@ -428,7 +434,7 @@ enum tally_err publish_open(const struct publish_config *config, struct publish 
 }
 
 /* Copy the cosignatures and policy of `old` to its signers' new positions. */
-static void take_over(const struct publish *old, struct publish *publish)
+static void move_signers(const struct publish *old, struct publish *publish)
 {
     for (uint32_t i = 0; i < old->signers_count; i++) {
         const uint32_t position = publish_position(publish, old->signers[i].id);
@@ -477,7 +483,7 @@ enum tally_err publish_change(struct publish *publish, const struct publish_conf
     memset(publish->kept, 0, sizeof publish->kept);
     for (size_t k = 0; k < CANDIDATES; k++)
         memset(publish->candidates[k].given, 0, sizeof publish->candidates[k].given);
-    take_over(old, publish);
+    move_signers(old, publish);
     publish->changing = true;
     publish->key_optional = false;
     publish->changed_size = size;
@@ -494,6 +500,8 @@ void publish_close(struct publish *publish)
     sign_key_wipe(&publish->ledger_key);
     free(publish);
 }
+
+/* ---- candidates and their cosignatures ------------------------------------------------- */
 
 /* The candidate of this size, or NULL. */
 static struct candidate *candidate_find(struct publish *publish, uint64_t size)
@@ -576,7 +584,7 @@ static bool may_publish(const struct publish *publish, const struct candidate *c
 
 /* Does this signer's line belong on the checkpoint of this size? A removed voter's line still
  * belongs on the checkpoint that proves its removal. */
-static bool counts(const struct publish *publish, uint32_t position, uint64_t size)
+static bool line_belongs(const struct publish *publish, uint32_t position, uint64_t size)
 {
     return publish->now.voter[position] ||
            (publish->before.voter[position] &&
@@ -607,7 +615,7 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
 
     note_put_text(&writer, text);
     for (uint32_t i = 0; i < publish->signers_count; i++) {
-        if (!counts(publish, i, candidate->size) || !candidate->given[i]) continue;
+        if (!line_belongs(publish, i, candidate->size) || !candidate->given[i]) continue;
         note_put_line(&writer, &publish->signers[i].vkey, candidate->shares[i],
                       PUBLISH_COSIGNATURE_BYTES);
     }
@@ -631,6 +639,7 @@ static enum publish_result candidate_publish(struct publish *publish,
     if (publish->config.keys == NULL) return PUBLISH_NOTHING;
     if (!may_publish(publish, candidate)) return PUBLISH_NOTHING;
     if (!published && candidate->size <= publish->published_size) return PUBLISH_NOTHING;
+    ASSERT(published || candidate->size <= publish->applied_size);
     buffer_release(candidate->note);
     candidate->note = note_assemble(publish, candidate);
     if (!published) publish->published_size = candidate->size;
@@ -681,9 +690,9 @@ enum publish_result publish_let_go(struct publish *publish)
     return publish_newest(publish) == PUBLISH_NEW ? PUBLISH_NEW : result;
 }
 
-static enum publish_result add_to(struct publish *publish, struct candidate *candidate,
-                                  uint32_t position,
-                                  const struct publish_cosignature *cosignature)
+static enum publish_result add_cosignature(struct publish *publish, struct candidate *candidate,
+                                           uint32_t position,
+                                           const struct publish_cosignature *cosignature)
 {
     if (!hash_equal(&candidate->root, &cosignature->root)) {
         publish->divergent = *cosignature;
@@ -699,7 +708,7 @@ static enum publish_result add_to(struct publish *publish, struct candidate *can
     return result;
 }
 
-static void keep(struct ahead *kept, const struct publish_cosignature *cosignature)
+static void keep_for_later(struct ahead *kept, const struct publish_cosignature *cosignature)
 {
     const uint64_t newest = kept->count == 0 ? 0 : kept->items[kept->count - 1].size;
 
@@ -726,7 +735,7 @@ enum publish_result publish_add(struct publish *publish,
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
     if (position == publish->signers_count)
         return PUBLISH_NOTHING; /* not in an applied Config */
-    if (!counts(publish, position, cosignature->size))
+    if (!line_belongs(publish, position, cosignature->size))
         return PUBLISH_NOTHING; /* learners' cosignatures do not count */
     candidate = candidate_find(publish, cosignature->size);
     if (candidate == NULL && cosignature->size <= publish->applied_size) return PUBLISH_NOTHING;
@@ -741,8 +750,8 @@ enum publish_result publish_add(struct publish *publish,
             cosignature->bytes, sizeof cosignature->bytes, NULL) != TALLY_OK) {
         return PUBLISH_REFUSED;
     }
-    if (candidate != NULL) return add_to(publish, candidate, position, cosignature);
-    keep(&publish->kept[position], cosignature);
+    if (candidate != NULL) return add_cosignature(publish, candidate, position, cosignature);
+    keep_for_later(&publish->kept[position], cosignature);
     return PUBLISH_NOTHING;
 }
 
@@ -757,7 +766,7 @@ enum publish_result publish_retry(struct publish *publish)
             struct candidate *candidate = candidate_find(publish, kept->items[0].size);
             const enum publish_result one =
                 candidate == NULL ? PUBLISH_NOTHING
-                                  : add_to(publish, candidate, i, &kept->items[0]);
+                                  : add_cosignature(publish, candidate, i, &kept->items[0]);
 
             memmove(kept->items, kept->items + 1, --kept->count * sizeof kept->items[0]);
             if (one == PUBLISH_DIVERGENT) return one;
@@ -769,8 +778,8 @@ enum publish_result publish_retry(struct publish *publish)
 
 /* Extract the members' cosignatures from a note, so that later ones can be merged with
  * them. */
-static void take_shares(struct publish *publish, const struct note *note,
-                        struct candidate *candidate)
+static void extract_cosignatures(struct publish *publish, const struct note *note,
+                                 struct candidate *candidate)
 {
     for (uint32_t i = 0; i < publish->signers_count; i++) {
         for (uint32_t line = 0; line < note->lines_count; line++) {
@@ -800,7 +809,7 @@ void publish_restore(struct publish *publish, struct bytes note)
         return;
     }
     candidate = candidate_new(publish, found.checkpoint.size, &found.checkpoint.root);
-    take_shares(publish, &parsed, candidate);
+    extract_cosignatures(publish, &parsed, candidate);
     candidate->note = buffer_copy(note);
     ALLOCATED(candidate->note != NULL);
     publish->published_size = candidate->size;

@@ -1,3 +1,9 @@
+/* The client port, and the table that bounds what its connections can hold.
+ *
+ * The table has one reference to each link in it, and each unanswered request has another,
+ * so a reply is safe after its client has left. A link that is not in the table cannot send
+ * requests. `unread` is always the sum over the connections. An evicted link is closed only
+ * after the table's lock is released. */
 #include "net/client_net.h"
 
 #include <pthread.h>
@@ -10,7 +16,7 @@
 #include "net/readers.h"
 #include "wire/listener.h"
 
-/* ---- connections ----------------------------------------------------------------------- */
+/* ---- the table of connections ---------------------------------------------------------- */
 
 struct connection {
     uint64_t source;   /* its address */
@@ -47,7 +53,8 @@ void connections_free(struct connections *connections)
 }
 
 /* Under the lock. A NULL `link` finds a free slot. */
-static struct connection *find(struct connections *connections, const struct link *link)
+static struct connection *find_connection(struct connections *connections,
+                                          const struct link *link)
 {
     for (size_t i = 0; i < CONNECTIONS_MAX; i++)
         if (connections->links[i] == link) return &connections->all[i];
@@ -87,7 +94,8 @@ static struct connection *replaced_by(struct connections *connections, uint64_t 
 }
 
 /* Under the lock: remove the connection and return its link. */
-static struct link *forget(struct connections *connections, struct connection *connection)
+static struct link *remove_connection(struct connections *connections,
+                                      struct connection *connection)
 {
     struct link **slot = &connections->links[connection - connections->all];
     struct link *link = *slot;
@@ -105,10 +113,10 @@ struct link *connections_add(struct connections *connections, struct link *link,
     struct link *victim = NULL;
 
     pthread_mutex_lock(&connections->lock);
-    struct connection *slot = find(connections, NULL);
+    struct connection *slot = find_connection(connections, NULL);
     if (slot == NULL) {
         slot = replaced_by(connections, source);
-        victim = forget(connections, slot);
+        victim = remove_connection(connections, slot);
     }
     connections->links[slot - connections->all] = link;
     slot->source = source;
@@ -120,8 +128,8 @@ struct link *connections_add(struct connections *connections, struct link *link,
 bool connections_remove(struct connections *connections, struct link *link)
 {
     pthread_mutex_lock(&connections->lock);
-    struct connection *connection = find(connections, link);
-    if (connection != NULL) (void)forget(connections, connection);
+    struct connection *connection = find_connection(connections, link);
+    if (connection != NULL) (void)remove_connection(connections, connection);
     pthread_mutex_unlock(&connections->lock);
     return connection != NULL;
 }
@@ -129,7 +137,7 @@ bool connections_remove(struct connections *connections, struct link *link)
 bool connections_request(struct connections *connections, struct link *link)
 {
     pthread_mutex_lock(&connections->lock);
-    struct connection *connection = find(connections, link);
+    struct connection *connection = find_connection(connections, link);
     const bool good = connection != NULL &&
                       connection->requests + connection->answers < CONNECTIONS_REQUESTS_MAX;
     if (good) {
@@ -143,7 +151,7 @@ bool connections_request(struct connections *connections, struct link *link)
 void connections_answer(struct connections *connections, struct link *link, size_t size)
 {
     pthread_mutex_lock(&connections->lock);
-    struct connection *connection = find(connections, link);
+    struct connection *connection = find_connection(connections, link);
     if (connection != NULL) {
         ASSERT(connection->requests > 0);
         connection->requests--;
@@ -158,7 +166,7 @@ void connections_answer(struct connections *connections, struct link *link, size
 void connections_sent(struct connections *connections, struct link *link)
 {
     pthread_mutex_lock(&connections->lock);
-    struct connection *connection = find(connections, link);
+    struct connection *connection = find_connection(connections, link);
     if (connection != NULL && connection->answers > 0) {
         connections->unread -= connection->left;
         connection->left = connection->waiting;
@@ -177,7 +185,7 @@ struct link *connections_crowded(struct connections *connections)
         /* One must exist, because small responses cannot add up to the limit. */
         struct connection *connection = oldest(connections, CONNECTIONS_UNREAD_SIZE_SMALL);
         ASSERT(connection != NULL);
-        victim = forget(connections, connection);
+        victim = remove_connection(connections, connection);
     }
     pthread_mutex_unlock(&connections->lock);
     return victim;
@@ -187,7 +195,8 @@ struct link *connections_oldest(struct connections *connections)
 {
     pthread_mutex_lock(&connections->lock);
     struct connection *connection = oldest(connections, 0);
-    struct link *victim = connection == NULL ? NULL : forget(connections, connection);
+    struct link *victim =
+        connection == NULL ? NULL : remove_connection(connections, connection);
     pthread_mutex_unlock(&connections->lock);
     return victim;
 }
@@ -195,7 +204,7 @@ struct link *connections_oldest(struct connections *connections)
 _Static_assert(CONNECTIONS_MAX *CONNECTIONS_UNREAD_SIZE_SMALL < CONNECTIONS_UNREAD_SIZE_MAX,
                "only large answers make it crowded");
 
-/* ---- client net ------------------------------------------------------------------------ */
+/* ---- the port -------------------------------------------------------------------------- */
 
 enum { INJECTED_MAX = 4096 };
 
@@ -218,7 +227,7 @@ struct client_net {
     void *context;
 };
 
-/* ---- links, on their threads ------------------------------------------------------------ */
+/* ---- links, on their threads ----------------------------------------------------------- */
 
 /* Close and release a link that the connection table evicted, if any. */
 static void hang_up(struct link *victim)
@@ -305,7 +314,7 @@ static bool on_crowded(void *context)
     return found;
 }
 
-/* ---- opening and closing ---------------------------------------------------------------- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 enum tally_err client_net_open(const struct client_net_config *config,
                                struct client_net **ret_net, struct tally_diag *diag)
@@ -348,7 +357,7 @@ void client_net_close(struct client_net *net)
     free(net);
 }
 
-/* ---- requests --------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------- */
 
 bool client_net_inject(struct client_net *net, struct bytes request,
                        void (*on_reply)(void *context, struct bytes response), void *context)

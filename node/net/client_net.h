@@ -6,7 +6,7 @@
  * from any thread.
  *
  * Anyone who can reach the port may send a request; the owner decides whom it serves. A request
- * larger than LIMIT_REQUEST_SIZE closes its connection without being read. net/client_net.h
+ * larger than LIMIT_REQUEST_SIZE closes its connection without being read. The table below
  * limits the number of connections and their resources. */
 #ifndef NET_CLIENT_NET_H
 #define NET_CLIENT_NET_H
@@ -72,7 +72,7 @@ void client_net_reply(struct client_request *request, struct bytes response);
 /* The port that is listened on. Thread-safe. */
 uint16_t client_net_port(const struct client_net *net);
 
-/* ---- connections ----------------------------------------------------------------------- */
+/* ---- the table of connections ---------------------------------------------------------- */
 
 /* A table of client connections that limits the resources each can hold.
  *

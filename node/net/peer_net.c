@@ -1,3 +1,11 @@
+/* A frame that arrives is pushed on an inbox, so that the frames of one connection keep
+ * their order, and `wake` is called once until the next poll. peer_net_poll() takes frames
+ * out, opens their envelope under `lock`, and calls the owner without it. A sender seals and
+ * sends under `lock`, so that counters leave in order.
+ *
+ * Peers are added while the node runs, and freed only at shutdown, so any thread may look
+ * one up without the lock. Lock order: `lock`, then those of dialers and links. Their events
+ * come without locks. */
 #include "net/peer_net.h"
 
 #include <pthread.h>
@@ -14,10 +22,6 @@
 #include "wire/dialer.h"
 #include "wire/listener.h"
 #include "wire/wire.h"
-
-/* State shared by the files that implement peer_net.
- *   peer_net.c          sending, receiving and polling
- *   peer_net_members.c  each peer's session and connections */
 
 struct peer {
     uint32_t id;
@@ -53,34 +57,24 @@ struct peer_net {
     struct peer_net_counters counters;
 };
 
-/* ---- peer net -------------------------------------------------------------------------- */
-
-/* Design notes
- * - A frame that arrives is pushed on `inbox` (so frames of one connection keep their order)
- *   and `wake` is called once until the next poll.
- * - peer_net_poll takes frames out, opens their envelope under `lock`, and calls the owner
- *   without it.
- * - A sender seals and sends under `lock`, so that counters leave in order.
- * - Lock order: `lock`, then those of dialers and links. Their events come without locks. */
-
 enum { SMALL_SIZE = 4096 };
 
 _Static_assert(PEER_NET_MESSAGE_MAX + PEER_FRAME_OVERHEAD <= LIMIT_PEER_MESSAGE_SIZE, "frame");
 
 /* Call `wake`, at most once between two polls. */
-static void peer_net_wake(void *context)
+static void wake_owner(void *context)
 {
     struct peer_net *net = context;
 
     if (!atomic_exchange(&net->wake_pending, true)) net->config.wake(net->config.context);
 }
 
-/* ---- receiving, on threads of connections ---- */
+/* ---- receiving, on threads of connections ---------------------------------------------- */
 
 static void on_up(void *context, struct link *link)
 {
     (void)link;
-    peer_net_wake(context); /* a Knock can be sent now */
+    wake_owner(context); /* a Knock can be sent now */
 }
 
 /* The frame's channel is not authenticated yet. A false one only puts the frame in the other
@@ -94,7 +88,7 @@ static void on_message(void *context, struct link *link, uint32_t number, struct
     if (atomic_fetch_add(&inbox->size, frame->size) + frame->size <=
             PEER_NET_RECEIVE_SIZE_MAX &&
         queue_push(inbox->frames, frame)) {
-        peer_net_wake(net);
+        wake_owner(net);
         return;
     }
     atomic_fetch_sub(&inbox->size, frame->size);
@@ -113,7 +107,7 @@ static const struct link_events peer_net_events = {on_up, on_message, NULL, on_d
 /* ---- TLS trust anchors ----------------------------------------------------------------- */
 
 /* Return true if members are trusted by their keys rather than by a certificate file. */
-static bool peer_net_by_keys(const struct peer_net *net)
+static bool trusts_by_keys(const struct peer_net *net)
 {
     return net->config.tls.cert != NULL && net->config.tls.ca == NULL;
 }
@@ -121,7 +115,7 @@ static bool peer_net_by_keys(const struct peer_net *net)
 /* Return the trust anchors for that mode as PEM, which the caller frees: our certificate, and
  * the key of `only` or, if that is NULL, of every current peer. Returns NULL if out of
  * memory. */
-static char *peer_net_trusted(const struct peer_net *net, const struct peer *only)
+static char *trust_anchors(const struct peer_net *net, const struct peer *only)
 {
     const char *own = net->config.tls.cert;
     const size_t size = strlen(own) + (size_t)PEER_NET_PEERS_MAX * CERTIFICATE_KEY_SIZE;
@@ -144,10 +138,9 @@ static char *peer_net_trusted(const struct peer_net *net, const struct peer *onl
 }
 
 /* Update the listener's trusted keys after a peer was added or removed. */
-static void trust_peer(struct peer_net *net)
+static void update_listener_trust(struct peer_net *net)
 {
-    char *text =
-        net->listener != NULL && peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
+    char *text = net->listener != NULL && trusts_by_keys(net) ? trust_anchors(net, NULL) : NULL;
 
     if (text != NULL) listener_trust(net->listener, text);
 }
@@ -192,8 +185,8 @@ static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
     peer_session_init(&peer->session, &session);
     secret_wipe(&session, sizeof session);
 
-    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, peer) : NULL;
-    if (peer_net_by_keys(net)) {
+    char *keys = trusts_by_keys(net) ? trust_anchors(net, peer) : NULL;
+    if (trusts_by_keys(net)) {
         if (keys == NULL) return TALLY_E_NO_MEMORY;
         dialer.tls.ca = keys;
     }
@@ -222,7 +215,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
 
         if (known->id != config->id) continue;
         if (memcmp(known->public_key, config->public_key, sizeof known->public_key) == 0 &&
-            (!peer_net_by_keys(net) ||
+            (!trusts_by_keys(net) ||
              memcmp(known->tls_key, config->tls_key, sizeof known->tls_key) == 0) &&
             known->incarnation == config->incarnation && strcmp(known->url, config->url) == 0)
             peer = known;
@@ -230,7 +223,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
             atomic_store(&known->removed, true);
     }
     if (peer != NULL) {
-        if (atomic_exchange(&peer->removed, false)) trust_peer(net);
+        if (atomic_exchange(&peer->removed, false)) update_listener_trust(net);
         return TALLY_OK;
     }
     if (net->peers_count == PEER_NET_PEERS_MAX)
@@ -246,12 +239,12 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
     }
     net->peers[net->peers_count] = peer; /* before the count, for concurrent readers */
     atomic_fetch_add(&net->peers_count, 1);
-    trust_peer(net);
+    update_listener_trust(net);
     return TALLY_OK;
 }
 
 /* The member with this id, or NULL when there is none or it was removed. */
-static struct peer *peer_net_find(struct peer_net *net, uint32_t id)
+static struct peer *find_peer(struct peer_net *net, uint32_t id)
 {
     for (size_t i = 0; i < net->peers_count; i++) {
         struct peer *peer = net->peers[i];
@@ -262,14 +255,14 @@ static struct peer *peer_net_find(struct peer_net *net, uint32_t id)
 
 void peer_net_remove(struct peer_net *net, uint32_t id)
 {
-    struct peer *peer = peer_net_find(net, id);
+    struct peer *peer = find_peer(net, id);
 
     if (peer == NULL) return;
     atomic_store(&peer->removed, true);
-    trust_peer(net);
+    update_listener_trust(net);
 }
 
-/* ---- opening and closing ---- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *diag)
 {
@@ -279,9 +272,9 @@ static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *
                                      .apart = true,
                                      .events = &peer_net_events,
                                      .context = net};
-    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
+    char *keys = trusts_by_keys(net) ? trust_anchors(net, NULL) : NULL;
 
-    if (peer_net_by_keys(net)) {
+    if (trusts_by_keys(net)) {
         if (keys == NULL) return TALLY_E_NO_MEMORY;
         config.tls.ca = keys;
     }
@@ -338,7 +331,7 @@ void peer_net_close(struct peer_net *net)
     free(net);
 }
 
-/* ---- sending ---- */
+/* ---- sending --------------------------------------------------------------------------- */
 
 /* Under the lock. */
 static void send_handshake(struct peer_net *net, struct peer *peer, const uint8_t *bytes,
@@ -371,7 +364,7 @@ static bool seal_and_send(struct peer *peer, enum peer_channel channel, struct b
 bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
                    struct bytes message)
 {
-    struct peer *peer = peer_net_find(net, to);
+    struct peer *peer = find_peer(net, to);
 
     ASSERT(message.size > 0);
     ASSERT(message.size <= PEER_NET_MESSAGE_MAX);
@@ -387,11 +380,11 @@ bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
     return sent;
 }
 
-/* ---- the loop ---- */
+/* ---- the loop -------------------------------------------------------------------------- */
 
 static void receive_frame(struct peer_net *net, uint64_t now_ms, struct bytes frame)
 {
-    struct peer *peer = peer_net_find(net, peer_frame_sender(frame));
+    struct peer *peer = find_peer(net, peer_frame_sender(frame));
     struct peer_received received;
     uint8_t random[PEER_RANDOM_SIZE];
 
@@ -502,14 +495,14 @@ uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms)
         receive_frame(net, now_ms, buffer_bytes(frame));
         buffer_release(frame);
     }
-    if (frame != NULL) peer_net_wake(net); /* there may be more */
+    if (frame != NULL) wake_owner(net); /* there may be more */
     tick(net, now_ms);
     return now_ms + PEER_NET_POLL_MS;
 }
 
 bool peer_net_connected(struct peer_net *net, uint32_t peer_id)
 {
-    struct peer *peer = peer_net_find(net, peer_id);
+    struct peer *peer = find_peer(net, peer_id);
 
     pthread_mutex_lock(&net->lock);
     const bool connected = peer != NULL && peer->session.established;
@@ -519,7 +512,7 @@ bool peer_net_connected(struct peer_net *net, uint32_t peer_id)
 
 bool peer_net_heard(struct peer_net *net, uint32_t peer_id)
 {
-    struct peer *peer = peer_net_find(net, peer_id);
+    struct peer *peer = find_peer(net, peer_id);
 
     pthread_mutex_lock(&net->lock);
     const bool heard = peer != NULL && peer->session.established && !peer->silent;

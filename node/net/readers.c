@@ -1,3 +1,10 @@
+/* OpenSSL verifies a reader's chain against each rule, and the highest level wins.
+ *
+ * A rule never changes. A reload or a new record of the ledger replaces it and increases
+ * `generation`, while a verification in progress keeps its own reference. Each connection
+ * caches its verdict for one generation and at most a minute, and never beyond the expiry of
+ * its chain. Lock order: a reader's lock, then that of the rules, which is not held while a
+ * chain is verified. */
 #include "net/readers.h"
 
 #include <ctype.h>
@@ -15,7 +22,7 @@
 #include "crypto/hash.h"
 #include "crypto/x509/pem.h"
 
-/* ---- reader rule ----------------------------------------------------------------------- */
+/* ---- one rule -------------------------------------------------------------------------- */
 
 enum {
     FILE_SIZE_MAX = 4 * 1024 * 1024,
@@ -30,8 +37,6 @@ struct reader_rule {
     uint32_t checksum;    /* of the files' contents, the names and the access level */
     struct expiry expiry; /* of the issuer that is announced first */
 };
-
-/* ---- loading ---- */
 
 static uint32_t checksum_of(const char *tag, const void *data, size_t size)
 {
@@ -128,7 +133,7 @@ static struct reader_rule reader_rule_hold(const struct reader_rule *rule)
     return *rule;
 }
 
-/* a zeroed rule is accepted */
+/* A zeroed rule is accepted. */
 static void reader_rule_release(struct reader_rule *rule)
 {
     X509_STORE_free(rule->store);
@@ -181,7 +186,7 @@ static struct reader_rule reader_rule_of(const struct node_config_reader *config
     return rule;
 }
 
-/* ---- matching ---- */
+/* ---- matching a chain ------------------------------------------------------------------ */
 
 static bool is_listed(const struct config_texts *names, const GENERAL_NAME *name)
 {
@@ -234,8 +239,7 @@ static uint64_t end_of(STACK_OF(X509) * chain)
     return first_s;
 }
 
-static int reader_rule_verify(const struct reader_rule *rule, X509_STORE_CTX *context,
-                              uint64_t now_s)
+static int verify_chain(const struct reader_rule *rule, X509_STORE_CTX *context, uint64_t now_s)
 {
     X509_VERIFY_PARAM *param = X509_STORE_CTX_get0_param(context);
     const unsigned long lists =
@@ -266,7 +270,7 @@ static int reader_rule_match(const struct reader_rule *rule, STACK_OF(X509) * ch
     int error = X509_V_ERR_OUT_OF_MEM;
 
     if (context != NULL && X509_STORE_CTX_init(context, rule->store, cert, chain) == 1)
-        error = reader_rule_verify(rule, context, now_s);
+        error = verify_chain(rule, context, now_s);
     if (error == X509_V_OK && !reader_rule_names(rule->config, cert))
         error = X509_V_ERR_HOSTNAME_MISMATCH;
     if (error == X509_V_OK) *ret_end_s = end_of(X509_STORE_CTX_get0_chain(context));
@@ -275,7 +279,7 @@ static int reader_rule_match(const struct reader_rule *rule, STACK_OF(X509) * ch
     return error;
 }
 
-/* ---- comparing with the ledger ---- */
+/* ---- comparing with the ledger --------------------------------------------------------- */
 
 static bool lists_more(X509_CRL *crl, STACK_OF(X509) * issuers, reader_revoked *revoked,
                        void *context)
@@ -317,7 +321,7 @@ static bool reader_rule_revokes_more(const struct reader_rule *rule,
     return more;
 }
 
-/* ---- in use ---------------------------------------------------------------------------- */
+/* ---- certificates in use --------------------------------------------------------------- */
 
 enum { RENEWED_USE_S = 60 * 60 };
 
@@ -398,7 +402,7 @@ struct reader_in_use readers_in_use_first(struct readers_in_use *table, uint64_t
     return first;
 }
 
-/* ---- readers --------------------------------------------------------------------------- */
+/* ---- all rules ------------------------------------------------------------------------- */
 
 /* How long a verdict is reused while the rules stay the same. A revocation list can expire,
  * and a certificate can become valid. */
@@ -437,7 +441,7 @@ struct readers {
     uint32_t checksum, flags;
 };
 
-/* ---- a reader ---- */
+/* ---- a reader -------------------------------------------------------------------------- */
 
 static void put_name(const ASN1_STRING *name, struct reader *reader)
 {
@@ -491,7 +495,7 @@ void reader_close(struct reader *reader)
     free(reader);
 }
 
-/* ---- the rules ---- */
+/* ---- loading and reloading ------------------------------------------------------------- */
 
 /* Does the rule only give a level to the certificates that name it, as the ledger does? */
 static bool repeats_ledger(const struct node_config_reader *config)
@@ -628,7 +632,7 @@ uint32_t readers_flags(struct readers *readers)
     return flags;
 }
 
-/* ---- verdicts ---- */
+/* ---- verdicts -------------------------------------------------------------------------- */
 
 /* Returns NULL if the error only means that the rule is for other issuers. */
 static const char *reason_of(int error)
@@ -666,8 +670,8 @@ struct finding {
     uint64_t end_s; /* of an admitted chain */
 };
 
-static void consult(struct readers *readers, const struct reader_rule *shared,
-                    const struct reader *reader, uint64_t now_s, struct finding *finding)
+static void apply_rule(struct readers *readers, const struct reader_rule *shared,
+                       const struct reader *reader, uint64_t now_s, struct finding *finding)
 {
     pthread_mutex_lock(&readers->lock);
     struct reader_rule rule = reader_rule_hold(shared);
@@ -703,7 +707,7 @@ static bool is_revoked(struct readers *readers, const X509 *cert)
 }
 
 /* Under the reader's lock. */
-static void verify(struct readers *readers, struct reader *reader, uint64_t now_s)
+static void renew_verdict(struct readers *readers, struct reader *reader, uint64_t now_s)
 {
     const X509 *cert = sk_X509_value(reader->chain, 0);
     const bool named =
@@ -712,10 +716,10 @@ static void verify(struct readers *readers, struct reader *reader, uint64_t now_
     struct finding ledger = {.verdict.why = "has an issuer that the ledger does not trust"};
 
     for (uint32_t i = 0; i < readers->count; i++)
-        consult(readers, &readers->slots[i].rule, reader, now_s, &found);
+        apply_rule(readers, &readers->slots[i].rule, reader, now_s, &found);
     if (named && atomic_load(&readers->recorded)) {
         for (size_t i = 0; i < LEVELS; i++)
-            consult(readers, &readers->ledger[i], reader, now_s, &ledger);
+            apply_rule(readers, &readers->ledger[i], reader, now_s, &ledger);
         if (ledger.verdict.access == READER_NONE || !found.known) found = ledger;
     }
     if (named && found.verdict.access != READER_NONE && is_revoked(readers, cert))
@@ -736,7 +740,7 @@ struct reader_verdict readers_judge(struct readers *readers, struct reader *read
     const uint64_t generation = atomic_load(&readers->generation);
 
     if (generation != reader->generation || now_s < reader->from_s || now_s >= reader->until_s)
-        verify(readers, reader, now_s);
+        renew_verdict(readers, reader, now_s);
     reader->generation = generation;
     const struct reader_verdict verdict = reader->verdict;
     pthread_mutex_unlock(&reader->lock);

@@ -9,6 +9,8 @@
  * needs an authority that the ledger records, and the ledger must not have revoked it. If a
  * rule of the configuration knows a certificate's issuer, the configuration decides its level.
  *
+ * It also tracks the certificates in use, so that a node can announce their expiry.
+ *
  * All functions except those that open, close and reload are thread-safe. */
 #ifndef NET_READERS_H
 #define NET_READERS_H
@@ -86,7 +88,7 @@ struct expiry readers_expiry(struct readers *readers);
 /* Return bits of enum tally_reading. */
 uint32_t readers_flags(struct readers *readers);
 
-/* ---- in use ---------------------------------------------------------------------------- */
+/* ---- certificates in use --------------------------------------------------------------- */
 
 /* A bounded table of the reader certificates that a node has admitted lately.
  *

@@ -1,3 +1,12 @@
+/* One step of Raft: it passes the event to its handler, and then lets a leader send what is
+ * due.
+ *
+ * A step only changes struct raft and fills in the effects, so a sequence of events always
+ * gives the same result. raft_step() asserts these invariants:
+ * - The term and the commit index never decrease, and a vote never changes within its term.
+ * - A new term or vote is written, and the messages that promise it wait for that write.
+ * - A leader has voted for itself, and never removes a block from its own log.
+ * - A node acknowledges only blocks that are both durable and verified. */
 #include "raft/raft.h"
 
 #include <stdlib.h>
@@ -7,9 +16,7 @@
 #include "base/count.h"
 #include "raft/raft_internal.h"
 
-/* ---- note ------------------------------------------------------------------------------ */
-
-/* Notes: the Raft events that are written to the node's log output. */
+/* ---- notes for the log output ---------------------------------------------------------- */
 
 const char *raft_note_name(enum raft_note_code code)
 {
@@ -53,7 +60,7 @@ void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t
     fx->notes[fx->notes_count++] = (struct raft_note){.code = code, .a = a, .b = b};
 }
 
-/* ---- raft ------------------------------------------------------------------------------ */
+/* ---- terms and timers ------------------------------------------------------------------ */
 
 struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type type,
                                       uint32_t to)
@@ -104,7 +111,7 @@ void raft_step_down(struct raft *raft, uint64_t reason)
     raft_campaign_later(raft);
 }
 
-static void raft_adopt_term(struct raft *raft, uint64_t term, uint32_t from)
+static void adopt_term(struct raft *raft, uint64_t term, uint32_t from)
 {
     ASSERT(term > raft->term);
     raft_note(raft, RAFT_NOTE_TERM_ADOPTED, term, from);
@@ -118,6 +125,8 @@ static void raft_adopt_term(struct raft *raft, uint64_t term, uint32_t from)
     raft->vote = RAFT_NOBODY;
     raft_hard_state_changed(raft);
 }
+
+/* ---- opening --------------------------------------------------------------------------- */
 
 static bool configs_valid(const struct raft_start *start)
 {
@@ -182,6 +191,8 @@ void raft_close(struct raft *raft)
     free(raft);
 }
 
+/* ---- events ---------------------------------------------------------------------------- */
+
 /* Step down if no quorum replied for an election timeout: another node may lead already. */
 static void check_quorum(struct raft *raft)
 {
@@ -223,7 +234,7 @@ static void on_tick(struct raft *raft)
 
 /* Adopt a newer term from the sender. Returns false to drop the message. A pre-vote never
  * changes the term, and a vote request is ignored while a leader is alive (4.2.3). */
-static bool take_term(struct raft *raft, const struct raft_message *m)
+static bool accept_term(struct raft *raft, const struct raft_message *m)
 {
     const bool tentative =
         m->type == RAFT_PREVOTE || (m->type == RAFT_PREVOTE_REPLY && m->granted);
@@ -236,7 +247,7 @@ static bool take_term(struct raft *raft, const struct raft_message *m)
     if (m->type == RAFT_VOTE && raft_leader_alive(raft) && !raft_transfer_allows(raft, m)) {
         return false;
     }
-    raft_adopt_term(raft, m->term, m->from);
+    adopt_term(raft, m->term, m->from);
     return true;
 }
 
@@ -247,7 +258,7 @@ static void on_message(struct raft *raft, const struct raft_event *event)
     /* Accept messages from non-members, which may be members in a newer Config (4.1). */
     if (m->to != raft->config.self || m->from == raft->config.self) return;
     if (m->from == RAFT_NOBODY) return;
-    if (!take_term(raft, m)) return;
+    if (!accept_term(raft, m)) return;
     if (m->term < raft->term && (m->type == RAFT_APPEND || m->type == RAFT_HEARTBEAT)) {
         /* Send our term to a stale leader; otherwise pre-vote and check-quorum could
          * deadlock. */
@@ -332,7 +343,7 @@ static void on_persisted(struct raft *raft, uint64_t index, uint64_t term, uint6
 /* Remove a block that has an invalid signature and is not known to be committed. This is
  * safe because we never acknowledged it. If the leader's log contains the block too, stop
  * following that leader. */
-static void refuse(struct raft *raft, uint64_t index)
+static void remove_invalid_block(struct raft *raft, uint64_t index)
 {
     const bool of_leader = raft->role == RAFT_FOLLOWER && raft->leader != RAFT_NOBODY &&
                            raft->matched_term == raft->term && index <= raft->matched;
@@ -352,13 +363,15 @@ static void on_verified(struct raft *raft, const struct raft_event *event)
 
     if (entry == NULL || entry->term != event->verified.term || index <= raft->verified) return;
     if (!event->verified.ok && index > raft->commit) {
-        refuse(raft, index);
+        remove_invalid_block(raft, index);
         return;
     }
     /* An invalid block that is already committed counts as verified; apply marks it Void. */
     raft->verified = index;
     own_match_moved(raft);
 }
+
+/* ---- the step -------------------------------------------------------------------------- */
 
 /* Request verification of the blocks for which it was not requested yet. */
 static void ask_verification(struct raft *raft)
@@ -446,7 +459,7 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
     }
 }
 
-static void lead_on(struct raft *raft)
+static void send_as_leader(struct raft *raft)
 {
     raft_transfer_advance(raft);
     if (raft->role != RAFT_LEADER) return;
@@ -470,7 +483,7 @@ void raft_step(struct raft *raft, const struct raft_event *event, struct raft_ef
     raft->unfit = event->unfit;
     dispatch(raft, event);
     check_lost(raft);
-    if (raft->role == RAFT_LEADER) lead_on(raft);
+    if (raft->role == RAFT_LEADER) send_as_leader(raft);
     ask_verification(raft);
     raft_log_settle(raft);
     raft->fx = NULL;
@@ -480,11 +493,15 @@ void raft_step(struct raft *raft, const struct raft_event *event, struct raft_ef
                    raft->vote == vote_before));
     ASSERT(IMPLIES(raft->term != term_before || raft->vote != vote_before,
                    ret_fx->persist_hard_state));
+    ASSERT(IMPLIES(raft->role == RAFT_LEADER,
+                   raft->vote == raft->config.self && ret_fx->truncate_from == 0));
     ASSERT(raft->first <= raft->settled && raft->settled <= raft->commit);
     ASSERT(raft->commit <= raft->last && raft->matched <= raft->last);
     ASSERT(raft->durable <= raft->last && raft->verified <= raft->last);
     ASSERT(raft->acked <= raft_own_match(raft));
 }
+
+/* ---- queries --------------------------------------------------------------------------- */
 
 enum raft_role raft_role(const struct raft *raft)
 {

@@ -1,8 +1,14 @@
-/* Elections (Ongaro 3.4 and 3.6) and pre-vote (9.6). Only the durable parts of logs are
- * compared. */
+/* How a node becomes the leader: by pre-vote (Ongaro 9.6) and election (3.4 and 3.6), or by
+ * a transfer (3.10).
+ *
+ * Only the durable parts of logs are compared, and a log that was rolled back counts with
+ * its former length. A node neither votes nor campaigns until the rollback check has ended,
+ * and does not campaign while it lacks blocks that it once acknowledged. A pre-vote changes
+ * no term, so a node that cannot win disturbs nobody. */
+#include "base/assert.h"
 #include "raft/raft_internal.h"
 
-/* ---- raft election --------------------------------------------------------------------- */
+/* ---- elections ------------------------------------------------------------------------- */
 
 bool raft_leader_alive(const struct raft *raft)
 {
@@ -25,7 +31,7 @@ static bool up_to_date(const struct raft *raft, const struct raft_message *m)
     return m->last_index >= index;
 }
 
-static bool raft_may_campaign(const struct raft *raft)
+static bool may_campaign(const struct raft *raft)
 {
     if (raft->mute || raft->unfit || raft->lost.index > 0) return false;
     if (raft->last - raft->settled >= RAFT_UNSETTLED_MAX) {
@@ -69,6 +75,7 @@ static void ask_votes(struct raft *raft, enum raft_message_type type, uint64_t t
 /* Start the real election: increment the term, vote for ourselves and request votes. */
 static void start_election(struct raft *raft)
 {
+    ASSERT(!raft->mute && raft->lost.index == 0);
     raft->role = RAFT_CANDIDATE;
     raft->term++;
     raft->vote = raft->config.self;
@@ -89,7 +96,7 @@ bool raft_has_won(const struct raft *raft)
 void raft_campaign(struct raft *raft)
 {
     raft->leader = RAFT_NOBODY; /* forget it even if we may not campaign */
-    if (!raft_may_campaign(raft) || raft_has_won(raft)) {
+    if (!may_campaign(raft) || raft_has_won(raft)) {
         raft_campaign_later(raft);
         return;
     }
@@ -182,7 +189,7 @@ bool raft_transfer_allows(const struct raft *raft, const struct raft_message *m)
 }
 
 /* Return true if the peer is another voter that has replied recently. */
-static bool suits(const struct raft *raft, const struct raft_progress *peer)
+static bool is_live_voter(const struct raft *raft, const struct raft_progress *peer)
 {
     return peer->id != raft->config.self && raft_is_voter(raft, peer->id) &&
            peer->heard_ms > 0 && raft->now_ms - peer->heard_ms < raft->config.election_ms;
@@ -197,7 +204,7 @@ static uint32_t furthest(const struct raft *raft)
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         const struct raft_progress *peer = &raft->peers[i];
 
-        if (!suits(raft, peer)) continue;
+        if (!is_live_voter(raft, peer)) continue;
         if (best == NULL || best->id == raft->declined ||
             (peer->id != raft->declined && peer->match > best->match))
             best = peer;
@@ -210,7 +217,8 @@ static bool others_suffice(const struct raft *raft)
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < raft->peers_count; i++) count += suits(raft, &raft->peers[i]);
+    for (uint32_t i = 0; i < raft->peers_count; i++)
+        count += is_live_voter(raft, &raft->peers[i]);
     return count >= raft_majority(raft);
 }
 
@@ -221,7 +229,7 @@ void raft_transfer_begin(struct raft *raft, uint32_t to)
     if (raft->role != RAFT_LEADER || raft->transfer_until_ms > 0) return;
     if (to == RAFT_NOBODY) to = furthest(raft);
     peer = raft_peer_find(raft, to);
-    if (peer == NULL || !suits(raft, peer)) {
+    if (peer == NULL || !is_live_voter(raft, peer)) {
         raft_note(raft, RAFT_NOTE_TRANSFER_REFUSED, to, 0);
         return;
     }
@@ -258,7 +266,7 @@ void raft_transfer_advance(struct raft *raft)
 void raft_on_timeout_now(struct raft *raft, const struct raft_message *m)
 {
     if (m->term != raft->term || raft->role != RAFT_FOLLOWER || raft->leader != m->from) return;
-    if (!raft_may_campaign(raft)) return;
+    if (!may_campaign(raft)) return;
     raft_note(raft, RAFT_NOTE_TIMEOUT_NOW, m->from, m->term);
     raft->handover = true;
     start_election(raft); /* without a pre-vote, because the leader asks */

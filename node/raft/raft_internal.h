@@ -1,10 +1,8 @@
 /* raft_internal - The Raft state, and the functions that its files share.
- *   raft.c              raft_step(), terms, timers and durability
- *   raft_note.c         log events
+ *   raft.c              raft_step(), terms, timers, durability and log events
  *   raft_log.c          the ring of entries
  *   raft_members.c      membership, and the leader's per-member progress
- *   raft_election.c     pre-vote, vote and eligibility to lead
- *   raft_transfer.c     leadership transfer
+ *   raft_election.c     pre-vote, vote and leadership transfer
  *   raft_read.c         heartbeat rounds for ReadIndex
  *   raft_replication.c  the leader's side of AppendEntries, and commit
  *   raft_follower.c     the follower's side of AppendEntries */
@@ -97,10 +95,8 @@ struct raft {
     struct raft_progress peers[RAFT_PEERS_MAX]; /* ourselves included */
 };
 
-/* raft_note.c */
-void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t b);
-
 /* raft.c */
+void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t b);
 struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type type,
                                       uint32_t to);
 void raft_hard_state_changed(struct raft *raft);
@@ -144,8 +140,6 @@ void raft_on_vote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote_reply(struct raft *raft, const struct raft_message *m);
 /* Return true if a leader was in contact so recently that an election would be disruptive. */
 bool raft_leader_alive(const struct raft *raft);
-
-/* raft_transfer.c */
 void raft_transfer_begin(struct raft *raft, uint32_t to); /* RAFT_NOBODY: choose */
 void raft_transfer_advance(struct raft *raft);            /* leader: at the end of every step */
 void raft_on_timeout_now(struct raft *raft, const struct raft_message *m);

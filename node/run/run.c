@@ -1,3 +1,12 @@
+/* The threads of a node, the queues between them, and how they start and stop. run.h lists
+ * the threads, and run_loop.c has the event loop.
+ *
+ * Each part of the state has one writer: the writer thread for the log and the safety file,
+ * the apply thread for the ledger, and the loop for node/core. A result goes back to the
+ * loop as an event. Client requests have queues of their own, so none delays the
+ * verification of a block. A failed write is never retried, and ends or restarts the
+ * process. A node may exit at any point without losing what it has acknowledged, so its stop
+ * has a deadline. */
 #include "run/run.h"
 
 #include <errno.h>
@@ -25,13 +34,7 @@
 #include "wire/listener.h"
 #include "wire/wire.h"
 
-/* ---- threads --------------------------------------------------------------------------- */
-
-/* The writer, apply and worker threads, which process their queues until those are closed. */
-
-enum { REQUEST_WORKER_NICE = 5 }; /* nice value of client and scrub threads */
-
-/* ---- writer thread ---- */
+/* ---- the writer thread ----------------------------------------------------------------- */
 
 /* Durably update the safety file, unless it already has this state. */
 static void update_safety_file(struct run *run, struct safety_file_log next)
@@ -88,7 +91,7 @@ static void sign_tree(struct run *run, const struct node_action *action)
     run_bring(run, inbox);
 }
 
-static void *run_writer_main(void *context)
+static void *writer_main(void *context)
 {
     struct run *run = context;
     struct node_action *action;
@@ -105,7 +108,7 @@ static void *run_writer_main(void *context)
     return NULL;
 }
 
-/* ---- apply thread ---- */
+/* ---- the apply thread ------------------------------------------------------------------ */
 
 static void apply_blocks(struct run *run, const struct node_action *action)
 {
@@ -133,7 +136,7 @@ static void apply_blocks(struct run *run, const struct node_action *action)
     run_bring(run, inbox);
 }
 
-static void *run_apply_main(void *context)
+static void *apply_main(void *context)
 {
     struct run *run = context;
     struct node_action *action;
@@ -162,7 +165,9 @@ static void *run_apply_main(void *context)
     return NULL;
 }
 
-/* ---- workers ---- */
+/* ---- workers --------------------------------------------------------------------------- */
+
+enum { REQUEST_WORKER_NICE = 5 }; /* nice value of client and scrub threads */
 
 static void verify_block(struct run *run, const struct node_action *action)
 {
@@ -251,7 +256,7 @@ static void serve_class(struct run *run, enum schedule_class which)
     }
 }
 
-static void *run_worker_main(void *context)
+static void *worker_main(void *context)
 {
     struct run *run = context;
     struct work *work;
@@ -268,7 +273,7 @@ void run_step_back(void)
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), REQUEST_WORKER_NICE);
 }
 
-static void *run_request_worker_main(void *context)
+static void *request_worker_main(void *context)
 {
     run_step_back();
     serve_class(context, SCHEDULE_ASKS);
@@ -276,22 +281,20 @@ static void *run_request_worker_main(void *context)
 }
 
 /* These threads keep the normal priority, so that they preempt those of the other classes. */
-static void *run_query_worker_main(void *context)
+static void *query_worker_main(void *context)
 {
     serve_class(context, SCHEDULE_QUERIES);
     return NULL;
 }
 
-static void *run_reader_main(void *context)
+static void *reader_main(void *context)
 {
     run_step_back();
     serve_class(context, SCHEDULE_READS);
     return NULL;
 }
 
-/* ---- run ------------------------------------------------------------------------------- */
-
-enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
+/* ---- fatal errors ---------------------------------------------------------------------- */
 
 void run_again(const struct run *run)
 {
@@ -318,7 +321,7 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
     _exit((int)err);
 }
 
-/* ---- queues ---- */
+/* ---- queues ---------------------------------------------------------------------------- */
 
 struct inbox *run_inbox_new(enum node_event_type type)
 {
@@ -408,10 +411,10 @@ void run_work(struct run *run, struct work *work)
     if (!enqueue(run, work)) work_drop(work);
 }
 
-/* ---- interruptible sleep ---- */
+/* ---- interruptible sleep --------------------------------------------------------------- */
 
-/* end all current and future sleeps */
-static void run_rest_end(struct run *run)
+/* End all current and future sleeps. */
+static void end_sleeps(struct run *run)
 {
     pthread_mutex_lock(&run->rest.lock);
     run->rest.stop = true;
@@ -445,7 +448,9 @@ bool run_rest_or_asked(struct run *run, uint64_t ms)
     return rest(run, ms, true);
 }
 
-/* ---- start and stop ---- */
+/* ---- starting -------------------------------------------------------------------------- */
+
+enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
 
 /* Limit connections so that they cannot use the descriptors that the database needs. */
 static void limit_connections(void)
@@ -591,12 +596,12 @@ static enum tally_err start_threads(struct run *run)
     const long cores = sysconf(_SC_NPROCESSORS_ONLN);
     const size_t workers = cores < 2 ? 2 : min_u64((uint64_t)cores, RUN_WORKERS_MAX);
     const size_t scrubs = run->read_only ? 0 : 1; /* it can repair nothing without disk space */
-    const bool started = start(run, &run->servers, 1, run_writer_main, "writer") &&
-                         start(run, &run->servers, 1, run_apply_main, "apply") &&
-                         start(run, &run->servers, workers, run_worker_main, "worker") &&
-                         start(run, &run->servers, workers, run_request_worker_main, "asker") &&
-                         start(run, &run->servers, workers, run_query_worker_main, "query") &&
-                         start(run, &run->servers, 1, run_reader_main, "reader") &&
+    const bool started = start(run, &run->servers, 1, writer_main, "writer") &&
+                         start(run, &run->servers, 1, apply_main, "apply") &&
+                         start(run, &run->servers, workers, worker_main, "worker") &&
+                         start(run, &run->servers, workers, request_worker_main, "asker") &&
+                         start(run, &run->servers, workers, query_worker_main, "query") &&
+                         start(run, &run->servers, 1, reader_main, "reader") &&
                          start(run, &run->servers, 1, run_loop_main, "loop") &&
                          start(run, &run->sleepers, 1, run_space_main, "space") &&
                          start(run, &run->sleepers, scrubs, run_scrub_main, "scrub");
@@ -689,9 +694,7 @@ bool run_signal(struct run *run, int signal)
     }
 }
 
-/* ---- stop ------------------------------------------------------------------------------ */
-
-/* Shuts a node down. */
+/* ---- stopping -------------------------------------------------------------------------- */
 
 enum { STOP_S = 3 }; /* time for all threads to finish their work */
 
@@ -700,14 +703,15 @@ static void join(const struct run_threads *threads)
     for (size_t i = 0; i < threads->count; i++) pthread_join(threads->items[i], NULL);
 }
 
-/* Stop accepting requests, then stop each thread before those that it posts to. */
+/* Stop accepting requests, and end the threads that only post work. The others end when their
+ * queues are closed and empty. */
 static void stop_threads(struct run *run)
 {
     struct queue *const queues[] = {run->works, run->applies, run->writes, run->inbox,
                                     run->bell};
 
     client_net_stop(run->clients);
-    run_rest_end(run);
+    end_sleeps(run);
     join(&run->sleepers);
     run_follow_stop(run);
     atomic_store(&run->stopping, true);

@@ -1,16 +1,12 @@
 /* run_internal - The state of a running node, and the work items that its threads exchange.
- *   run.c                 startup, queues and interruptible sleep
- *   run_stop.c            shutdown
- *   run_loop.c            the event loop
- *   run_threads.c         the writer, apply and worker threads
- *   perform.c             dispatching actions to queues and the network
+ *   run.c                 the threads and their queues, startup and shutdown
+ *   run_loop.c            the event loop, and the dispatch of its actions
  *   data/init.c           creating a data directory
  *   data/files.c          opening a data directory
  *   data/halt.c           keeping a halted node from starting
  *   data/scrub.c          the periodic check of stored data
  *   data/space.c          free and reserved disk space
- *   data/recover.c        recreating the safety file
- *   data/rebuild.c        rebuilding a damaged database
+ *   data/rebuild.c        rebuilding a damaged database or safety file
  *   monitor/endpoint.c    the monitoring endpoint; monitor.h formats its pages
  *   monitor/log.c         writing log lines
  *   peers/members.c       connecting to members as they join and leave
@@ -19,12 +15,7 @@
  *   peers/log_key.c       distributing the ledger's log key
  *   peers/certificates.c  generating certificates and warning of their expiry
  *   peers/repair.c        fetching damaged blocks from other members
- *   serve/serve.c         client requests, on the workers
- *   serve/ask.c           dry runs of events
- *   serve/eligibility.c   eligibility, serving and approval queries
- *   serve/forward.c       requests that a follower forwards to the leader
- *   serve/prove.c         receipts and status proofs
- *   serve/status.c        node status and leadership transfer
+ *   serve/                client requests, on the workers
  *
  * A queue owns its items; the thread that pops one takes ownership. */
 #ifndef RUN_RUN_INTERNAL_H
@@ -334,7 +325,7 @@ TALLY_NODISCARD enum tally_err run_halt_check(const char *data, struct tally_dia
 TALLY_NODISCARD enum tally_err run_files_open(struct run *run, struct arena *arena,
                                               struct tally_diag *diag);
 
-/* run_threads.c: lower the calling thread's priority, so that heartbeats and blocks come
+/* run.c: lower the calling thread's priority, so that heartbeats and blocks come
  * first. */
 void run_step_back(void);
 
@@ -422,7 +413,7 @@ void run_monitor_close(struct run *run);
 void run_count_sync(struct run *run, uint64_t us);
 void run_count_events(struct run *run, const struct ledger_block_result *result);
 
-/* run_loop.c, run_threads.c: pthread functions; the context is the run. */
+/* run_loop.c: a pthread function; the context is the run. */
 void *run_loop_main(void *context);
 /* run_loop.c: callbacks for node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,

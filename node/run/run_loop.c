@@ -16,9 +16,9 @@
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
 
-/* ---- perform --------------------------------------------------------------------------- */
+/* ---- actions --------------------------------------------------------------------------- */
 
-/* Dispatches the actions of one step from the event loop. Nothing here blocks. */
+/* Performing an action never waits for another thread. */
 
 _Static_assert((int)PEER_COSIGNATURE_BYTES == (int)PUBLISH_COSIGNATURE_BYTES, "one form");
 
@@ -168,8 +168,8 @@ static bool is_light(const struct node_action *action)
     return action->type == NODE_ANSWER_APPEND && action->answer_append.checkpoint == NULL;
 }
 
-/* perform.c: start the actions from node_step(), and empty run->actions. */
-static void run_perform(struct run *run)
+/* Start the actions from node_step(), and empty run->actions. */
+static void perform_all(struct run *run)
 {
     struct node_action light[LIGHT_MAX];
     size_t light_count = 0;
@@ -188,6 +188,8 @@ static void run_perform(struct run *run)
     /* Perform these last, so that other threads have already started on the rest. */
     for (size_t i = 0; i < light_count; i++) run_action(run, &light[i]);
 }
+
+/* ---- messages from members ------------------------------------------------------------- */
 
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
                          struct bytes bytes)
@@ -253,7 +255,7 @@ out:
     arena_close(arena);
 }
 
-/* ---- run loop -------------------------------------------------------------------------- */
+/* ---- events ---------------------------------------------------------------------------- */
 
 enum {
     TICK_MS = 10,
@@ -277,7 +279,7 @@ void run_step(struct run *run, struct node_event *event)
     event->wall_ms = clock_wall_ms();
     event->random = next_random(run);
     node_step(run->node, event, &run->actions);
-    run_perform(run);
+    perform_all(run);
 }
 
 void run_on_peer_session(void *context, uint32_t peer)
@@ -305,7 +307,7 @@ void run_on_tls_reason(void *context, const char *reason)
     run_log(run, RUN_LOG_WARNING, "tls_failed", "why=\"%s\"", reason);
 }
 
-static void handle(struct run *run, struct inbox *inbox)
+static void handle_inbox(struct run *run, struct inbox *inbox)
 {
     if (inbox->status) {
         struct work *work = run_work_new(WORK_STATUS);
@@ -328,7 +330,7 @@ static bool handle_next(struct run *run)
         atomic_store(&run->wake_pending, false);
         run->next_poll_ms = peer_net_poll(run->peers, clock_monotonic_ms());
     } else if (item != NULL) {
-        handle(run, item);
+        handle_inbox(run, item);
     }
     return item != NULL;
 }
@@ -349,24 +351,24 @@ static void tick(struct run *run, uint64_t now_ms)
     run_monitor_look(run, now_ms);
 }
 
-/* ---- sharing the loop's role ---- */
+/* ---- sharing the loop's role ----------------------------------------------------------- */
 
-static void ring(struct run *run)
+static void wake_loop(struct run *run)
 {
     (void)queue_push(run->bell, run); /* fails if a wake-up is already pending */
 }
 
-static void visit(struct run *run)
+static void borrow_role(struct run *run)
 {
     /* Borrow the role only while the loop thread is idle, or its ticks could starve. */
     if (!atomic_load(&run->resting) || pthread_mutex_trylock(&run->turn) != 0) return;
     for (int i = 0; i < EVENTS_A_VISIT && atomic_load(&run->resting); i++)
         if (!handle_next(run)) break;
     pthread_mutex_unlock(&run->turn);
-    if (queue_count(run->inbox) > 0) ring(run);
+    if (queue_count(run->inbox) > 0) wake_loop(run);
 }
 
-static void put(struct run *run, struct inbox *inbox)
+static void add_to_inbox(struct run *run, struct inbox *inbox)
 {
     if (queue_push(run->inbox, inbox)) return;
     /* The queue is closed because the node is stopping. It cannot be full, because pending work
@@ -378,14 +380,14 @@ static void put(struct run *run, struct inbox *inbox)
 
 void run_post(struct run *run, struct inbox *inbox)
 {
-    put(run, inbox);
-    ring(run);
+    add_to_inbox(run, inbox);
+    wake_loop(run);
 }
 
 void run_bring(struct run *run, struct inbox *inbox)
 {
-    put(run, inbox);
-    visit(run);
+    add_to_inbox(run, inbox);
+    borrow_role(run);
 }
 
 /* Runs on connection threads. One marker in the inbox is enough. */
@@ -394,7 +396,7 @@ void run_on_wake(void *context)
     struct run *run = context;
 
     if (!atomic_exchange(&run->wake_pending, true) && queue_push(run->inbox, &run->woken))
-        visit(run);
+        borrow_role(run);
 }
 
 void *run_loop_main(void *context)

@@ -1,3 +1,11 @@
+/* Every update has a sequence number, and the intact state with the largest one is valid,
+ * whether it is in the file or in the journal. An update of the file goes to the area
+ * sequence % 2, so it never overwrites the newer area, and memory changes only after the
+ * sync.
+ *
+ * Invariants: the term and the cosigned size never decrease, and a vote never changes within
+ * its term. A journal slot is used again only after the log that has its blocks was synced.
+ * The file's size never changes. */
 #include "store/safety_file.h"
 
 #include <errno.h>
@@ -15,9 +23,6 @@
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "store/journal.h"
-
-/* The safety file's layout and read functions, shared by safety_file.c
- * and safety_file_read.c. */
 
 enum {
     SAFETY_FILE_VERSION = 1,
@@ -40,12 +45,10 @@ struct safety_file_content {
     struct safety_file_blocks carried;
 };
 
-/* ---- read ------------------------------------------------------------------------------ */
-
-/* Reads the safety file and its journal. */
+/* ---- reading --------------------------------------------------------------------------- */
 
 /* Describe errno in `diag` and return TALLY_E_IO. */
-static enum tally_err safety_file_refuse(const char *doing, struct tally_diag *diag)
+static enum tally_err io_error(const char *doing, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_IO, "cannot %s the safety file (`witness`): %s", doing,
                 strerror(errno));
@@ -58,12 +61,11 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FI
 {
     struct stat status;
 
-    if (fstat(fd, &status) != 0) return safety_file_refuse("inspect", diag);
+    if (fstat(fd, &status) != 0) return io_error("inspect", diag);
     if (status.st_size != SAFETY_FILE_SIZE)
         return fail(diag, TALLY_E_CORRUPT, "safety file %s has %lld bytes instead of %d", path,
                     (long long)status.st_size, SAFETY_FILE_SIZE);
-    if (pread(fd, file, SAFETY_FILE_SIZE, 0) != SAFETY_FILE_SIZE)
-        return safety_file_refuse("read", diag);
+    if (pread(fd, file, SAFETY_FILE_SIZE, 0) != SAFETY_FILE_SIZE) return io_error("read", diag);
     return TALLY_OK;
 }
 
@@ -92,7 +94,7 @@ static void read_pair(struct safety_file_content *content, unsigned slot)
     content->found = true;
 }
 
-static void safety_file_journal_path(const char *path, char ret_path[PATH_MAX])
+static void journal_path_of(const char *path, char ret_path[PATH_MAX])
 {
     const char *slash = strrchr(path, '/');
 
@@ -147,7 +149,7 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
     struct safety_file_blocks counted = {0};
     char path[PATH_MAX];
 
-    safety_file_journal_path(safety_file_path, path);
+    journal_path_of(safety_file_path, path);
     const enum tally_err err = journal_read(path, arena, &entries, diag);
     if (err != TALLY_OK) return err;
     qsort(entries.items, entries.count, sizeof *entries.items, oldest_first);
@@ -164,9 +166,9 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
 
 /* Read the open file and its journal. The blocks live in `arena`. Errors: as
  * safety_file_read. */
-static enum tally_err safety_file_read_content(int fd, const char *path, struct arena *arena,
-                                               struct safety_file_content *ret_content,
-                                               struct tally_diag *diag)
+static enum tally_err read_content(int fd, const char *path, struct arena *arena,
+                                   struct safety_file_content *ret_content,
+                                   struct tally_diag *diag)
 {
     enum tally_err err;
 
@@ -183,8 +185,7 @@ static enum tally_err safety_file_read_content(int fd, const char *path, struct 
 }
 
 /* Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
-static enum tally_err safety_file_open_fd(const char *path, int flags, int *ret_fd,
-                                          struct tally_diag *diag)
+static enum tally_err open_fd(const char *path, int flags, int *ret_fd, struct tally_diag *diag)
 {
     const int fd = open(path, flags | O_CLOEXEC);
 
@@ -203,11 +204,11 @@ enum tally_err safety_file_read(const char *path, struct safety_file_data *ret_d
     struct safety_file_content content;
     struct arena *arena = NULL;
     int fd = -1;
-    enum tally_err err = safety_file_open_fd(path, O_RDONLY, &fd, diag);
+    enum tally_err err = open_fd(path, O_RDONLY, &fd, diag);
 
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = safety_file_read_content(fd, path, arena, &content, diag);
+    if (err == TALLY_OK) err = read_content(fd, path, arena, &content, diag);
     arena_close(arena);
     close(fd);
     if (err != TALLY_OK) return err;
@@ -224,8 +225,8 @@ struct safety_file_data safety_file_remains(const char *path, uint64_t incarnati
     struct safety_file_content content = {.found = false};
     int fd = -1;
 
-    if (safety_file_open_fd(path, O_RDONLY, &fd, NULL) == TALLY_OK) {
-        (void)safety_file_read_content(fd, path, arena, &content, NULL);
+    if (open_fd(path, O_RDONLY, &fd, NULL) == TALLY_OK) {
+        (void)read_content(fd, path, arena, &content, NULL);
         close(fd);
     }
     if (content.data.incarnation != incarnation) {
@@ -236,7 +237,7 @@ struct safety_file_data safety_file_remains(const char *path, uint64_t incarnati
     return content.data;
 }
 
-/* ---- safety file ----------------------------------------------------------------------- */
+/* ---- encoding and opening -------------------------------------------------------------- */
 
 struct safety_file {
     int fd;
@@ -325,8 +326,9 @@ enum tally_err safety_file_create(const char *path, const struct safety_file_dat
 
 /* Write only the damaged copy, so that its intact duplicate survives a crash during the
  * repair. */
-static enum tally_err repair(struct safety_file *safety_file,
-                             const struct safety_file_content *content, struct tally_diag *diag)
+static enum tally_err repair_copies(struct safety_file *safety_file,
+                                    const struct safety_file_content *content,
+                                    struct tally_diag *diag)
 {
     for (unsigned i = 0; i < 4; i++) {
         const uint8_t *good = content->file + (size_t)(i ^ 1) * SAFETY_FILE_SLOT_SIZE;
@@ -334,12 +336,12 @@ static enum tally_err repair(struct safety_file *safety_file,
         if (!content->differs[i]) continue;
         if (pwrite(safety_file->fd, good, SAFETY_FILE_SLOT_SIZE,
                    (off_t)i * SAFETY_FILE_SLOT_SIZE) != SAFETY_FILE_SLOT_SIZE) {
-            return safety_file_refuse("repair", diag);
+            return io_error("repair", diag);
         }
         safety_file->repaired++;
     }
     if (safety_file->repaired > 0 && fdatasync(safety_file->fd) != 0)
-        return safety_file_refuse("repair", diag);
+        return io_error("repair", diag);
     return TALLY_OK;
 }
 
@@ -347,13 +349,12 @@ static enum tally_err open_files(struct safety_file *safety_file, const char *pa
                                  struct tally_diag *diag)
 {
     struct safety_file_content content;
-    enum tally_err err = safety_file_open_fd(path, O_RDWR, &safety_file->fd, diag);
+    enum tally_err err = open_fd(path, O_RDWR, &safety_file->fd, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &safety_file->arena);
     if (err == TALLY_OK)
-        err =
-            safety_file_read_content(safety_file->fd, path, safety_file->arena, &content, diag);
-    if (err == TALLY_OK) err = repair(safety_file, &content, diag);
+        err = read_content(safety_file->fd, path, safety_file->arena, &content, diag);
+    if (err == TALLY_OK) err = repair_copies(safety_file, &content, diag);
     if (err != TALLY_OK) return err;
     safety_file->data = content.data;
     safety_file->sequence = content.sequence;
@@ -396,6 +397,8 @@ struct safety_file_data safety_file_data(const struct safety_file *safety_file)
     return safety_file->data;
 }
 
+/* ---- updates --------------------------------------------------------------------------- */
+
 enum tally_err safety_file_check(const struct safety_file_data *data, uint64_t size,
                                  const struct tally_hash *root, struct tally_diag *diag)
 {
@@ -414,11 +417,12 @@ static enum tally_err write_next(struct safety_file *safety_file,
     uint8_t slot[SAFETY_FILE_PAIR_SIZE];
     const uint64_t sequence = safety_file->sequence + 1;
 
+    ASSERT(next->signed_size >= safety_file->data.signed_size);
     encode_pair(next, sequence, slot);
     if (pwrite(safety_file->fd, slot, sizeof slot,
                (off_t)(sequence % 2 * SAFETY_FILE_PAIR_SIZE)) != SAFETY_FILE_PAIR_SIZE ||
         fdatasync(safety_file->fd) != 0) {
-        return safety_file_refuse("write", diag);
+        return io_error("write", diag);
     }
     safety_file->data = *next;
     safety_file->sequence = sequence;
@@ -451,7 +455,7 @@ enum tally_err safety_file_log(struct safety_file *safety_file,
     return write_next(safety_file, &next, diag);
 }
 
-/* ---- the journal ---- */
+/* ---- the journal ----------------------------------------------------------------------- */
 
 enum tally_err safety_file_use_journal(struct safety_file *safety_file,
                                        const char *safety_file_path, struct tally_diag *diag)
@@ -460,7 +464,7 @@ enum tally_err safety_file_use_journal(struct safety_file *safety_file,
     char path[PATH_MAX];
     enum tally_err err = TALLY_OK;
 
-    safety_file_journal_path(safety_file_path, path);
+    journal_path_of(safety_file_path, path);
     safety_file_encode(&safety_file->data, safety_file->sequence, slot);
     if (safety_file->sequence < HAS_JOURNAL)
         err = journal_create(path, bytes_of(slot, PROMISE_SIZE), diag);
@@ -469,8 +473,7 @@ enum tally_err safety_file_use_journal(struct safety_file *safety_file,
      * only one intact copy. */
     safety_file->sequence |= HAS_JOURNAL;
     err = write_next(safety_file, &safety_file->data, diag);
-    if (err == TALLY_OK)
-        err = safety_file_open_fd(path, O_WRONLY, &safety_file->journal_fd, diag);
+    if (err == TALLY_OK) err = open_fd(path, O_WRONLY, &safety_file->journal_fd, diag);
     /* Linux may cache a file that was read or written at once as one folio, all of which every
      * entry would mark as dirty. */
     if (err == TALLY_OK)

@@ -1,4 +1,4 @@
-/* Reads and writes of the RocksDB store. Design notes:
+/* The store of a node, in RocksDB. Design notes:
  *
  * - Debian's RocksDB has assertions enabled, so a failed log write aborts inside rocksdb_write.
  *   The error path here handles the errors that it does report.
@@ -26,8 +26,6 @@
 #include "store/budget.h"
 #include "store/index_buffer.h"
 
-/* ---- store rocksdb --------------------------------------------------------------------- */
-
 static const char hard_state_key[] = "hard_state";
 static const char last_key[] = "last";
 enum { HARD_STATE_SIZE = 1 + 8 + 4 + 8, HARD_STATE_VERSION = 1 };
@@ -42,8 +40,7 @@ static struct store_rocksdb *rocks(struct store *store)
 
 /* Copy RocksDB's error message to `diag` and free it. A NULL `message` means no error.
  * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
-static enum tally_err store_rocksdb_error(char *message, const char *doing,
-                                          struct tally_diag *diag)
+static enum tally_err take_error(char *message, const char *doing, struct tally_diag *diag)
 {
     enum tally_err err;
 
@@ -53,6 +50,8 @@ static enum tally_err store_rocksdb_error(char *message, const char *doing,
     rocksdb_free(message);
     return err;
 }
+
+/* ---- the block log --------------------------------------------------------------------- */
 
 static void add_hard_state(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
                            const struct store_hard_state *hard_state)
@@ -108,7 +107,7 @@ static enum tally_err write_batch(struct store_rocksdb *self, rocksdb_writebatch
     rocksdb_set_perf_level(rocksdb_disable);
     rocksdb_write(self->db, options, batch, &message);
     rocksdb_writebatch_destroy(batch);
-    return store_rocksdb_error(message, doing, diag);
+    return take_error(message, doing, diag);
 }
 
 static enum tally_err append_rocksdb(struct store *store, const struct store_append *append,
@@ -188,7 +187,7 @@ static enum tally_err take_block(struct got *got, size_t position,
     enum tally_err err;
 
     got->messages[position] = NULL;
-    err = store_rocksdb_error(message, "cannot read blocks", diag);
+    err = take_error(message, "cannot read blocks", diag);
     if (err != TALLY_OK) return err;
     if (got->values[position] == NULL)
         return fail(diag, TALLY_E_CORRUPT, "block %llu is missing from the database", index);
@@ -237,6 +236,8 @@ static enum tally_err read_rocksdb(struct store *store, struct store_collect *co
     }
     return err;
 }
+
+/* ---- derived data ---------------------------------------------------------------------- */
 
 static struct bytes put_key(uint64_t number, uint8_t ret_key[PUT_KEY_SIZE])
 {
@@ -301,9 +302,8 @@ static enum tally_err clear_rocksdb(struct store *store, struct tally_diag *diag
 }
 
 /* The value of a key of any family. Errors: as store_get. */
-static enum tally_err store_rocksdb_get(struct store_rocksdb *self, int family,
-                                        struct bytes key, struct store_value *ret_value,
-                                        struct tally_diag *diag)
+static enum tally_err get_value(struct store_rocksdb *self, int family, struct bytes key,
+                                struct store_value *ret_value, struct tally_diag *diag)
 {
     char *message = NULL, *value;
     size_t size = 0;
@@ -311,7 +311,7 @@ static enum tally_err store_rocksdb_get(struct store_rocksdb *self, int family,
 
     value = rocksdb_get_cf(self->db, self->read, self->families[family], (const char *)key.data,
                            key.size, &size, &message);
-    err = store_rocksdb_error(message, "cannot read the database", diag);
+    err = take_error(message, "cannot read the database", diag);
     if (err != TALLY_OK) return err;
     if (value == NULL) return TALLY_E_NOT_FOUND;
     *ret_value = (struct store_value){.data = (uint8_t *)value, .size = size, .handle = value};
@@ -322,8 +322,7 @@ static enum tally_err get_uncached(struct store *store, enum store_family family
                                    struct bytes key, struct store_value *ret_value,
                                    struct tally_diag *diag)
 {
-    return store_rocksdb_get(rocks(store), STORE_FIRST_FAMILY + (int)family, key, ret_value,
-                             diag);
+    return get_value(rocks(store), STORE_FIRST_FAMILY + (int)family, key, ret_value, diag);
 }
 
 static enum tally_err get_rocksdb(struct store *store, enum store_family family,
@@ -351,7 +350,7 @@ static enum tally_err visit_keys(rocksdb_iterator_t *iterator,
     }
     rocksdb_iter_get_error(iterator, &message);
     rocksdb_iter_destroy(iterator);
-    return store_rocksdb_error(message, "cannot scan the database", diag);
+    return take_error(message, "cannot scan the database", diag);
 }
 
 static enum tally_err scan_rocksdb(struct store *store, enum store_family family,
@@ -411,13 +410,15 @@ static void forget_rocksdb(struct store *store)
     read_cache_end_write(rocks(store)->read_cache);
 }
 
+/* ---- the state at startup -------------------------------------------------------------- */
+
 /* *ret_number stays as it is when the key was never written. */
 static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
                                   uint64_t *ret_number, struct tally_diag *diag)
 {
     struct store_value value;
     struct bytes_reader reader;
-    enum tally_err err = store_rocksdb_get(self, STORE_DEFAULT_FAMILY, key, &value, diag);
+    enum tally_err err = get_value(self, STORE_DEFAULT_FAMILY, key, &value, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
     if (err != TALLY_OK) return err;
@@ -456,8 +457,8 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
     struct store_value value;
     struct bytes_reader reader;
     enum tally_err err =
-        store_rocksdb_get(self, STORE_DEFAULT_FAMILY,
-                          bytes_of(hard_state_key, sizeof hard_state_key - 1), &value, diag);
+        get_value(self, STORE_DEFAULT_FAMILY,
+                  bytes_of(hard_state_key, sizeof hard_state_key - 1), &value, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* a new store */
     if (err != TALLY_OK) return err;
@@ -475,7 +476,7 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
 
 /* Load the last block index, the hard state and the newest put numbers from the default family.
  * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
-static enum tally_err store_rocksdb_load(struct store_rocksdb *self, struct tally_diag *diag)
+static enum tally_err load_log_state(struct store_rocksdb *self, struct tally_diag *diag)
 {
     uint64_t last = 0;
     enum tally_err err =
@@ -486,11 +487,9 @@ static enum tally_err store_rocksdb_load(struct store_rocksdb *self, struct tall
     return err == TALLY_OK ? load_puts(self, diag) : err;
 }
 
-/* ---- open ------------------------------------------------------------------------------ */
+/* ---- options, opening and closing ------------------------------------------------------ */
 
-/* Opens and creates the RocksDB store. Design notes:
- *
- * - There is one database with one write-ahead log, so one fdatasync covers all earlier writes.
+/* - There is one database with one write-ahead log, so one fdatasync covers all earlier writes.
  * - WAL recovery mode 0 tolerates a torn tail and rejects other damage. The default mode
  *   silently truncates the log at one flipped bit. Even in mode 0 the database opens if the log
  *   is lost or cut between two records; the safety file detects that.
@@ -513,10 +512,10 @@ enum {
     OPENS_MAX = 10, /* attempts to open a store that is being written */
 };
 
-static const char *const store_rocksdb_names[STORE_ROCKSDB_FAMILIES] = {
+static const char *const family_names[STORE_ROCKSDB_FAMILIES] = {
     "default", "blocks", "records", "nodes", "state", "index", "meta"};
 
-/* Like store_rocksdb_error(), but for opening, where a missing file means damage and a held
+/* Like take_error(), but for opening, where a missing file means damage and a held
  * lock means that a node is running. */
 static enum tally_err take_open_error(char *message, const char *path, struct tally_diag *diag)
 {
@@ -532,7 +531,7 @@ static enum tally_err take_open_error(char *message, const char *path, struct ta
         rocksdb_free(message);
         return TALLY_E_IO;
     }
-    const enum tally_err err = store_rocksdb_error(message, path, diag);
+    const enum tally_err err = take_error(message, path, diag);
 
     return missing ? TALLY_E_CORRUPT : err;
 }
@@ -640,8 +639,7 @@ static void flush_large(struct store_rocksdb *self)
     rocksdb_flushoptions_destroy(options);
 }
 
-/* Of store_ops. */
-static void store_rocksdb_close(struct store *store)
+static void close_rocksdb(struct store *store)
 {
     struct store_rocksdb *self = (struct store_rocksdb *)store;
 
@@ -669,7 +667,7 @@ static void store_rocksdb_close(struct store *store)
  * (level0_slowdown_writes_trigger) allows more files than there is space for.
  * disable_auto_compactions would have the same effect, but setting it writes files, which
  * aborts the process on a full disk. */
-static void store_rocksdb_spare_space(struct store *store, bool spare)
+static void spare_space_rocksdb(struct store *store, bool spare)
 {
     rocksdb_env_t *env = rocksdb_create_default_env();
 
@@ -678,8 +676,8 @@ static void store_rocksdb_spare_space(struct store *store, bool spare)
     rocksdb_env_destroy(env); /* frees only the handle of the shared environment */
 }
 
-static const struct store_ops store_rocksdb_ops = {
-    .close = store_rocksdb_close,
+static const struct store_ops ops = {
+    .close = close_rocksdb,
     .append = append_rocksdb,
     .read = read_rocksdb,
     .repair = repair_rocksdb,
@@ -689,24 +687,24 @@ static const struct store_ops store_rocksdb_ops = {
     .scan = scan_rocksdb,
     .scan_back = scan_back_rocksdb,
     .forget = forget_rocksdb,
-    .spare_space = store_rocksdb_spare_space,
+    .spare_space = spare_space_rocksdb,
 };
 
 void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers)
 {
     struct store_rocksdb *self = (struct store_rocksdb *)store;
 
-    ASSERT(store->ops == &store_rocksdb_ops);
+    ASSERT(store->ops == &ops);
     *ret_cache = rocksdb_cache_get_usage(self->cache);
     *ret_buffers = sum_of(self, "rocksdb.size-all-mem-tables");
 }
 
-static struct store_rocksdb *prepare(void)
+static struct store_rocksdb *new_store(void)
 {
     struct store_rocksdb *self = calloc(1, sizeof *self);
 
     if (self == NULL) return NULL;
-    store_begin(&self->store, &store_rocksdb_ops);
+    store_begin(&self->store, &ops);
     self->store.index_buffer = index_buffer_open();
     self->read_cache = read_cache_open();
     self->cache = rocksdb_cache_create_lru(budget_get().block_cache);
@@ -740,12 +738,12 @@ static enum tally_err open_families(struct store_rocksdb *self, const char *path
         rocksdb_options_set_wal_recovery_mode(main, rocksdb_point_in_time_recovery);
     if (mode >= OPEN_READ) {
         self->db = rocksdb_open_for_read_only_column_families(
-            main, path, STORE_ROCKSDB_FAMILIES, store_rocksdb_names, options, self->families,
-            false, &message);
+            main, path, STORE_ROCKSDB_FAMILIES, family_names, options, self->families, false,
+            &message);
     } else {
-        self->db = rocksdb_open_column_families(main, path, STORE_ROCKSDB_FAMILIES,
-                                                store_rocksdb_names, options, self->families,
-                                                &message);
+        self->db =
+            rocksdb_open_column_families(main, path, STORE_ROCKSDB_FAMILIES, family_names,
+                                         options, self->families, &message);
     }
     return take_open_error(message, path, diag);
 }
@@ -757,19 +755,19 @@ static enum tally_err open_database(const char *path, enum open_mode mode,
 
     if (mode != OPEN_CREATE && stat(path, &status) != 0)
         return fail(diag, TALLY_E_NOT_FOUND, "database %s does not exist", path);
-    struct store_rocksdb *self = prepare();
+    struct store_rocksdb *self = new_store();
     enum tally_err err;
 
     if (self == NULL) return TALLY_E_NO_MEMORY;
     err = open_families(self, path, mode, diag);
-    if (err == TALLY_OK) err = store_rocksdb_load(self, diag);
+    if (err == TALLY_OK) err = load_log_state(self, diag);
     if (err == TALLY_OK) index_buffer_load(self->store.index_buffer, &self->store);
     if (err == TALLY_OK && mode < OPEN_READ) {
         self->store.path = strdup(path);
         if (self->store.path == NULL) err = TALLY_E_NO_MEMORY;
     }
     if (err != TALLY_OK) {
-        store_rocksdb_close(&self->store);
+        close_rocksdb(&self->store);
         return err;
     }
     *ret_store = &self->store;

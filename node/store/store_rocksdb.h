@@ -1,6 +1,5 @@
-/* store_rocksdb - State shared by the files that implement the RocksDB store.
- *   store_rocksdb.c       reads and writes
- *   store_rocksdb_open.c  options, opening and creation */
+/* store_rocksdb - The private state of the RocksDB store, for tests that damage its files.
+ * store/store.h declares its functions. */
 #ifndef STORE_STORE_ROCKSDB_H
 #define STORE_STORE_ROCKSDB_H
 

@@ -1,3 +1,10 @@
+/* Writes what a recorded event changes: the lists of records, the state of its subject and,
+ * if it was allowed, the governance state.
+ *
+ * A denied event enters the lists and uses up its id, but changes nothing that the rules
+ * grant. A list only grows: its newest entries are in the subject's state, and each full
+ * chunk is written once. An event that raises the ledger to feature level 5 also builds that
+ * level's indexes. */
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -12,10 +19,9 @@
 #include "ledger/apply/apply.h"
 #include "ledger/ledger_internal.h"
 
-/* ---- level5 indexes -------------------------------------------------------------------- */
+/* ---- the indexes of feature level 5 ---------------------------------------------------- */
 
-/* Builds the entries that feature level 5 needs about what was recorded below
- * it, when a ledger reaches that level. Only the apply thread calls it. */
+/* Feature level 5 needs entries about what was recorded below it. */
 
 /* The state cannot be changed while its keys are visited, so they are collected first. A key
  * may occur twice. */
@@ -51,9 +57,10 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* The keys are sorted, because each node has flushed a different part of them. */
-static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
-                            enum tally_err (*add)(const struct entries *, struct bytes key),
-                            struct tally_diag *diag)
+static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
+                                     enum tally_err (*add)(const struct entries *,
+                                                           struct bytes key),
+                                     struct tally_diag *diag)
 {
     struct keys keys = {.prefix = prefix};
     struct arena *arena = NULL;
@@ -125,28 +132,13 @@ static enum tally_err add_code(const struct entries *entries, struct bytes key)
  * TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
 static enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_diag *diag)
 {
-    enum tally_err err = visit(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
+    enum tally_err err = index_each_key(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
 
-    if (err == TALLY_OK) err = visit(ledger, bytes_of("x", 2), add_approved, diag);
-    return err == TALLY_OK ? visit(ledger, text_bytes("scode/"), add_code, diag) : err;
+    if (err == TALLY_OK) err = index_each_key(ledger, bytes_of("x", 2), add_approved, diag);
+    return err == TALLY_OK ? index_each_key(ledger, text_bytes("scode/"), add_code, diag) : err;
 }
 
-/* ---- effects --------------------------------------------------------------------------- */
-
-enum tally_err effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
-                                         const struct subject_state *subject_state)
-{
-    struct state_subject *now = NULL;
-    const enum tally_err err = state_subject(ledger->state, codec_bytes(key), &now, NULL);
-
-    if (err != TALLY_OK) return err;
-    now->subject_state = *subject_state;
-    state_subject_changed(ledger->state, now, true);
-    state_report(ledger->state, codec_bytes(key));
-    return TALLY_OK;
-}
-
-/* ---- lists ---- */
+/* ---- lists ----------------------------------------------------------------------------- */
 
 enum tally_err effects_list(struct ledger *ledger, struct subject_state *subject_state,
                             bool found, uint64_t index, uint32_t type)
@@ -197,7 +189,20 @@ static enum tally_err list_above(struct ledger *ledger, const struct event *even
     return err;
 }
 
-/* ---- one event ---- */
+/* ---- one event ------------------------------------------------------------------------- */
+
+enum tally_err effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
+                                         const struct subject_state *subject_state)
+{
+    struct state_subject *now = NULL;
+    const enum tally_err err = state_subject(ledger->state, codec_bytes(key), &now, NULL);
+
+    if (err != TALLY_OK) return err;
+    now->subject_state = *subject_state;
+    state_subject_changed(ledger->state, now, true);
+    state_report(ledger->state, codec_bytes(key));
+    return TALLY_OK;
+}
 
 /* A dry run repeats the steps that answers depend on, in ledger/effects/overlay.c. */
 enum tally_err effects_put(struct ledger *ledger, const struct event *event,

@@ -1,3 +1,11 @@
+/* Applies an EVENTS block: decodes it, authenticates each batch, decides each event and
+ * appends its record.
+ *
+ * A batch is atomic. It is recorded whole, answered with its first results if it is a retry,
+ * refused if its ids conflict, or made Void whole. Each event has exactly one result, in the
+ * order of the block. The records must not depend on the version of the program or on what
+ * was cached or verified before; only a lack of memory or a failure of the store stops
+ * apply. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -9,13 +17,12 @@
 #include "ledger/apply/apply.h"
 #include "ledger/read/read.h"
 
-/* ---- older body ------------------------------------------------------------------------ */
+/* ---- faults at older feature levels ---------------------------------------------------- */
 
 /* Gives an EVENTS block the faults that the programs for an older level find.
  *
  * Those programs cannot decode the keys and events of later levels, so they fail earlier than
- * this one. Void records state the fault, and all replicas must write the same records.
- * Thread-safe. */
+ * this one. Void records state the fault, and all replicas must write the same records. */
 
 static bool enrols_typed_key(const struct batch *batch)
 {
@@ -69,7 +76,7 @@ static enum tally_err find_earlier_fault(struct body_part *part, uint32_t level,
  * block. It sets a part's fault where those programs find another one.
  *   TALLY_E_MALFORMED  a signer's key is of a later level; the whole body is malformed
  *   TALLY_E_NO_MEMORY */
-static enum tally_err older_body_judge(struct body *body, uint32_t level,
+static enum tally_err set_older_faults(struct body *body, uint32_t level,
                                        const struct tally_hash *ledger_id, struct arena *arena)
 {
     enum tally_err err = TALLY_OK;
@@ -87,7 +94,7 @@ static enum tally_err older_body_judge(struct body *body, uint32_t level,
     return err;
 }
 
-/* ---- event ----------------------------------------------------------------------------- */
+/* ---- decoding, and Void records -------------------------------------------------------- */
 
 /* The values of VoidReason (proto/ledger.proto) that enum batch_fault lacks. */
 enum { VOID_BLOCK_MALFORMED = 1, VOID_UNKNOWN_KEY = 5 };
@@ -115,7 +122,7 @@ static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
     if (err == TALLY_OK)
         err = governance_get(&ledger_govern(ledger, apply->diag)->entries, &governance);
     if (err == TALLY_OK && governance.level < LEVEL_NEWEST)
-        err = older_body_judge(ret_body, governance.level, ledger_id, ledger->block);
+        err = set_older_faults(ret_body, governance.level, ledger_id, ledger->block);
     if (err != TALLY_OK) return err;
     apply->events =
         arena_zalloc(ledger->results, ret_body->events_count, sizeof *apply->events);
@@ -151,6 +158,8 @@ static enum tally_err void_batch(struct apply *apply, const struct batch *batch,
     for (uint32_t i = 0; i < batch->events_count; i++) events[i] = batch->events[i].bytes;
     return void_events(apply, events, batch->events_count, reason);
 }
+
+/* ---- one event ------------------------------------------------------------------------- */
 
 /* Encode the record for event number `position` of its batch. `record` holds the signers. */
 static struct bytes event_leaf(const struct ledger *ledger, uint64_t index,
@@ -238,10 +247,12 @@ enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint3
     return effects_put(ledger, event, facts, ret_verdict->allowed, apply->diag);
 }
 
+/* ---- batches --------------------------------------------------------------------------- */
+
 /* Predict each event's leaf, assuming that it is new and allowed, as nearly all are. The leaves
  * of a block are then hashed in parallel before any decision. A mispredicted leaf is hashed
  * again. */
-static enum tally_err foresee(struct apply *apply, const struct body *body)
+static enum tally_err predict_leaves(struct apply *apply, const struct body *body)
 {
     static const struct decide_verdict allowed = {.allowed = true};
     struct ledger *ledger = apply->ledger;
@@ -302,7 +313,7 @@ static enum tally_err record_batch(struct apply *apply, const struct batch *batc
     return err;
 }
 
-static void refuse_batch(struct apply *apply, const struct batch *batch)
+static void report_conflict(struct apply *apply, const struct batch *batch)
 {
     for (uint32_t i = 0; i < batch->events_count; i++) {
         struct ledger_event_result *result = next_result(apply);
@@ -338,7 +349,7 @@ static enum tally_err apply_batch(struct apply *apply, const struct batch *batch
         apply->result->events_count += batch->events_count;
         return err;
     case INGRESS_CONFLICT:
-        refuse_batch(apply, batch);
+        report_conflict(apply, batch);
         return TALLY_OK;
     }
     UNREACHABLE("enum ingress_ids");
@@ -357,7 +368,7 @@ enum tally_err apply_events(struct apply *apply)
     if (err != TALLY_OK) return err;
     facts = arena_alloc(apply->ledger->block, sizeof *facts);
     if (facts == NULL) return TALLY_E_NO_MEMORY;
-    err = foresee(apply, &body);
+    err = predict_leaves(apply, &body);
     for (uint32_t i = 0; i < body.parts_count && err == TALLY_OK; i++) {
         const struct body_part *part = &body.parts[i];
 

@@ -1,3 +1,9 @@
+/* Reads the Merkle tree and the lists of records from flushed data, on any thread.
+ *
+ * A record, a tree node and a full chunk of a list never change once they are written, so
+ * readers need no snapshot. Each read is bounded by the applied size, and a missing key
+ * below that size is damage. The lowest levels of the tree are not stored, but computed from
+ * the leaf hashes in a page of locators. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,9 +17,9 @@
 #include "ledger/storage/entries.h"
 #include "ledger/storage/locators.h"
 
-/* ---- the tree ---- */
+/* ---- the tree -------------------------------------------------------------------------- */
 
-static enum tally_err lost(uint32_t level, uint64_t index, struct tally_diag *diag)
+static enum tally_err node_is_lost(uint32_t level, uint64_t index, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_CORRUPT, "Merkle tree node %u/%" PRIu64 " is missing or damaged",
                 (unsigned)level, index);
@@ -27,11 +33,12 @@ enum tally_err ledger_read_node(struct store *store, uint32_t level, uint64_t in
 
     codec_key_node(level, index, &key);
     const enum tally_err err = store_get(store, STORE_NODES, codec_bytes(&key), &value, diag);
-    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) return lost(level, index, diag);
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT)
+        return node_is_lost(level, index, diag);
     if (err != TALLY_OK) return err;
     const bool whole = entry_decode_hash(bytes_of(value.data, value.size), ret_hash);
     store_value_free(&value);
-    return whole ? TALLY_OK : lost(level, index, diag);
+    return whole ? TALLY_OK : node_is_lost(level, index, diag);
 }
 
 struct node_source {
@@ -40,7 +47,7 @@ struct node_source {
     struct ledger_nodes *nodes;
 };
 
-static void take_leaf(void *context, uint32_t position, struct bytes locator)
+static void note_leaf_hash(void *context, uint32_t position, struct bytes locator)
 {
     struct ledger_nodes *nodes = context;
 
@@ -65,11 +72,11 @@ static enum tally_err find_node(const struct node_source *source, uint32_t level
         nodes->page = first / LOCATORS_PAGE;
         nodes->known = 0;
         const enum tally_err err =
-            locators_read(source->store, first, take_leaf, nodes, source->diag);
+            locators_read(source->store, first, note_leaf_hash, nodes, source->diag);
 
         if (err != TALLY_OK) return err;
     }
-    if ((nodes->known & needed) != needed) return lost(level, index, source->diag);
+    if ((nodes->known & needed) != needed) return node_is_lost(level, index, source->diag);
     merkle_root(&nodes->leaves[position], count, ret_hash);
     return TALLY_OK;
 }
@@ -144,8 +151,8 @@ static enum tally_err check_size(struct store *store, uint64_t size, struct tall
                 size, records);
 }
 
-static enum tally_err give(enum tally_err err, const struct merkle_proof *proof,
-                           struct tally_hash *ret_proof, uint32_t *ret_count)
+static enum tally_err copy_proof(enum tally_err err, const struct merkle_proof *proof,
+                                 struct tally_hash *ret_proof, uint32_t *ret_count)
 {
     if (err != TALLY_OK) return err;
     ASSERT(proof->count <= LIMIT_PROOF_HASHES);
@@ -170,7 +177,7 @@ enum tally_err ledger_read_inclusion(struct store *store, uint64_t index, uint64
     if (err != TALLY_OK) return err;
     nodes->size = size;
     err = merkle_prove_inclusion(&reader, index, size, &proof);
-    return give(err, &proof, ret_proof, ret_count);
+    return copy_proof(err, &proof, ret_proof, ret_count);
 }
 
 enum tally_err ledger_read_consistency(struct store *store, uint64_t old_size,
@@ -184,7 +191,7 @@ enum tally_err ledger_read_consistency(struct store *store, uint64_t old_size,
     enum tally_err err = check_size(store, new_size, diag);
 
     if (err == TALLY_OK) err = merkle_prove_consistency(&reader, old_size, new_size, &proof);
-    return give(err, &proof, ret_proof, ret_count);
+    return copy_proof(err, &proof, ret_proof, ret_count);
 }
 
 enum tally_err ledger_read_root(struct store *store, uint64_t size, struct tally_hash *ret_root,
@@ -198,7 +205,7 @@ enum tally_err ledger_read_root(struct store *store, uint64_t size, struct tally
     return err != TALLY_OK ? err : merkle_root_at(&reader, size, ret_root);
 }
 
-/* ---- list ------------------------------------------------------------------------------ */
+/* ---- lists of records ------------------------------------------------------------------ */
 
 /* A snapshot of a list: its subject state, and the chunk that was read last. */
 struct list {
@@ -295,8 +302,8 @@ static enum tally_err find_subject_state(struct store *store, const char *subjec
 
 /* Find the first position from the record `from` on that can have this type, according to the
  * type's own list. */
-static enum tally_err skip(struct list *list, uint32_t type, uint64_t from,
-                           uint64_t *ret_position, struct tally_diag *diag)
+static enum tally_err skip_to_type(struct list *list, uint32_t type, uint64_t from,
+                                   uint64_t *ret_position, struct tally_diag *diag)
 {
     struct subject_state of_type;
     struct list typed = {.store = list->store, .subject_state = &of_type, .chunk = UINT64_MAX};
@@ -313,9 +320,9 @@ static enum tally_err skip(struct list *list, uint32_t type, uint64_t from,
 /* Indexes of the type from `from` on, below `to`, at most `limit`. After `patience` entries of
  * other types it skips ahead. A short skip doubles `patience`, so that skipping costs little
  * where the type is frequent in other subjects. */
-static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, uint64_t to,
-                              uint32_t limit, uint64_t *ret_indexes, uint32_t *ret_count,
-                              struct tally_diag *diag)
+static enum tally_err collect_indexes(struct list *list, uint32_t type, uint64_t from,
+                                      uint64_t to, uint32_t limit, uint64_t *ret_indexes,
+                                      uint32_t *ret_count, struct tally_diag *diag)
 {
     enum { SKIP_WORTHWHILE = 32 * LIST_CHUNK }; /* a skip reads about as many chunks */
     uint64_t position = 0, others = 0, patience = 4;
@@ -331,7 +338,7 @@ static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, u
         if (type == 0 || entry.type == type) {
             ret_indexes[(*ret_count)++] = entry.index;
         } else if (++others == patience) {
-            err = skip(list, type, entry.index + 1, &position, diag);
+            err = skip_to_type(list, type, entry.index + 1, &position, diag);
             if (position - before < SKIP_WORTHWHILE) patience *= 2;
             others = 0;
         }
@@ -365,7 +372,7 @@ enum tally_err ledger_read_list(struct store *store, const char *subject, uint32
 
         err = find_subject_state(store, subject, type, &found, &subject_state, diag);
         if (err == TALLY_OK && found) {
-            err = collect(&list, type, from, to, limit, ret_indexes, &count, diag);
+            err = collect_indexes(&list, type, from, to, limit, ret_indexes, &count, diag);
         }
         if (err != TALLY_OK) return err;
     }

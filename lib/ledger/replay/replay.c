@@ -1,3 +1,10 @@
+/* The replay drives an ordinary ledger with the steps of apply, and compares each leaf that
+ * it derives with the one that was pushed.
+ *
+ * Events wait until their batch is complete (event.c), and the state is flushed or marked
+ * only between batches. A record that a node does not derive from the state, such as a term
+ * or a Void record, is checked as far as its leaf allows. After an error `fault` names the
+ * record. */
 #include "ledger/replay/replay.h"
 
 #include <inttypes.h>
@@ -21,7 +28,7 @@
 #include "ledger/state_tree/update.h"
 #include "store/store_overlay.h"
 
-/* ---- void ------------------------------------------------------------------------------ */
+/* ---- Void records ---------------------------------------------------------------------- */
 
 /* Checks Void records, which contain only the first 64 bytes of the event. An event starts with
  * its schema (08 01) and its ledger id (12 20 and 32 bytes), which is enough to check some void
@@ -43,9 +50,9 @@ static bool head_ledger(struct bytes head, const uint8_t **ret_ledger_id)
     return true;
 }
 
-/* void.c: check that a Void record is plausible, as far as its leaf shows. */
-static enum tally_err replay_void(struct ledger_replay *replay, const struct replay_item *item,
-                                  struct tally_diag *diag)
+/* Check that a Void record is plausible, as far as its leaf shows. */
+static enum tally_err check_void(struct ledger_replay *replay, const struct replay_item *item,
+                                 struct tally_diag *diag)
 {
     const struct tally_hash *own = &replay->ledger->govern.ledger_id;
     const uint8_t reason = item->record.void_.reason;
@@ -72,8 +79,8 @@ static enum tally_err replay_void(struct ledger_replay *replay, const struct rep
 
 /* Call this before each record, and with NULL at the end. If a run of Void records ends here,
  * it checks that the run contained the evidence for its reason. */
-static enum tally_err replay_void_run(struct ledger_replay *replay,
-                                      const struct replay_item *item, struct tally_diag *diag)
+static enum tally_err end_void_run(struct ledger_replay *replay, const struct replay_item *item,
+                                   struct tally_diag *diag)
 {
     struct replay_void_run *run = &replay->voids;
     const bool needs = run->reason == REASON_SIGNERS || run->reason == REASON_LEDGER;
@@ -94,7 +101,7 @@ static enum tally_err replay_void_run(struct ledger_replay *replay,
                                      : "an event of this ledger with the wrong signers");
 }
 
-/* ---- replay ---------------------------------------------------------------------------- */
+/* ---- opening and queries --------------------------------------------------------------- */
 
 enum tally_err replay_decode(struct bytes leaf, uint64_t index, struct arena *arena,
                              struct replay_item *ret_item, struct tally_diag *diag)
@@ -215,7 +222,7 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
     return err;
 }
 
-/* ---- genesis ---- */
+/* ---- genesis --------------------------------------------------------------------------- */
 
 static enum tally_err push_genesis(struct ledger_replay *replay, const struct replay_item *item,
                                    struct tally_diag *diag)
@@ -248,9 +255,9 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     return replay_pass_mark(replay, diag);
 }
 
-/* ---- records other than events ---- */
+/* ---- records other than events --------------------------------------------------------- */
 
-static enum tally_err differs(struct tally_diag *diag, const char *expected)
+static enum tally_err should_be(struct tally_diag *diag, const char *expected)
 {
     return fail(diag, TALLY_E_MISMATCH, "the record should be %s", expected);
 }
@@ -284,8 +291,8 @@ static enum tally_err push_state(struct apply *apply, const struct replay_item *
                    "a StateRoot that covers %" PRIu64 " records, not %" PRIu64,
                    item->record.index, item->record.state.covers);
     if (item->record.state.covers == item->record.index)
-        return differs(apply->diag, "a StateRoot whose contents match the replayed state");
-    return differs(apply->diag, text);
+        return should_be(apply->diag, "a StateRoot whose contents match the replayed state");
+    return should_be(apply->diag, text);
 }
 
 static enum tally_err push_config(struct apply *apply, const struct replay_item *item)
@@ -347,7 +354,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     case RECORD_TICK:
         return ledger_add_record(replay->ledger, &record);
     case RECORD_VOID:
-        err = replay_void(replay, item, diag);
+        err = check_void(replay, item, diag);
         if (err == TALLY_OK) err = check_member(replay, record.void_.leader, diag);
         return err != TALLY_OK ? err : ledger_add_record(replay->ledger, &record);
     case RECORD_EVENT:
@@ -356,7 +363,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     UNREACHABLE("events are pushed as batches");
 }
 
-/* ---- in order ---- */
+/* ---- pushing records ------------------------------------------------------------------- */
 
 static enum tally_err push_next(struct ledger_replay *replay, const struct replay_item *item,
                                 struct tally_diag *diag)
@@ -378,9 +385,9 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
                     replay->pending[0]->record.event.signers[0].batch_size,
                     replay->pending[0]->record.index);
     if (replay->after_recovery != 0 && item->record.kind != replay->after_recovery)
-        return differs(diag, "the Config or the StateRoot that completes the recovery");
+        return should_be(diag, "the Config or the StateRoot that completes the recovery");
     replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
-    err = replay_void_run(replay, item, diag);
+    err = end_void_run(replay, item, diag);
     if (err == TALLY_OK && replay->pending_count == 0 && replay->observer.before != NULL)
         err = replay->observer.before(replay->observer.context, item->record.time_ms);
     if (err != TALLY_OK) return err;
@@ -414,12 +421,10 @@ enum tally_err replay_end(struct ledger_replay *replay, struct tally_diag *diag)
     if (size == 0 || replay->last != RECORD_STATE)
         return fail(diag, TALLY_E_MISMATCH,
                     "the last record of a checkpoint should be a StateRoot");
-    return replay_void_run(replay, NULL, diag);
+    return end_void_run(replay, NULL, diag);
 }
 
-/* ---- prove ----------------------------------------------------------------------------- */
-
-/* Reports and proves how many records are about a subject, and which. */
+/* ---- proofs about the state ------------------------------------------------------------ */
 
 enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
@@ -441,9 +446,9 @@ static bool has_tree(const struct ledger_replay *replay)
                                           : replay->ledger->mapped;
 }
 
-static enum tally_err prove(const struct ledger_replay *replay,
-                            const struct status_notes *notes, struct arena *arena,
-                            struct proof_extra *ret_extra, struct tally_diag *diag)
+static enum tally_err prove_notes(const struct ledger_replay *replay,
+                                  const struct status_notes *notes, struct arena *arena,
+                                  struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct replay_origin *origin = &replay->origin;
     const struct ledger_replay *owner = replay->kind == REPLAY_PRIVATE
@@ -484,7 +489,7 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
         err = subject_state_find(&entries, subjects[i], strlen(subjects[i]), &found,
                                  &subject_state);
     }
-    return err == TALLY_OK ? prove(replay, notes, arena, ret_extra, diag) : err;
+    return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }
 
 static bool note_found(void *found, struct bytes key, struct bytes value)
@@ -535,5 +540,5 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
         now.model = NULL;
         err = status_find(&entries, &now, &answer);
     }
-    return err == TALLY_OK ? prove(replay, notes, arena, ret_extra, diag) : err;
+    return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }

@@ -1,3 +1,11 @@
+/* Inner nodes are forks, and a small subtree is one bucket of sorted leaves. A parent holds
+ * the hashes of its children, so a subtree that is only in the file can be hashed and proven
+ * without being in memory.
+ *
+ * An update builds new nodes along its paths, and changes no hash that a retained version
+ * can see. A replaced node is freed at once if it is `fresh`, and otherwise with the newest
+ * version that has it. No node is older than its children, and the parent of a fresh node is
+ * fresh. `lock` guards the list of versions against provers. */
 #include "ledger/state_tree/state_tree.h"
 
 #include <stdlib.h>
@@ -9,7 +17,7 @@
 #include "crypto/hash.h"
 #include "ledger/state_tree/state_tree_internal.h"
 
-/* ---- state tree ------------------------------------------------------------------------ */
+/* ---- nodes ----------------------------------------------------------------------------- */
 
 struct state_tree *state_tree_open(void)
 {
@@ -78,7 +86,7 @@ void state_tree_close(struct state_tree *state_tree)
 }
 
 /* Retire a node that left the current tree. Only retained versions can still read it. */
-static void replaced(struct state_tree *state_tree, struct node *node)
+static void retire_node(struct state_tree *state_tree, struct node *node)
 {
     const size_t cost = node_cost(node);
 
@@ -96,7 +104,7 @@ static void replaced(struct state_tree *state_tree, struct node *node)
     old->items[old->count++] = node;
 }
 
-/* ---- making trees ---- */
+/* ---- making trees ---------------------------------------------------------------------- */
 
 void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
                             struct tally_hash *ret_hash)
@@ -196,8 +204,8 @@ static struct side make_wide(struct state_tree *state_tree,
 }
 
 /* Merge a bucket's leaves with `changes` into state_tree->merge. Both must be sorted. */
-static size_t merge(struct state_tree *state_tree, const struct bucket *bucket,
-                    const struct state_tree_leaf *changes, size_t changes_count)
+static size_t merge_leaves(struct state_tree *state_tree, const struct bucket *bucket,
+                           const struct state_tree_leaf *changes, size_t changes_count)
 {
     size_t leaf = 0, change = 0, count = 0;
 
@@ -225,7 +233,7 @@ static struct side change_tree(struct state_tree *state_tree, const struct side 
     if (side->node == NULL) return make_wide(state_tree, changes, count, depth);
     if (side->node->leaves_count > 0) {
         const size_t merged =
-            merge(state_tree, (const struct bucket *)side->node, changes, count);
+            merge_leaves(state_tree, (const struct bucket *)side->node, changes, count);
 
         changed = make_tree(state_tree, state_tree->merge, merged, depth);
     } else {
@@ -236,7 +244,7 @@ static struct side change_tree(struct state_tree *state_tree, const struct side 
                             depth + 1);
         changed = make_fork(state_tree, &left, &right);
     }
-    replaced(state_tree, side->node);
+    retire_node(state_tree, side->node);
     return changed;
 }
 
@@ -266,16 +274,16 @@ void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret
     *ret_root = state_tree->root.hash;
 }
 
-/* ---- versions ---- */
+/* ---- versions -------------------------------------------------------------------------- */
 
 /* The parent of a fresh node is fresh too, so this visits no others. */
-static void share(struct node *node)
+static void mark_shared(struct node *node)
 {
     if (node == NULL || !node->fresh) return;
     node->fresh = false;
     if (node->leaves_count > 0) return;
-    share(((struct fork *)node)->sides[0].node);
-    share(((struct fork *)node)->sides[1].node);
+    mark_shared(((struct fork *)node)->sides[0].node);
+    mark_shared(((struct fork *)node)->sides[1].node);
 }
 
 static void drop_oldest(struct state_tree *state_tree)
@@ -295,7 +303,7 @@ void state_tree_keep(struct state_tree *state_tree, uint64_t number)
     ASSERT(state_tree->versions_count == 0 ||
            number > state_tree->versions[state_tree->versions_count - 1].number);
     if (state_tree->versions_count == STATE_TREE_KEPT) drop_oldest(state_tree);
-    share(state_tree->root.node);
+    mark_shared(state_tree->root.node);
     state_tree->shared = true;
     (void)pthread_mutex_lock(&state_tree->lock);
     state_tree->versions[state_tree->versions_count++] =
@@ -303,7 +311,7 @@ void state_tree_keep(struct state_tree *state_tree, uint64_t number)
     (void)pthread_mutex_unlock(&state_tree->lock);
 }
 
-/* ---- memory ---- */
+/* ---- memory ---------------------------------------------------------------------------- */
 
 struct state_tree_memory state_tree_memory(const struct state_tree *state_tree)
 {
@@ -345,7 +353,7 @@ void state_tree_replace(struct state_tree *state_tree, struct state_tree *other)
     state_tree_close(other);
 }
 
-/* ---- copy ------------------------------------------------------------------------------ */
+/* ---- copying changes ------------------------------------------------------------------- */
 
 /* Copies the nodes that a saved tree lacks, together with their hashes, so that the changed
  * leaves need not be inserted and hashed again. */
@@ -414,9 +422,7 @@ bool state_tree_attach(struct state_tree *copy, const char *path, uint64_t size)
     return attached;
 }
 
-/* ---- prove ----------------------------------------------------------------------------- */
-
-/* Generates proofs for key paths in a retained version of the state tree. */
+/* ---- proofs ---------------------------------------------------------------------------- */
 
 struct prover {
     struct state_tree *state_tree;
@@ -488,8 +494,8 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
     return true;
 }
 
-static bool prove(struct prover *prover, struct spot spot, const struct state_tree_leaf *leaves,
-                  size_t count, uint32_t depth)
+static bool prove_subtree(struct prover *prover, struct spot spot,
+                          const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
 {
     struct state_tree_node_buffer buffer = {{0}};
     const struct node *node =
@@ -515,11 +521,11 @@ static bool prove(struct prover *prover, struct spot spot, const struct state_tr
     }
     if (left > 0 && left < count) {
         put_step(prover, STATE_TREE_PART);
-        return prove(prover, sides[0], leaves, left, depth + 1) &&
-               prove(prover, sides[1], leaves + left, count - left, depth + 1);
+        return prove_subtree(prover, sides[0], leaves, left, depth + 1) &&
+               prove_subtree(prover, sides[1], leaves + left, count - left, depth + 1);
     }
     put_run(prover, &sides[left > 0], depth + 1);
-    return prove(prover, sides[left == 0], leaves, count, depth + 1);
+    return prove_subtree(prover, sides[left == 0], leaves, count, depth + 1);
 }
 
 enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
@@ -536,7 +542,7 @@ enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
         const struct spot root = {.side = &state_tree->versions[i].root};
 
         prover.fd = state_tree->versions[i].fd;
-        err = prove(&prover, root, leaves, count, 0) ? TALLY_OK : TALLY_E_MISMATCH;
+        err = prove_subtree(&prover, root, leaves, count, 0) ? TALLY_OK : TALLY_E_MISMATCH;
     }
     if (state_tree->file.damaged) err = TALLY_E_NOT_FOUND;
     (void)pthread_mutex_unlock(&state_tree->lock);

@@ -1,5 +1,10 @@
 /* Maintains the state tree over the entries that a status proof can contain
- * (governance/state/shown.h). StateRoot records contain its root from feature level 3 on. */
+ * (governance/state/shown.h). StateRoot records contain its root from feature level 3 on.
+ *
+ * The tree follows the written entries before each StateRoot and each flush, and every flush
+ * of a node stores its root. At startup the tree comes from its file, or else from all
+ * entries, and must have that root. A large tree is then built in the background, and
+ * belongs to that thread until ledger_wait(). */
 #include "ledger/state_tree/update.h"
 
 #include <pthread.h>
@@ -17,14 +22,11 @@
 #include "ledger/ledger_internal.h"
 #include "store/budget.h"
 
-/* ---- fill ------------------------------------------------------------------------------ */
+/* ---- filling the tree from the store --------------------------------------------------- */
 
-/* Computes state tree leaves from state entries, and inserts those of a whole store.
- * Call these functions on the thread that owns the ledger's state tree.
- *
- * The store has entries in key order, but the tree can only be built in little memory in the
- * order of key paths. Leaves that do not fit in memory therefore go to a spool file. Each pass
- * over that file inserts one range of key paths, after which the tree can move to disk. */
+/* The store has entries in key order, but the tree can only be built in little memory in the
+ * order of key paths. Leaves that do not fit in memory therefore go to a spool file. Each
+ * pass over that file inserts one range of key paths, after which the tree can move to disk. */
 
 /* A ledger with more records than this is read by one thread per key prefix. */
 enum { FILL_LARGE = 4096 };
@@ -154,7 +156,7 @@ static enum tally_err read_stored(const struct ledger *ledger, struct spool *spo
     return err;
 }
 
-static bool insert(struct ledger *ledger, struct fill_leaves *leaves)
+static bool insert_leaves(struct ledger *ledger, struct fill_leaves *leaves)
 {
     const bool done = state_tree_put(ledger->state_tree, leaves->items, leaves->count);
 
@@ -178,7 +180,7 @@ static bool insert_range(struct ledger *ledger, const struct spool *spool, size_
             if (piece[i].key_path.bytes[0] * passes / 256 == pass)
                 *next_leaf(leaves) = piece[i];
         if (leaves->count < spool->chunk && at + count < spool->count) continue;
-        if (!insert(ledger, leaves)) return false;
+        if (!insert_leaves(ledger, leaves)) return false;
         keeper_park(ledger->keeper, ledger->state_tree);
     }
     return true;
@@ -206,7 +208,7 @@ static enum tally_err fill_from_store(struct ledger *ledger, uint32_t above, uin
     if (spool.count > 0) (void)spill(&spool, &leaves);
     const size_t needed = (spool.count + spool.count / 4) / spool.chunk + 1;
     const size_t passes = needed < PASSES_MAX ? needed : PASSES_MAX;
-    bool done = err == TALLY_OK && insert(ledger, &leaves);
+    bool done = err == TALLY_OK && insert_leaves(ledger, &leaves);
 
     for (size_t pass = 0; pass < passes && done; pass++)
         done = insert_range(ledger, &spool, pass, passes, &leaves);
@@ -217,7 +219,7 @@ static enum tally_err fill_from_store(struct ledger *ledger, uint32_t above, uin
     return err != TALLY_OK || done ? err : TALLY_E_BUSY;
 }
 
-/* ---- update ---------------------------------------------------------------------------- */
+/* ---- the stored root ------------------------------------------------------------------- */
 
 /* A large tree is rebuilt by a background thread, which is not waited for until the next block
  * is applied. */
@@ -297,7 +299,7 @@ static enum tally_err check_state_tree(struct ledger *ledger, struct tally_diag 
     return TALLY_OK;
 }
 
-/* ---- at startup ---- */
+/* ---- at startup ------------------------------------------------------------------------ */
 
 /* Sets `mapped` if the state tree could be restored from its file. */
 static enum tally_err load_state_tree(struct ledger *ledger, struct tally_diag *diag)
@@ -379,7 +381,7 @@ void ledger_state_tree_stop(struct ledger *ledger)
     free(mapping);
 }
 
-/* ---- after startup ---- */
+/* ---- after startup --------------------------------------------------------------------- */
 
 /* Entries of a higher level exist already, and enter the state tree with the upgrade. There
  * may be millions, so the tree's file is rewritten instead of logging each of them. */

@@ -1,3 +1,9 @@
+/* A read tries the filter of event ids, the cache, the pending puts and then the store.
+ * Invariants:
+ * - Each key has at most one pending put, which an open-addressed table finds.
+ * - A write goes through the cache, so a cached value is always current.
+ * - Subject states live only in their own cache until a flush encodes them.
+ * - After a flush nothing is pending, and the store has every value. */
 #include "ledger/storage/state.h"
 
 #include <stddef.h>
@@ -15,7 +21,7 @@
 #include "ledger/storage/answer_reads.h"
 #include "store/store.h"
 
-/* ---- recent ids ------------------------------------------------------------------------ */
+/* ---- the filter of event ids ----------------------------------------------------------- */
 
 /* A filter that recognises most new event ids without reading the store.
  *
@@ -66,13 +72,10 @@ static bool recent_ids_new(const struct recent_ids *ids, uint64_t beginning, uin
            (ids->halves[1].bits[word] & bits) != bits;
 }
 
-/* ---- subject cache --------------------------------------------------------------------- */
+/* ---- the cache of subject states ------------------------------------------------------- */
 
-/* A cache of decoded subject states and their record lists for apply.
- *
- * Each event is added to about five lists, and most events share the same ones. Those are
- * therefore modified in place and encoded once per flush. Only state.c calls this
- * module, on the thread that owns the state. */
+/* Each event is added to about five lists, and most events share the same ones. Those are
+ * therefore modified in place and encoded once per flush. */
 
 enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
 
@@ -95,8 +98,9 @@ struct subject_cache {
 };
 
 /* Read a subject state from the store; a missing one is all zeros. */
-static enum tally_err load(struct store *store, struct bytes key,
-                           struct state_subject *ret_subject_state, struct tally_diag *diag)
+static enum tally_err read_subject(struct store *store, struct bytes key,
+                                   struct state_subject *ret_subject_state,
+                                   struct tally_diag *diag)
 {
     struct store_value value;
     enum tally_err err = store_get(store, STORE_STATE, key, &value, diag);
@@ -128,7 +132,7 @@ static enum tally_err subject_cache_find(struct subject_cache *subject_cache,
     if (entry == NULL) {
         entry = arena_alloc(subject_cache->arena, sizeof *entry + key.size);
         if (entry == NULL) return TALLY_E_NO_MEMORY;
-        err = load(store, key, &entry->state, diag);
+        err = read_subject(store, key, &entry->state, diag);
         if (err != TALLY_OK) return err;
         entry->changed = entry->told = false;
         entry->hash = hash;
@@ -180,7 +184,7 @@ static void subject_cache_flushed(struct subject_cache *subject_cache)
     subject_cache->count = 0;
 }
 
-/* ---- state ----------------------------------------------------------------------------- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 enum {
     CACHE_SLOTS = 4096,    /* 2 MiB */
@@ -234,7 +238,7 @@ static uint64_t id_beginning(struct bytes key)
     return bytes_get_u64(&reader);
 }
 
-static bool take_largest_id(void *context, struct bytes key, struct bytes value)
+static bool note_largest_id(void *context, struct bytes key, struct bytes value)
 {
     (void)value;
     ((struct recent_ids *)context)->older = id_beginning(key);
@@ -295,7 +299,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
 void state_filter_ids(struct ledger_state *state)
 {
     state->ids.older = 0;
-    if (store_scan_back(state->store, STORE_STATE, bytes_of("i", 1), take_largest_id,
+    if (store_scan_back(state->store, STORE_STATE, bytes_of("i", 1), note_largest_id,
                         &state->ids, NULL) != TALLY_OK)
         state->ids.older = UINT64_MAX; /* later lookups report the damage */
 }
@@ -321,7 +325,7 @@ struct answer_reads *state_answer_reads(const struct ledger_state *state)
     return state->answer_reads;
 }
 
-static bool dropped(const struct ledger_state *state, enum store_family family)
+static bool is_discarded(const struct ledger_state *state, enum store_family family)
 {
     return state->decisions_only && family != STORE_STATE && family != STORE_META;
 }
@@ -339,7 +343,7 @@ void state_close(struct ledger_state *state)
     free(state);
 }
 
-/* ---- the cache ---- */
+/* ---- the cache of values --------------------------------------------------------------- */
 
 /* Event ids are looked up once, tree nodes and lists not at all. */
 static bool cacheable(enum store_family family, struct bytes key)
@@ -390,7 +394,7 @@ static void cache_absent(struct ledger_state *state, uint64_t hash, struct bytes
     if (cache_slot(state, hash)->key_size > 0) cache_slot(state, hash)->value_size = ABSENT;
 }
 
-/* ---- pending puts ---- */
+/* ---- pending puts ---------------------------------------------------------------------- */
 
 static struct store_put *put_in(const struct ledger_state *state, const struct slot *slot)
 {
@@ -398,8 +402,8 @@ static struct store_put *put_in(const struct ledger_state *state, const struct s
 }
 
 /* The slot of the key, or the free one where it belongs. */
-static struct slot *find(const struct ledger_state *state, uint64_t hash,
-                         enum store_family family, struct bytes key)
+static struct slot *find_slot(const struct ledger_state *state, uint64_t hash,
+                              enum store_family family, struct bytes key)
 {
     for (size_t at = hash & (state->slots_count - 1);;
          at = (at + 1) & (state->slots_count - 1)) {
@@ -413,7 +417,7 @@ static struct slot *find(const struct ledger_state *state, uint64_t hash,
 }
 
 /* Double the capacity for puts and the number of slots. */
-static enum tally_err grow(struct ledger_state *state)
+static enum tally_err grow_puts(struct ledger_state *state)
 {
     const size_t capacity = state->puts_capacity * 2, count = state->slots_count * 2;
     struct store_put *puts = realloc(state->puts, capacity * sizeof *puts);
@@ -444,8 +448,8 @@ enum tally_err state_add(struct ledger_state *state, enum store_family family, s
     uint8_t *copy;
 
     ASSERT(key.size > 0);
-    if (dropped(state, family)) return TALLY_OK;
-    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
+    if (is_discarded(state, family)) return TALLY_OK;
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
     copy = arena_alloc(state->arena, key.size + value.size);
@@ -464,7 +468,7 @@ enum tally_err state_erase(struct ledger_state *state, enum store_family family,
 {
     const enum tally_err err = state_add(state, family, key, (struct bytes){0});
 
-    ASSERT(family != STORE_STATE && !dropped(state, family));
+    ASSERT(family != STORE_STATE && !is_discarded(state, family));
     if (err == TALLY_OK) state->puts[state->puts_count - 1].erase = true;
     return err;
 }
@@ -484,12 +488,12 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
     struct slot *slot;
     enum tally_err err;
 
-    if (dropped(state, family)) return TALLY_OK;
+    if (is_discarded(state, family)) return TALLY_OK;
     /* Grow first, because growing moves the slots. */
-    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
-    slot = find(state, hash, family, key);
+    slot = find_slot(state, hash, family, key);
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* An event hash is worth caching only once it is looked up. It is written only once, so the
      * value that a lookup caches stays valid. */
@@ -534,7 +538,7 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
     if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
     }
-    slot = find(state, hash, family, key);
+    slot = find_slot(state, hash, family, key);
     if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
     err = store_get(state->store, family, key, &stored, diag);
     /* state_set does not write event hashes through. */

@@ -1,3 +1,10 @@
+/* What both transports share: the checks of a request, the limits and decoding of a reply,
+ * and the messages.
+ *
+ * A transport only moves bytes into a struct http_exchange, so a call behaves alike with and
+ * without libcurl. The size limit applies before and after decompression. Only the first
+ * failure of an exchange is reported. A reply's text reaches a message only through
+ * http_reply_reason(), which removes secrets and control characters. */
 #include "wire/http/client.h"
 
 #define ZLIB_CONST
@@ -31,7 +38,7 @@ enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *fa
     return TALLY_E_IO;
 }
 
-static bool refuse(struct http_exchange *exchange, const char *failure)
+static bool abort_reply(struct http_exchange *exchange, const char *failure)
 {
     (void)http_exchange_fail(exchange, failure);
     return false;
@@ -43,10 +50,10 @@ bool http_exchange_add_header(struct http_exchange *exchange, struct bytes name,
     char *to = exchange->head + exchange->head_size;
 
     if (name.size + value.size + 2 >= sizeof exchange->head - exchange->head_size)
-        return refuse(exchange, HTTP_TOO_LARGE);
+        return abort_reply(exchange, HTTP_TOO_LARGE);
     if (name.size == 0 || memchr(name.data, 0, name.size) != NULL ||
         memchr(value.data, 0, value.size) != NULL)
-        return refuse(exchange, HTTP_MALFORMED);
+        return abort_reply(exchange, HTTP_MALFORMED);
     to = mempcpy(to, name.data, name.size);
     *to++ = '\0';
     to = mempcpy(to, value.data, value.size);
@@ -58,13 +65,14 @@ bool http_exchange_add_header(struct http_exchange *exchange, struct bytes name,
 bool http_exchange_add_body(struct http_exchange *exchange, const void *data, size_t size)
 {
     if (size == 0) return true;
-    if (size > exchange->encoded_max - exchange->size) return refuse(exchange, HTTP_TOO_LARGE);
+    if (size > exchange->encoded_max - exchange->size)
+        return abort_reply(exchange, HTTP_TOO_LARGE);
     if (size > exchange->capacity - exchange->size) {
         const size_t wanted = 2 * exchange->size + size;
         const size_t capacity = wanted < exchange->encoded_max ? wanted : exchange->encoded_max;
         char *body = realloc(exchange->body, capacity);
 
-        if (body == NULL) return refuse(exchange, "the process is out of memory");
+        if (body == NULL) return abort_reply(exchange, "the process is out of memory");
         exchange->body = body;
         exchange->capacity = capacity;
     }
@@ -84,7 +92,7 @@ const char *http_reply_header(const struct http_reply *reply, const char *name)
     return NULL;
 }
 
-/* ---- Content-Encoding ---------------------------------------------------------------- */
+/* ---- Content-Encoding ------------------------------------------------------------------ */
 
 /* Replaces the body with its content. A gzip file may have several members. */
 static enum tally_err gunzip(struct http_exchange *exchange)
@@ -113,7 +121,7 @@ static enum tally_err gunzip(struct http_exchange *exchange)
 }
 
 /* Some servers put a character set or another label into the header, which changes nothing. */
-static enum tally_err decode(struct http_exchange *exchange, const char *encoding)
+static enum tally_err decode_body(struct http_exchange *exchange, const char *encoding)
 {
     static const char *const others[] = {"br", "zstd", "deflate", "compress"};
 
@@ -129,7 +137,7 @@ static enum tally_err decode(struct http_exchange *exchange, const char *encodin
     return TALLY_OK;
 }
 
-/* ---- Retry-After --------------------------------------------------------------------- */
+/* ---- Retry-After ----------------------------------------------------------------------- */
 
 /* Accepts the three forms of RFC 9110 5.6.7, whatever the locale of the process is. */
 static bool parse_date(const char *text, time_t *ret_time)
@@ -172,8 +180,7 @@ static uint32_t retry_after_s(const struct http_reply *reply)
 }
 
 /* Decodes the body and moves it to *ret_reply. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
-static enum tally_err http_exchange_finish(struct http_exchange *exchange,
-                                           struct http_reply *ret_reply)
+static enum tally_err finish_reply(struct http_exchange *exchange, struct http_reply *ret_reply)
 {
     struct http_reply reply = {.status = exchange->status,
                                .headers = exchange->head,
@@ -181,7 +188,8 @@ static enum tally_err http_exchange_finish(struct http_exchange *exchange,
 
     exchange->head[exchange->head_size] = '\0';
     const char *type = http_reply_header(&reply, "Content-Type");
-    const enum tally_err err = decode(exchange, http_reply_header(&reply, "Content-Encoding"));
+    const enum tally_err err =
+        decode_body(exchange, http_reply_header(&reply, "Content-Encoding"));
     if (err != TALLY_OK) return err;
     if (exchange->size > exchange->body_max)
         return http_exchange_fail(exchange, HTTP_TOO_LARGE);
@@ -198,9 +206,7 @@ static enum tally_err http_exchange_finish(struct http_exchange *exchange,
     return TALLY_OK;
 }
 
-/* ---- reason ---------------------------------------------------------------------------- */
-
-/* Quotes the body of a refusal in a message. */
+/* ---- quoting a refusal's body ---------------------------------------------------------- */
 
 /* Shorter words are compared only as a whole, because they occur inside others by chance. */
 enum { PART_SIZE_MIN = 8 };
@@ -270,27 +276,14 @@ void http_reply_reason(const struct http_reply *reply, const char *const *secret
     if (cut) memcpy(ret_reason + used, "...", sizeof "...");
 }
 
-/* ---- client ---------------------------------------------------------------------------- */
-
-struct http_client_connection {
-    void *state; /* the transport's */
-};
-
-static const struct http_transport *transport(void)
-{
-    const struct http_transport *curl = http_transport_curl();
-
-    return curl != NULL ? curl : http_transport_basic();
-}
-
-/* ---- the request --------------------------------------------------------------------- */
+/* ---- the request ----------------------------------------------------------------------- */
 
 static bool only_reads(const struct http_call *call)
 {
     return strcmp(call->method, "GET") == 0 || strcmp(call->method, "HEAD") == 0;
 }
 
-static bool is_valid(struct http_field header)
+static bool is_valid_header(struct http_field header)
 {
     const char *name = header.name;
 
@@ -307,7 +300,7 @@ static void add_default(struct http_exchange *exchange, const char *name, const 
 }
 
 /* Returns what is wrong with the request, or NULL. */
-static const char *take_request(struct http_exchange *exchange)
+static const char *check_request(struct http_exchange *exchange)
 {
     const struct http_call *call = exchange->call;
 
@@ -319,7 +312,7 @@ static const char *take_request(struct http_exchange *exchange)
         return "the request must be a POST, a PUT, or a GET or HEAD without a body";
     if (call->headers.count > HTTP_CALL_HEADERS_MAX) return "the request has too many headers";
     for (size_t i = 0; i < call->headers.count; i++) {
-        if (!is_valid(call->headers.items[i]))
+        if (!is_valid_header(call->headers.items[i]))
             return "a request header contains a control character or has an invalid name";
         exchange->headers[exchange->headers_count++] = call->headers.items[i];
     }
@@ -328,11 +321,11 @@ static const char *take_request(struct http_exchange *exchange)
     return NULL;
 }
 
-static enum tally_err prepare(struct http_exchange *exchange, struct tally_diag *diag)
+static enum tally_err prepare_exchange(struct http_exchange *exchange, struct tally_diag *diag)
 {
     const struct http_call *call = exchange->call;
     const struct http_proxy *proxy = &exchange->proxy;
-    const char *invalid = take_request(exchange);
+    const char *invalid = check_request(exchange);
 
     if (invalid != NULL) return fail(diag, TALLY_E_INVALID, "%s", invalid);
     exchange->timeout_ms = call->timeout_ms == 0 ? HTTP_CALL_MS : call->timeout_ms;
@@ -355,13 +348,24 @@ enum tally_err http_call_check(const struct http_call *call, struct tally_diag *
 {
     struct http_exchange exchange = {.call = call};
 
-    return prepare(&exchange, diag);
+    return prepare_exchange(&exchange, diag);
 }
 
-/* ---- the call ------------------------------------------------------------------------ */
+/* ---- the call -------------------------------------------------------------------------- */
 
-static void explain(const struct http_exchange *exchange, enum tally_err err,
-                    struct tally_diag *diag)
+struct http_client_connection {
+    void *state; /* the transport's */
+};
+
+static const struct http_transport *transport(void)
+{
+    const struct http_transport *curl = http_transport_curl();
+
+    return curl != NULL ? curl : http_transport_basic();
+}
+
+static void explain_failure(const struct http_exchange *exchange, enum tally_err err,
+                            struct tally_diag *diag)
 {
     const struct http_proxy *proxy = &exchange->proxy;
     const char *ca = exchange->call->ca_file;
@@ -444,12 +448,12 @@ enum tally_err http_call(const struct http_call *call, struct http_reply *ret_re
                          struct tally_diag *diag)
 {
     struct http_exchange exchange = {.call = call};
-    enum tally_err err = prepare(&exchange, diag);
+    enum tally_err err = prepare_exchange(&exchange, diag);
 
     if (err != TALLY_OK) return err;
     err = send_request(&exchange);
-    if (err == TALLY_OK) err = http_exchange_finish(&exchange, ret_reply);
-    if (err != TALLY_OK) explain(&exchange, err, diag);
+    if (err == TALLY_OK) err = finish_reply(&exchange, ret_reply);
+    if (err != TALLY_OK) explain_failure(&exchange, err, diag);
     free(exchange.body);
     return err;
 }

@@ -1,3 +1,9 @@
+/* OpenSSL runs on a BIO that reads the bytes which the caller has received, and writes to
+ * the caller's buffer, so no call here blocks or touches a socket.
+ *
+ * A session that has failed or ended stays over. Its reason is the first fault in the other
+ * side's certificate, or else that side's alert, or else OpenSSL's error. The thread's error
+ * queue is cleared before each operation, because sessions share threads. */
 #include "wire/tls/session.h"
 
 #include <openssl/err.h>
@@ -14,9 +20,7 @@
 #include "wire/tls/config.h"
 #include "wire/wire.h"
 
-/* ---- reason ---------------------------------------------------------------------------- */
-
-/* Formats TLS certificate errors and alerts for operators. Thread-safe. */
+/* ---- describing errors to operators ---------------------------------------------------- */
 
 enum { TLS_REASON_SIZE = 320 };
 
@@ -60,8 +64,8 @@ static bool put_key(const X509 *cert, char text[NAME_SIZE])
 }
 
 /* Describe a certificate verification error. `name` is the expected host name, or NULL. */
-static void tls_reason_fault(int error, X509 *cert, const char *name,
-                             char ret_text[TLS_REASON_SIZE])
+static void describe_fault(int error, X509 *cert, const char *name,
+                           char ret_text[TLS_REASON_SIZE])
 {
     char subject[NAME_SIZE] = "?", detail[NAME_SIZE] = "";
 
@@ -111,7 +115,7 @@ static void tls_reason_fault(int error, X509 *cert, const char *name,
 
 /* Return a static description of an alert from the other side, or NULL if the alert suggests no
  * remedy. */
-static const char *tls_reason_alert(int alert)
+static const char *describe_alert(int alert)
 {
     switch (alert) {
     case SSL_AD_CERTIFICATE_EXPIRED:
@@ -136,7 +140,7 @@ static const char *tls_reason_alert(int alert)
 
 /* Describe why our own certificate is outside its validity period. Returns false if it is valid
  * or NULL. */
-static bool tls_reason_own_dates(const X509 *cert, char *ret_text, size_t size)
+static bool describe_own_dates(const X509 *cert, char *ret_text, size_t size)
 {
     const bool late = cert != NULL && X509_cmp_current_time(X509_get0_notAfter(cert)) < 0;
     const bool early = cert != NULL && X509_cmp_current_time(X509_get0_notBefore(cert)) > 0;
@@ -149,7 +153,7 @@ static bool tls_reason_own_dates(const X509 *cert, char *ret_text, size_t size)
     return true;
 }
 
-/* ---- session --------------------------------------------------------------------------- */
+/* ---- the session ----------------------------------------------------------------------- */
 
 enum { PEER_SIZE = 64 };
 
@@ -164,7 +168,7 @@ struct tls_session {
     char why[WIRE_REASON_SIZE];
 };
 
-/* ---- the BIO ------------------------------------------------------------------------ */
+/* ---- the BIO --------------------------------------------------------------------------- */
 
 static BIO_METHOD *method;
 
@@ -207,7 +211,7 @@ bool tls_session_start(void)
            BIO_meth_set_ctrl(method, bio_ctrl) == 1;
 }
 
-/* ---- failure reasons ---------------------------------------------------------------- */
+/* ---- failure reasons ------------------------------------------------------------------- */
 
 /* Only the first fault is kept: later ones follow from it. */
 int tls_session_verify(int good, X509_STORE_CTX *store)
@@ -216,13 +220,12 @@ int tls_session_verify(int good, X509_STORE_CTX *store)
     struct tls_session *session = SSL_get_app_data(ssl);
 
     if (good == 0 && session->fault[0] == '\0')
-        tls_reason_fault(X509_STORE_CTX_get_error(store),
-                         X509_STORE_CTX_get_current_cert(store),
-                         X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0), session->fault);
+        describe_fault(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
+                       X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0), session->fault);
     return good;
 }
 
-static void tell(struct tls_session *session, const char *why)
+static void report_failure(struct tls_session *session, const char *why)
 {
     (void)snprintf(session->why, sizeof session->why, "%s %s: %s",
                    session->server ? "from" : "to", session->peer, why);
@@ -230,14 +233,13 @@ static void tell(struct tls_session *session, const char *why)
 }
 
 /* Report an alert in which the other side rejected what we presented. */
-static void tell_alert(struct tls_session *session, const char *alert)
+static void report_alert(struct tls_session *session, const char *alert)
 {
     char dates[TLS_REASON_SIZE / 2], text[TLS_REASON_SIZE];
-    const bool own =
-        tls_reason_own_dates(SSL_get_certificate(session->ssl), dates, sizeof dates);
+    const bool own = describe_own_dates(SSL_get_certificate(session->ssl), dates, sizeof dates);
 
     (void)snprintf(text, sizeof text, "%s%s%s", alert, own ? "; " : "", own ? dates : "");
-    tell(session, text);
+    report_failure(session, text);
 }
 
 static void fail_session(struct tls_session *session)
@@ -245,21 +247,21 @@ static void fail_session(struct tls_session *session)
     const unsigned long error = ERR_peek_error();
     const int reason = ERR_GET_REASON(error);
     const char *alert =
-        reason > SSL_AD_REASON_OFFSET ? tls_reason_alert(reason - SSL_AD_REASON_OFFSET) : NULL;
+        reason > SSL_AD_REASON_OFFSET ? describe_alert(reason - SSL_AD_REASON_OFFSET) : NULL;
     char text[TLS_REASON_SIZE];
 
     session->over = true;
     if (session->fault[0] != '\0') {
-        tell(session, session->fault);
+        report_failure(session, session->fault);
     } else if (alert != NULL) {
-        tell_alert(session, alert);
+        report_alert(session, alert);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-        tell(session, "it presented no certificate");
+        report_failure(session, "it presented no certificate");
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
-        tell(session, "it does not use TLS");
+        report_failure(session, "it does not use TLS");
     } else if (error != 0) {
         ERR_error_string_n(error, text, sizeof text);
-        tell(session, text);
+        report_failure(session, text);
     }
 }
 
@@ -278,7 +280,7 @@ void tls_session_told(const SSL *ssl, int where, int value)
         session->over = true;
 }
 
-/* ---- one connection ------------------------------------------------------------------ */
+/* ---- one connection -------------------------------------------------------------------- */
 
 struct tls_session *tls_session_open(struct tls_config *config, const char *peer,
                                      struct byte_buffer *out)

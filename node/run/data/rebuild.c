@@ -116,8 +116,9 @@ enum tally_err run_genesis_keep(const char *data, struct store *store, struct ta
 }
 
 /* Create block 1 from the file beside the database, or else from the damaged database. */
-static enum tally_err begin(const char *data, const struct tally_hash *ledger_id,
-                            struct store *damaged, struct store *store, struct tally_diag *diag)
+static enum tally_err create_first_block(const char *data, const struct tally_hash *ledger_id,
+                                         struct store *damaged, struct store *store,
+                                         struct tally_diag *diag)
 {
     struct store_block *block = NULL;
     uint8_t *kept = NULL;
@@ -138,8 +139,9 @@ static enum tally_err begin(const char *data, const struct tally_hash *ledger_id
     return err;
 }
 
-static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
-                           const char *renamed, uint64_t *ret_last, struct tally_diag *diag)
+static enum tally_err build_database(const char *data, const struct tally_hash *ledger_id,
+                                     const char *renamed, uint64_t *ret_last,
+                                     struct tally_diag *diag)
 {
     struct store *store = NULL, *damaged = NULL;
     char db[4096], unfinished[4096];
@@ -152,7 +154,7 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
     if (renamed[0] != '\0' && store_rocksdb_open_remains(renamed, &damaged, NULL) != TALLY_OK) {
         damaged = NULL;
     }
-    if (err == TALLY_OK) err = begin(data, ledger_id, damaged, store, diag);
+    if (err == TALLY_OK) err = create_first_block(data, ledger_id, damaged, store, diag);
     if (err == TALLY_OK) err = run_recovered_restore(data, store, diag);
     if (err == TALLY_OK && damaged != NULL) err = job_salvage(damaged, store, diag);
     store_close(damaged);
@@ -175,7 +177,8 @@ enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *
     run_log(run, RUN_LOG_ERROR, "database_damaged", "why=\"%s\"", why);
     err = run_space_for_copy(data, "db", diag);
     if (err == TALLY_OK) err = rename_database(data, renamed, diag);
-    if (err == TALLY_OK) err = make(data, &safety_file.ledger_id, renamed, &last, diag);
+    if (err == TALLY_OK)
+        err = build_database(data, &safety_file.ledger_id, renamed, &last, diag);
     if (err == TALLY_OK) err = run_path(data, marker_name, marker, diag);
     if (err != TALLY_OK) return err;
     (void)unlink(marker);
@@ -194,8 +197,9 @@ enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *
  * cosigned, and the node asks them when it starts. */
 
 /* Add the database's state to the remains of the safety file. */
-static enum tally_err from_log(struct store *store, struct safety_file_data *safety_file,
-                               struct tally_diag *diag)
+static enum tally_err complete_from_log(struct store *store,
+                                        struct safety_file_data *safety_file,
+                                        struct tally_diag *diag)
 {
     const struct store_hard_state state = job_hard_state(store, &safety_file->log);
     struct ledger *ledger = NULL;
@@ -217,10 +221,10 @@ static enum tally_err from_log(struct store *store, struct safety_file_data *saf
     return TALLY_OK;
 }
 
-static enum tally_err from_database(const char *data, const struct node_keys *keys,
-                                    struct safety_file_data *ret_safety_file,
-                                    struct run_recovered *ret_recovered,
-                                    struct tally_diag *diag)
+static enum tally_err reconstruct_safety_file(const char *data, const struct node_keys *keys,
+                                              struct safety_file_data *ret_safety_file,
+                                              struct run_recovered *ret_recovered,
+                                              struct tally_diag *diag)
 {
     static struct publish_config publish; /* large; one recovery per process */
     struct ledger_identity identity;
@@ -244,7 +248,7 @@ static enum tally_err from_database(const char *data, const struct node_keys *ke
     if (err == TALLY_OK) err = publish_config_load(&identity, keys, 0, &publish, diag);
     ret_safety_file->ledger_id = publish.ledger_id;
     ret_safety_file->node_id = publish.self;
-    if (err == TALLY_OK) err = from_log(store, ret_safety_file, diag);
+    if (err == TALLY_OK) err = complete_from_log(store, ret_safety_file, diag);
     if (err == TALLY_OK) {
         strcpy(ret_recovered->ledger, identity.name);
         ret_recovered->last_block = ret_safety_file->log.last_index;
@@ -272,7 +276,8 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
     if (err == TALLY_OK && safety_file_read(path, &safety_file, &damaged, NULL) == TALLY_OK)
         err = fail(diag, TALLY_E_INVALID,
                    "safety file %s is intact, so there is nothing to recover", path);
-    if (err == TALLY_OK) err = from_database(data, &keys, &safety_file, ret_recovered, diag);
+    if (err == TALLY_OK)
+        err = reconstruct_safety_file(data, &keys, &safety_file, ret_recovered, diag);
     keyfile_node_wipe(&keys);
     if (err != TALLY_OK) return err;
     (void)rename(path, renamed); /* it may not exist */

@@ -1,3 +1,10 @@
+/* Imports a recovered genesis file, and stops a node that a recovery has replaced.
+ *
+ * No leader signed the blocks of such a file. The node therefore verifies the root keys'
+ * proof of every recovery, when it imports the file and again at each start. Every member
+ * has the same blocks from its own copy, and a rebuild takes them from that copy again. A
+ * node halts only on a proof that the root keys in its own log verify, and that is newer
+ * than its own recovery. */
 #include "run/data/recovered.h"
 
 #include <inttypes.h>
@@ -15,7 +22,7 @@
 
 static const char kept_name[] = "recovered";
 
-/* ---- the identity ---- */
+/* ---- the identity ---------------------------------------------------------------------- */
 
 struct scan {
     struct arena *arena;
@@ -75,7 +82,7 @@ enum tally_err run_recovered_identity(const char *path, struct arena *arena,
                 path);
 }
 
-/* ---- storing the blocks ---- */
+/* ---- storing the blocks ---------------------------------------------------------------- */
 
 static enum tally_err keep_proof(const char *data, uint64_t version, struct bytes proof,
                                  struct tally_diag *diag)
@@ -199,7 +206,7 @@ enum tally_err run_recovered_check(const char *data, struct store *store, uint64
                                                                             : TALLY_E_CORRUPT;
 }
 
-/* ---- a running node ---- */
+/* ---- a running node -------------------------------------------------------------------- */
 
 enum tally_err run_recovered_open(struct run *run, struct tally_diag *diag)
 {
@@ -213,7 +220,8 @@ enum tally_err run_recovered_open(struct run *run, struct tally_diag *diag)
     return err;
 }
 
-static _Noreturn void halt(const struct run *run, const struct recovery *recovery)
+static _Noreturn void halt_as_former_member(const struct run *run,
+                                            const struct recovery *recovery)
 {
     struct tally_diag why = {""};
     char evidence[128];
@@ -270,5 +278,5 @@ void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
         tally_client_result_free(&result->response.append);
     }
     tally_client_close(client);
-    if (replaced) halt(run, &recovery);
+    if (replaced) halt_as_former_member(run, &recovery);
 }

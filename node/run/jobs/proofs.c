@@ -211,8 +211,8 @@ static enum tally_err read_extra(struct store *store, uint64_t index, struct are
 }
 
 /* Append an entry, and drop the oldest ones until the history has at most `size_max` bytes. */
-static void add(struct root_history *history, struct bytes entry, const struct event *event,
-                size_t size_max)
+static void add_to_history(struct root_history *history, struct bytes entry,
+                           const struct event *event, size_t size_max)
 {
     const struct event_genesis *genesis = &event->genesis;
 
@@ -248,15 +248,15 @@ static enum tally_err read_history(struct store *store, uint64_t before, size_t 
         if (err != TALLY_OK) return err;
         const struct bytes entry = proof_extra_encode(&extra, arena);
         if (entry.data == NULL) return TALLY_E_NO_MEMORY;
-        add(history, entry, &event, size_max);
+        add_to_history(history, entry, &event, size_max);
     }
 }
 
 /* The checkpoint has no signatures, so that the proof exists before the new members have
  * published anything, and is the same on all of them. */
-static enum tally_err format(struct store *store, struct receipt_parts parts,
-                             struct arena *arena, struct bytes *ret_proof,
-                             struct tally_diag *diag)
+static enum tally_err format_recovery_proof(struct store *store, struct receipt_parts parts,
+                                            struct arena *arena, struct bytes *ret_proof,
+                                            struct tally_diag *diag)
 {
     struct checkpoint checkpoint = {.size = parts.index + RECOVERY_RECORDS};
     struct tally_hash path[LIMIT_PROOF_HASHES];
@@ -305,7 +305,7 @@ enum tally_err job_recovery_next(struct store *store, uint64_t *index, struct ar
                   history->keys[0].keys);
     parts.extra.root_history = history->entries;
     parts.extra.root_history_count = history->count > 1 ? history->count : 0;
-    err = format(store, parts, arena, ret_proof, diag);
+    err = format_recovery_proof(store, parts, arena, ret_proof, diag);
     return err == TALLY_OK ? recovery_proof_check(known, *ret_proof, arena, ret_recovery, diag)
                            : err;
 }

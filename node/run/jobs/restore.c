@@ -191,7 +191,8 @@ static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wa
 
 /* Check that the log has the block with this hash. Errors: TALLY_E_MISMATCH (it has a different
  * block), and those of job_header. */
-static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
+static enum tally_err check_block_hash(struct store *store, uint64_t index,
+                                       const struct tally_hash *hash)
 {
     struct tally_hash stored;
     const enum tally_err err = job_block_hash(store, index, &stored, NULL);
@@ -202,26 +203,28 @@ static enum tally_err has(struct store *store, uint64_t index, const struct tall
 
 /* Return true if the newest comparable block of the log is on the chain or directly precedes
  * it. */
-static bool continues(struct store *store, const struct chained *chain, size_t count)
+static bool continues_log(struct store *store, const struct chained *chain, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        const enum tally_err err = has(store, chain[i].block.index, &chain[i].hash);
+        const enum tally_err err =
+            check_block_hash(store, chain[i].block.index, &chain[i].hash);
 
         if (err == TALLY_OK || err == TALLY_E_MISMATCH) return err == TALLY_OK;
     }
-    return count > 0 &&
-           has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
+    return count > 0 && check_block_hash(store, chain[count - 1].block.index - 1,
+                                         &chain[count - 1].previous) == TALLY_OK;
 }
 
 bool job_restorable(struct store *store, const struct safety_file_log *recorded,
                     struct safety_file_blocks carried)
 {
     if (recorded->last_index == 0) return false;
-    if (has(store, recorded->last_index, &recorded->last_hash) == TALLY_OK) return true;
+    if (check_block_hash(store, recorded->last_index, &recorded->last_hash) == TALLY_OK)
+        return true;
     struct chained *chain = calloc(carried.count + 1, sizeof *chain);
     const bool restorable =
         chain != NULL &&
-        continues(store, chain, find_chain(carried, recorded->last_hash, chain));
+        continues_log(store, chain, find_chain(carried, recorded->last_hash, chain));
 
     free(chain);
     return restorable;
@@ -236,12 +239,12 @@ enum tally_err job_restore(struct store *store, const struct safety_file_log *re
 
     ALLOCATED(chain != NULL);
     size_t count = find_chain(carried, recorded->last_hash, chain);
-    if (!continues(store, chain, count)) count = 0;
+    if (!continues_log(store, chain, count)) count = 0;
     for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {
         const struct store_block *block = &chain[count - 1].block;
         const struct store_append append = {.blocks = block, .blocks_count = 1};
 
-        if (has(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
+        if (check_block_hash(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
         err = block->index > store_last(store) ? store_append(store, &append, diag)
                                                : store_repair(store, block, diag);
         ++*ret_restored;

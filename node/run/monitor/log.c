@@ -22,7 +22,7 @@
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 
-/* ---- limit ----------------------------------------------------------------------------- */
+/* ---- the rate limit -------------------------------------------------------------------- */
 
 bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
                     uint64_t *ret_left_out)
@@ -61,7 +61,7 @@ bool log_limit_repeats(struct log_limit *limit, const char *name, const char *ac
     return false;
 }
 
-/* ---- log ------------------------------------------------------------------------------- */
+/* ---- writing lines --------------------------------------------------------------------- */
 
 enum {
     BUFFER_SIZE = 128 * 1024,
@@ -214,7 +214,7 @@ static void wait_locked(uint64_t ms)
 }
 
 /* The caller waits only if the thread was idle, so a stalled reader delays one caller once. */
-static void add(const char *node, const char *text)
+static void queue_text(const char *node, const char *text)
 {
     const size_t size = strlen(text);
 
@@ -237,7 +237,7 @@ static void add(const char *node, const char *text)
 
 void run_log_text(const char *text)
 {
-    add(NULL, text);
+    queue_text(NULL, text);
 }
 
 void run_log_flush(void)
@@ -262,5 +262,5 @@ void run_log(const struct run *run, enum run_log_level level, const char *event,
     vsnprintf(line + at, sizeof line - at - 1, format, arguments);
     va_end(arguments);
     memcpy(line + strlen(line), "\n", 2);
-    add(run->keys.name, line);
+    queue_text(run->keys.name, line);
 }

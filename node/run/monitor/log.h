@@ -1,4 +1,4 @@
-/* log - A rate limiter for log lines, by event name.
+/* log - A rate limiter for log lines, by event name. run.h declares the log itself.
  *
  * A member with a compromised key could cause a log line with every message. For each name,
  * only the first LOG_LIMIT_LINES lines in LOG_LIMIT_MS are written, and the next line that is

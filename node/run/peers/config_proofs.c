@@ -1,3 +1,7 @@
+/* The proof of Config N is the file configs/N.tlog-proof. It is written atomically, and a
+ * node may lack it: the log alone decides which Config is in force. The proofs let clients
+ * and returning members follow the changes from a Config that they trust. Whoever uses a
+ * proof verifies it, so the client that fetches one need not authenticate the other node. */
 #include "run/peers/config_proofs.h"
 
 #include <errno.h>
@@ -12,8 +16,6 @@
 #include "formats/receipt/config_proof.h"
 #include "formats/record/record.h"
 #include "run/run_internal.h"
-
-/* ---- client ---------------------------------------------------------------------------- */
 
 enum tally_err run_client_open(const struct run *run, const char *url, uint32_t timeout_ms,
                                struct tally_client **ret_client)
@@ -31,8 +33,6 @@ enum tally_err run_client_open(const struct run *run, const char *url, uint32_t 
     secret_wipe(&own, sizeof own);
     return err;
 }
-
-/* ---- config proofs --------------------------------------------------------------------- */
 
 static bool proof_path(const char *data, uint64_t version, char ret_path[4096])
 {

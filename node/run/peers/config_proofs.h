@@ -1,4 +1,5 @@
-/* peers/config_proofs - The proofs of Configs that a node stores in its data directory.
+/* config_proofs - The proofs of Configs that a node stores in its data directory, and the
+ * client with which it asks other nodes for theirs.
  *
  * peers/follow.c makes and fetches them. Thread-safe. */
 #ifndef PEERS_CONFIG_PROOFS_H

@@ -1,3 +1,6 @@
+/* Both the warning and the list come from the events ledger.recovered and
+ * recovery.acknowledged, which names a recovery by its event hash. If a node cannot say
+ * whether a recovery was acknowledged, the warning is shown. */
 #include "log/recoveries.h"
 
 #include <jansson.h>
@@ -7,11 +10,10 @@
 #include "crypto/hash.h"
 #include "output/out.h"
 
-/* ---- recovery notice ------------------------------------------------------------------- */
+/* ---- the warning ----------------------------------------------------------------------- */
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
-/* If the node does not respond, the warning is shown. */
 static bool is_acknowledged(struct cluster cluster, const struct event *recovery,
                             struct arena *arena)
 {
@@ -58,7 +60,7 @@ void recovery_notice_print(struct output *output, const json_t *notice)
         out_text_or_null(notice, "subject") + strlen("ledger/"));
 }
 
-/* ---- recoveries ------------------------------------------------------------------------ */
+/* ---- the list -------------------------------------------------------------------------- */
 
 /* A recovery's record follows the records that it kept. */
 enum tally_err recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)
@@ -93,7 +95,7 @@ enum tally_err recoveries_learn(json_t *list, const struct event *event)
     return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err visit(void *list, const struct history_event *event)
+static enum tally_err learn_event(void *list, const struct history_event *event)
 {
     return recoveries_learn(list, &event->event);
 }
@@ -103,11 +105,11 @@ enum tally_err recoveries_ask(struct cluster cluster, uint64_t size, json_t *lis
 {
     struct tally_log_query query = {.type = EVENT_LEDGER_RECOVERED,
                                     .to = size == UINT64_MAX ? 0 : size};
-    const enum tally_err err = history_scan_query(cluster, &query, visit, list, diag);
+    const enum tally_err err = history_scan_query(cluster, &query, learn_event, list, diag);
 
     if (err != TALLY_OK || json_array_size(list) == 0) return err;
     query.type = EVENT_RECOVERY_ACKNOWLEDGED;
-    return history_scan_query(cluster, &query, visit, list, diag);
+    return history_scan_query(cluster, &query, learn_event, list, diag);
 }
 
 const char *recoveries_text(const json_t *recovery, char to[RECOVERIES_TEXT_SIZE])

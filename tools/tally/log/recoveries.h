@@ -1,4 +1,5 @@
-/* recoveries - Lists the disaster recoveries of a log, for results that claim to be complete.
+/* recoveries - Lists the disaster recoveries of a log, for results that claim to be complete,
+ * and warns of one that is not acknowledged.
  *
  * A proof of completeness covers only the records that a recovery kept, so every such result
  * also states the recoveries. The list is a JSON array, oldest first, of {record, size, time,
@@ -31,7 +32,7 @@ const char *recoveries_text(const struct json_t *recovery, char to[RECOVERIES_TE
 /* Prints a line for each entry. */
 void recoveries_print(FILE *to, const struct json_t *list);
 
-/* ---- recovery notice ------------------------------------------------------------------- */
+/* ---- the warning ----------------------------------------------------------------------- */
 
 /* Warns about a disaster recovery that no administrator has acknowledged.
  *

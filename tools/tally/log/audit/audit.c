@@ -1,3 +1,10 @@
+/* Drives the pipeline of audit.h, and resumes it from a saved replay.
+ *
+ * The tree is rebuilt from the leaves, and must have the roots of the checkpoint and of the
+ * trust file. Signatures are verified later than their records are replayed, so all checks
+ * are awaited before a result is given, and the earliest fault wins. Only a verified state
+ * is saved. A saved state is used only if its roots match the log; a failure of its folder
+ * is never reported as a fault of the log. */
 #include "log/audit/audit.h"
 
 #include <inttypes.h>
@@ -15,9 +22,7 @@
 #include "log/tiles.h"
 #include "output/output.h"
 
-/* ---- resume ---------------------------------------------------------------------------- */
-
-/* Opens a saved replay, and accepts it only if it belongs to the log. */
+/* ---- resuming from a saved replay ------------------------------------------------------ */
 
 /* Checks that the first `size` records have this root, and leaves their tree in the builder.
  * The tiles are read at the checkpoint's size, because older partial tiles may be deleted. */
@@ -103,10 +108,9 @@ static enum tally_err open_state(const struct audit_options *options,
  * which must be zeroed. A state that is damaged, of another version or of another log is
  * deleted with a note, and the replay is then empty. Errors: TALLY_E_CONFLICT (the folder is in
  * use), TALLY_E_IO, TALLY_E_NO_MEMORY. */
-static enum tally_err audit_resume(const struct audit_options *options,
-                                   const struct replay_sink *sink,
-                                   struct ledger_replay **ret_replay,
-                                   struct tiles_builder *ret_builder, struct tally_diag *diag)
+static enum tally_err resume(const struct audit_options *options,
+                             const struct replay_sink *sink, struct ledger_replay **ret_replay,
+                             struct tiles_builder *ret_builder, struct tally_diag *diag)
 {
     struct tally_diag why = {""};
 
@@ -135,7 +139,7 @@ static enum tally_err audit_resume(const struct audit_options *options,
                 options->state);
 }
 
-/* ---- audit ----------------------------------------------------------------------------- */
+/* ---- the state ------------------------------------------------------------------------- */
 
 enum { WINDOWS = 3 };
 
@@ -166,12 +170,12 @@ void audit_observe(void (*observe)(void *context, uint64_t done, uint64_t total)
     observer.context = context;
 }
 
-/* ---- faults -------------------------------------------------------------------------- */
+/* ---- faults ---------------------------------------------------------------------------- */
 
 /* Keeps the fault with the smallest record index. A fault without an index is kept only if
  * there is no other. */
-static enum tally_err fault(struct audit *audit, enum tally_err err, bool has_index,
-                            uint64_t index, const struct tally_diag *diag)
+static enum tally_err note_fault(struct audit *audit, enum tally_err err, bool has_index,
+                                 uint64_t index, const struct tally_diag *diag)
 {
     struct audit_result *result = audit->result;
 
@@ -188,7 +192,7 @@ static enum tally_err fault(struct audit *audit, enum tally_err err, bool has_in
 static enum tally_err fault_at(struct audit *audit, enum tally_err err, uint64_t index,
                                const struct tally_diag *diag)
 {
-    return fault(audit, err, true, index, diag);
+    return note_fault(audit, err, true, index, diag);
 }
 
 /* A failure of the state folder is not a fault of the log. */
@@ -205,7 +209,7 @@ static enum tally_err replay_failure(struct audit *audit, enum tally_err err,
     return err;
 }
 
-/* ---- tiles and roots ----------------------------------------------------------------- */
+/* ---- tiles and roots ------------------------------------------------------------------- */
 
 /* Level 0 was compared leaf by leaf (audit_window.c). */
 static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index,
@@ -284,19 +288,19 @@ static enum tally_err check_end(struct audit *audit)
 
     if (err != TALLY_OK) return fault_at(audit, err, replay_fault_index(audit->replay), &diag);
     err = tiles_finish(&audit->builder, compare_tile, audit, &diag);
-    if (err != TALLY_OK) return fault(audit, err, false, 0, &diag);
+    if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
     tiles_root(&audit->builder, &audit->result->root);
     if (hash_equal(&audit->result->root, &checkpoint->root)) return TALLY_OK;
     bytes_hex(audit->result->root.bytes, 32, made);
     bytes_hex(checkpoint->root.bytes, 32, claimed);
     tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s", made,
                    claimed);
-    return fault(audit, TALLY_E_PROOF, false, 0, &diag);
+    return note_fault(audit, TALLY_E_PROOF, false, 0, &diag);
 }
 
-/* ---- replay -------------------------------------------------------------------------- */
+/* ---- replay ---------------------------------------------------------------------------- */
 
-static enum tally_err take_signature(void *context, const struct replay_signature *signature)
+static enum tally_err queue_signature(void *context, const struct replay_signature *signature)
 {
     struct audit *audit = context;
 
@@ -305,14 +309,14 @@ static enum tally_err take_signature(void *context, const struct replay_signatur
     return audit_window_add(audit->now, signature);
 }
 
-static enum tally_err take_decision(void *context, const struct replay_decision *decision)
+static enum tally_err pass_decision(void *context, const struct replay_decision *decision)
 {
     const struct audit *audit = context;
 
     return audit->options->sink->decision(audit->options->sink->context, decision);
 }
 
-static void count(struct audit_result *result, const struct record *record)
+static void count_record(struct audit_result *result, const struct record *record)
 {
     result->size++;
     if (record->kind == RECORD_VOID) result->voids++;
@@ -352,8 +356,8 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
     if (index == 0) err = check_ledger(audit);
     if (err != TALLY_OK) return err;
     err = tiles_add(&audit->builder, &item->hash, compare_tile, audit, &diag);
-    if (err != TALLY_OK) return fault(audit, err, false, 0, &diag);
-    count(audit->result, &item->record);
+    if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
+    count_record(audit->result, &item->record);
     err = check_seen(audit);
     if (err != TALLY_OK || audit->options->sink == NULL) return err;
     return audit->options->sink->record(audit->options->sink->context, item);
@@ -361,7 +365,7 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
 
 /* Returns whether all requested records have been checked. A batch is checked only when its
  * last record has been replayed. */
-static bool enough(const struct audit *audit)
+static bool has_read_enough(const struct audit *audit)
 {
     const uint64_t until = audit->options->until;
 
@@ -372,9 +376,9 @@ static enum tally_err replay_part(struct audit *audit, const struct audit_part *
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < part->decoded && err == TALLY_OK && !enough(audit); i++)
+    for (uint32_t i = 0; i < part->decoded && err == TALLY_OK && !has_read_enough(audit); i++)
         err = replay_item(audit, &part->items[i]);
-    if (err != TALLY_OK || part->err == TALLY_OK || enough(audit)) return err;
+    if (err != TALLY_OK || part->err == TALLY_OK || has_read_enough(audit)) return err;
     return fault_at(audit, part->err, part->page.first + part->decoded, &part->diag);
 }
 
@@ -391,7 +395,7 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
         if (observer.observe != NULL)
             observer.observe(observer.context, audit->builder.size, until != 0 ? until : size);
     }
-    if (err != TALLY_OK || enough(audit)) return err;
+    if (err != TALLY_OK || has_read_enough(audit)) return err;
     if (window->err != TALLY_OK && audit->options->source->remote != NULL) {
         audit->result->unread = true;
         audit->result->diag = window->diag;
@@ -407,7 +411,7 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
     return TALLY_OK;
 }
 
-/* ---- windows ------------------------------------------------------------------------- */
+/* ---- windows --------------------------------------------------------------------------- */
 
 /* Waits for the window's signature checks and records the first failure. */
 static enum tally_err end_verify(struct audit *audit, struct audit_window *window)
@@ -444,8 +448,8 @@ static enum tally_err run_windows(struct audit *audit)
     const uint64_t size = audit->options->source->checkpoint.checkpoint.size;
     enum tally_err err = begin_window(audit, &audit->windows[0], audit->builder.size);
 
-    for (uint32_t turn = 0; err == TALLY_OK && audit->builder.size < size && !enough(audit);
-         turn++) {
+    for (uint32_t turn = 0;
+         err == TALLY_OK && audit->builder.size < size && !has_read_enough(audit); turn++) {
         audit->now = &audit->windows[turn % WINDOWS];
         if (audit->now->err == TALLY_OK)
             err = begin_window(audit, &audit->windows[(turn + 1) % WINDOWS], audit->now->end);
@@ -459,6 +463,8 @@ static enum tally_err run_windows(struct audit *audit)
     }
     return err;
 }
+
+/* ---- the audit ------------------------------------------------------------------------- */
 
 enum tally_err audit_continue(struct audit *audit)
 {
@@ -496,10 +502,10 @@ enum tally_err audit_save(struct audit *audit)
 static struct replay_sink sink_of(struct audit *audit)
 {
     const struct audit_sink *sink = audit->options->sink;
-    struct replay_sink to = {.context = audit, .signature = take_signature};
+    struct replay_sink to = {.context = audit, .signature = queue_signature};
 
     if (sink == NULL || sink->decision == NULL) return to;
-    to.decision = take_decision;
+    to.decision = pass_decision;
     to.asked = sink->asked;
     return to;
 }
@@ -525,9 +531,9 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK)
-        err = options->state == NULL ? replay_open(&sink, &audit->replay)
-                                     : audit_resume(options, &sink, &audit->replay,
-                                                    &audit->builder, &ret_result->diag);
+        err = options->state == NULL
+                  ? replay_open(&sink, &audit->replay)
+                  : resume(options, &sink, &audit->replay, &audit->builder, &ret_result->diag);
     if (err == TALLY_OK && audit->builder.size > 0) {
         ret_result->size = ret_result->resumed = audit->builder.size;
         ret_result->ledger_id = *replay_ledger_id(audit->replay);

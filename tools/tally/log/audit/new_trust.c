@@ -1,3 +1,9 @@
+/* A new trust file describes the log's newest Config, and has a history of the former
+ * members, which is derived from every Config of the audited log.
+ *
+ * The new file keeps the old one's requirements unless the caller changes them. Each one
+ * that cannot be kept, such as the number of tolerated keys, an expiry or a custom group, is
+ * reported as a loss. */
 #include "log/audit/new_trust.h"
 
 #include <string.h>
@@ -162,7 +168,7 @@ enum tally_err former_members_write(const struct past_configs *past, struct byte
     return write_history(past, file, false, arena, ret_history, diag);
 }
 
-/* ---- new trust ------------------------------------------------------------------------- */
+/* ---- the new file ---------------------------------------------------------------------- */
 
 static struct tally_diag *next_loss(struct new_trust *made)
 {
@@ -200,8 +206,9 @@ static uint64_t choose_expiry(const struct new_trust_spec *spec, const struct tr
     return 0;
 }
 
-static enum tally_err describe(const struct new_trust_spec *spec, const struct trust *old,
-                               struct new_trust *made, struct tally_diag *diag)
+static enum tally_err describe_config(const struct new_trust_spec *spec,
+                                      const struct trust *old, struct new_trust *made,
+                                      struct tally_diag *diag)
 {
     struct trust *now = made->trust;
     char policy[LEDGER_PUBLICATION_SIZE];
@@ -259,7 +266,7 @@ enum tally_err new_trust_make(const struct new_trust_spec *spec, struct new_trus
     /* The source's own copy may have followed the members, and then has other lines. */
     enum tally_err err = trust_parse(text.data, text.size, old, diag);
 
-    if (err == TALLY_OK) err = describe(spec, old, ret_made, diag);
+    if (err == TALLY_OK) err = describe_config(spec, old, ret_made, diag);
     if (err != TALLY_OK) return err;
     note_other_losses(spec, old, ret_made);
     trust_carry(text, old, ret_made->trust, &current);

@@ -1,4 +1,5 @@
-/* new_trust - Makes the trust file that succeeds another, from an audited log.
+/* new_trust - Makes the trust file that succeeds another, and its history of former members,
+ * from an audited log.
  *
  * Every command that writes a new file for an existing ledger uses it, so that the file has the
  * old one's requirements, or the command can say which it lacks. Not thread-safe. */
@@ -64,7 +65,7 @@ TALLY_NODISCARD enum tally_err former_members_write(const struct past_configs *p
                                                     struct bytes *ret_history,
                                                     struct tally_diag *diag);
 
-/* ---- new trust ------------------------------------------------------------------------- */
+/* ---- the new file ---------------------------------------------------------------------- */
 
 enum { NEW_TRUST_LOSSES_MAX = 4 };
 

@@ -1,3 +1,9 @@
+/* Explains why a log does not extend an export directory: by a fork, or by a recovery that
+ * the root keys authorised.
+ *
+ * The two histories become a fork proof, which is saved in the directory and can be verified
+ * offline. The nodes' own account of a recovery is unverified, and counts only where no
+ * proof could be verified. */
 #include "log/export/fork.h"
 
 #include <jansson.h>
@@ -12,7 +18,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 
-/* ---- export lost ----------------------------------------------------------------------- */
+/* ---- records that a recovery dropped --------------------------------------------------- */
 
 /* Returns whether the directory has another record at the index of this recovery.
  * *ret_recovered_ms is the time of that record if it is a recovery too, or else 0. */
@@ -72,7 +78,7 @@ bool export_is_lost(const struct source *source, const char *directory, uint64_t
     return false;
 }
 
-/* ---- source ---------------------------------------------------------------------------- */
+/* ---- histories ------------------------------------------------------------------------- */
 
 struct tiled {
     struct tile_tree tree; /* first, because the history's context points to it */
@@ -185,7 +191,7 @@ struct fork_history *fork_history_of_source(struct source *source, struct arena 
     return &tiled->history;
 }
 
-/* ---- export ---------------------------------------------------------------------------- */
+/* ---- saving the evidence --------------------------------------------------------------- */
 
 /* Without a trust file the proof is built all the same, and *ret_verdict stays NULL. */
 static enum tally_err make_proof(struct source *source, const char *directory,
@@ -248,7 +254,7 @@ enum tally_err export_fork(struct output *output, struct source *source, const c
     return recovery ? TALLY_E_LOST : TALLY_E_SPLIT_VIEW;
 }
 
-/* ---- report ---------------------------------------------------------------------------- */
+/* ---- describing a verdict -------------------------------------------------------------- */
 
 static const char *const side_names[] = {"first", "second"};
 

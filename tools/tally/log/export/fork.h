@@ -1,4 +1,5 @@
-/* fork - Describes a verified fork proof as JSON and as text. Thread-safe. */
+/* fork - Tells a fork from a recovery when a log does not extend an export directory, saves
+ * the proof, and describes it as JSON and as text. Only the descriptions are thread-safe. */
 #ifndef EXPORT_FORK_H
 #define EXPORT_FORK_H
 
@@ -6,7 +7,7 @@
 #include "log/source/source.h"
 #include "output/output.h"
 
-/* ---- export ---------------------------------------------------------------------------- */
+/* ---- saving the evidence --------------------------------------------------------------- */
 
 /* Explains why a source's log does not extend an export directory, and saves the
  * evidence there. It is not thread-safe. */
@@ -19,7 +20,7 @@ enum tally_err export_fork(struct output *output, struct source *source, const c
                            const struct export_checkpoint *old, enum tally_err err,
                            struct tally_diag *diag);
 
-/* ---- export lost ----------------------------------------------------------------------- */
+/* ---- records that a recovery dropped --------------------------------------------------- */
 
 /* Detects an export directory whose newest records a disaster recovery dropped.
  *
@@ -38,7 +39,7 @@ struct export_loss {
 bool export_is_lost(const struct source *source, const char *directory, uint64_t size,
                     struct export_loss *ret_loss, struct tally_diag *diag);
 
-/* ---- source ---------------------------------------------------------------------------- */
+/* ---- histories ------------------------------------------------------------------------- */
 
 /* Presents an export directory or a source as a history for fork_proof_make().
  *
@@ -54,7 +55,7 @@ struct fork_history *fork_history_of_export(const char *directory, uint64_t size
 struct fork_history *fork_history_of_source(struct source *source, struct arena *arena,
                                             struct tally_diag *diag);
 
-/* ---- fork report ----------------------------------------------------------------------- */
+/* ---- describing a verdict -------------------------------------------------------------- */
 
 struct json_t;
 

@@ -1,3 +1,10 @@
+/* Files change in an order that leaves a valid export after a crash at any point: tiles
+ * become durable, then the note that covers them is replaced, and then the partial files of
+ * the previous note are deleted.
+ *
+ * `checkpoint` is never larger than `latest`. A full tile never changes, and a narrower
+ * partial tile is a prefix of a wider one, so readers are served from the files of `latest`
+ * alone. */
 #include "log/mirror/folder.h"
 
 #include <dirent.h>
@@ -20,7 +27,7 @@
 #include "base/text/text.h"
 #include "log/export/exporter.h"
 
-/* ---- path ------------------------------------------------------------------------------ */
+/* ---- paths of tiles -------------------------------------------------------------------- */
 
 /* Reads the digits of an index, whatever separates them. */
 static uint64_t read_digits(const char *from, const char *to)
@@ -64,7 +71,7 @@ static uint64_t tiles_partial_index(int level, uint64_t size)
     return (size >> (level == TILES_BUNDLE ? 0 : level * 8)) / TILES_WIDTH;
 }
 
-/* ---- prune ----------------------------------------------------------------------------- */
+/* ---- deleting partial files ------------------------------------------------------------ */
 
 /* Deletes the partial tiles and bundles that the notes of an export no longer need.
  *
@@ -133,7 +140,7 @@ static void prune_below(int folder, const char *path, uint64_t latest, uint64_t 
     (void)closedir(open);
 }
 
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- the folder ------------------------------------------------------------------------ */
 
 const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
 
@@ -150,7 +157,7 @@ struct tile_folder {
     struct export_checkpoint notes[TILE_NOTES]; /* zeroed, or with a note from malloc() */
 };
 
-/* ---- notes ---- */
+/* ---- notes ----------------------------------------------------------------------------- */
 
 static enum tally_err copy_note(struct bytes note, struct export_checkpoint *ret_copy,
                                 struct tally_diag *diag)
@@ -172,8 +179,8 @@ static uint64_t size_of(const struct tile_folder *folder, enum tile_note which)
 
 /* Stores a note, shows it to readers, and deletes the partial files of the previous one. The
  * caller holds `writing`. */
-static enum tally_err replace(struct tile_folder *folder, enum tile_note which,
-                              struct bytes note, struct tally_diag *diag)
+static enum tally_err replace_note(struct tile_folder *folder, enum tile_note which,
+                                   struct bytes note, struct tally_diag *diag)
 {
     const struct export_checkpoint old = folder->notes[which];
     struct export_checkpoint copy;
@@ -217,7 +224,7 @@ enum tally_err tile_folder_note(struct tile_folder *folder, enum tile_note which
                              : export_checkpoint_parse(note, ret_note, NULL);
 }
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 static enum tally_err load_note(struct tile_folder *folder, enum tile_note which,
                                 struct arena *arena, struct tally_diag *diag)
@@ -238,8 +245,8 @@ static enum tally_err load_note(struct tile_folder *folder, enum tile_note which
     return err;
 }
 
-static enum tally_err load(struct tile_folder *folder, struct arena *arena,
-                           struct tally_diag *diag)
+static enum tally_err load_notes(struct tile_folder *folder, struct arena *arena,
+                                 struct tally_diag *diag)
 {
     struct bytes foreign = {0};
     enum tally_err err = load_note(folder, TILE_LATEST, arena, diag);
@@ -250,7 +257,7 @@ static enum tally_err load(struct tile_folder *folder, struct arena *arena,
         err = fail(diag, TALLY_E_IO, "cannot sync directory '%s' to disk: %s",
                    folder->directory, strerror(errno));
     if (err == TALLY_OK && size_of(folder, TILE_CHECKPOINT) > size_of(folder, TILE_LATEST))
-        err = replace(folder, TILE_LATEST, folder->notes[TILE_CHECKPOINT].note, diag);
+        err = replace_note(folder, TILE_LATEST, folder->notes[TILE_CHECKPOINT].note, diag);
     if (err == TALLY_OK && size_of(folder, TILE_LATEST) == 0 &&
         faccessat(folder->fd, LOST, F_OK, 0) != 0)
         err = export_dir_foreign(folder->directory, arena, &foreign, diag);
@@ -274,7 +281,7 @@ enum tally_err tile_folder_open(const char *directory, struct tile_folder **ret_
     enum tally_err err = export_dir_make(directory, diag);
     if (err == TALLY_OK) err = state_folder_lock(directory, NULL, &folder->fd, diag);
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = load(folder, arena, diag);
+    if (err == TALLY_OK) err = load_notes(folder, arena, diag);
     arena_close(arena);
     if (err != TALLY_OK) {
         tile_folder_close(folder);
@@ -299,10 +306,10 @@ const char *tile_folder_directory(const struct tile_folder *folder)
     return folder->directory;
 }
 
-/* ---- reading ---- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 /* Finds the end of the first `width` hashes or entries in a file. */
-static bool measure(int fd, int level, uint32_t width, size_t *ret_size)
+static bool measure_prefix(int fd, int level, uint32_t width, size_t *ret_size)
 {
     struct stat status;
     size_t size = level == TILES_BUNDLE ? 0 : (size_t)width * TALLY_HASH_BYTES;
@@ -336,7 +343,7 @@ enum tally_err tile_folder_file(struct tile_folder *folder, int level, uint64_t 
         tally_diag_set(diag, "cannot open %s: %s", path, strerror(error));
         return error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO;
     }
-    if (!measure(fd, level, width, ret_size)) {
+    if (!measure_prefix(fd, level, width, ret_size)) {
         (void)close(fd);
         return fail(diag, TALLY_E_CORRUPT, "%s is truncated or cannot be read", path);
     }
@@ -364,7 +371,7 @@ enum tally_err tile_folder_read(struct tile_folder *folder, int level, uint64_t 
     return err;
 }
 
-/* ---- writing ---- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 enum tally_err tile_folder_tidy(struct tile_folder *folder, struct tally_diag *diag)
 {
@@ -397,7 +404,7 @@ enum tally_err tile_folder_update(struct tile_folder *folder, struct source *sou
     }
     if (err != TALLY_OK) return err;
     (void)pthread_mutex_lock(&folder->writing);
-    err = replace(folder, TILE_LATEST, source->checkpoint.note, diag);
+    err = replace_note(folder, TILE_LATEST, source->checkpoint.note, diag);
     (void)pthread_mutex_unlock(&folder->writing);
     return err;
 }
@@ -445,7 +452,7 @@ enum tally_err tile_folder_publish(struct tile_folder *folder, struct bytes note
                  (unsigned long long)size, (unsigned long long)size_of(folder, TILE_CHECKPOINT),
                  (unsigned long long)size_of(folder, TILE_LATEST));
     if (err == TALLY_OK) err = write_partials(folder, size, diag);
-    if (err == TALLY_OK) err = replace(folder, TILE_CHECKPOINT, note, diag);
+    if (err == TALLY_OK) err = replace_note(folder, TILE_CHECKPOINT, note, diag);
     (void)pthread_mutex_unlock(&folder->writing);
     return err;
 }

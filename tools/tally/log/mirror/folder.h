@@ -73,7 +73,7 @@ TALLY_NODISCARD enum tally_err tile_folder_read(struct tile_folder *folder, int 
                                                 uint8_t **ret_data, size_t *ret_size,
                                                 struct tally_diag *diag);
 
-/* ---- path ------------------------------------------------------------------------------ */
+/* ---- paths of tiles -------------------------------------------------------------------- */
 
 /* Parses the paths of tiles, which come from requests and directories. Thread-safe. */
 

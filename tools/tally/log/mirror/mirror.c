@@ -1,3 +1,10 @@
+/* Opens the mirror, extends its copy of the log, and implements its readers. verify.c audits
+ * the copy and publishes the checkpoint that readers see.
+ *
+ * The copy only grows: a source that does not extend it is refused. A reader is fixed to one
+ * verified checkpoint, and checks each bundle against its root, so later damage to the
+ * folder is an error and never a wrong record. When the saved state is replaced,
+ * `generation` grows, and older readers fail with TALLY_E_STALE. */
 #include "log/mirror/mirror.h"
 
 #include <dirent.h>
@@ -22,11 +29,9 @@
 #include "ledger/storage/entries.h"
 #include "log/mirror/mirror_internal.h"
 
-/* ---- mirror ---------------------------------------------------------------------------- */
-
 #define TEMPORARY "tally-mirror."
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 static enum tally_err make_directory(const struct mirror_options *options,
                                      char ret_path[DISK_PATH_MAX], struct tally_diag *diag)
@@ -124,7 +129,7 @@ void mirror_sweep(void)
     if (open_folder != NULL) (void)closedir(open_folder);
 }
 
-/* ---- copying ---- */
+/* ---- copying --------------------------------------------------------------------------- */
 
 static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, uint32_t width,
                                 struct tally_hash *ret_hashes, struct tally_diag *diag)
@@ -134,7 +139,7 @@ static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, ui
 }
 
 /* Sets up the tree of the copy's first `size` records. */
-static void mirror_tiles(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
+static void open_tree(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
 {
     memset(ret_tree, 0, sizeof *ret_tree);
     ret_tree->read = read_tile;
@@ -152,7 +157,7 @@ static enum tally_err check_prefix(struct mirror *mirror, uint64_t size,
     struct tally_hash found;
 
     if (tree == NULL) return size > copied ? TALLY_OK : TALLY_E_NO_MEMORY;
-    mirror_tiles(mirror, copied, tree);
+    open_tree(mirror, copied, tree);
     tree->diag = diag;
     const struct merkle_reader reader = tile_tree_reader(tree);
     const enum tally_err err = merkle_root_at(&reader, size, &found);
@@ -179,8 +184,8 @@ static enum tally_err check_ledger(struct mirror *mirror, const struct trust *tr
 }
 
 /* The exporter compares only new records with the trust file, which may have changed. */
-static enum tally_err extend(struct mirror *mirror, struct source *source,
-                             struct tally_diag *diag)
+static enum tally_err extend_copy(struct mirror *mirror, struct source *source,
+                                  struct tally_diag *diag)
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
     const struct trust *trust = source->trust;
@@ -210,7 +215,7 @@ enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
     if (mirror->conflict == TALLY_E_LOST &&
         export_is_lost(source, directory, size, ret_loss, diag))
         return TALLY_E_LOST;
-    const enum tally_err err = extend(mirror, source, diag);
+    const enum tally_err err = extend_copy(mirror, source, diag);
 
     if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) &&
         export_is_lost(source, directory, size, ret_loss, diag))
@@ -236,7 +241,7 @@ enum tally_err mirror_update(struct mirror *mirror, struct source *source,
     return err;
 }
 
-/* ---- progress ---- */
+/* ---- progress -------------------------------------------------------------------------- */
 
 uint64_t mirror_size(struct mirror *mirror)
 {
@@ -280,7 +285,7 @@ enum tally_err mirror_busy(struct mirror *mirror, struct tally_diag *diag)
     return TALLY_E_BUSY;
 }
 
-/* ---- reader ---------------------------------------------------------------------------- */
+/* ---- readers --------------------------------------------------------------------------- */
 
 enum { PAGES = 8 }; /* related records are usually adjacent */
 
@@ -306,9 +311,9 @@ struct mirror_reader {
     uint64_t readings;
 };
 
-/* ---- opening ---- */
+/* ---- opening a reader ------------------------------------------------------------------ */
 
-static const struct ledger_replay *hold(void *context, uint64_t generation)
+static const struct ledger_replay *hold_replay(void *context, uint64_t generation)
 {
     struct mirror *mirror = context;
 
@@ -318,7 +323,7 @@ static const struct ledger_replay *hold(void *context, uint64_t generation)
                : audit_replay(mirror->audit);
 }
 
-static void release(void *context)
+static void release_replay(void *context)
 {
     (void)pthread_rwlock_unlock(&((struct mirror *)context)->files);
 }
@@ -352,7 +357,7 @@ enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_
     reader->note = note;
     err = export_checkpoint_parse(buffer_bytes(note), &reader->checkpoint, diag);
     if (reader->tree.size != mirror_reader_size(reader))
-        mirror_tiles(mirror, mirror_reader_size(reader), &reader->tree);
+        open_tree(mirror, mirror_reader_size(reader), &reader->tree);
     return err;
 }
 
@@ -365,8 +370,8 @@ enum tally_err mirror_reader_open(struct mirror *mirror, struct mirror_reader **
     reader->mirror = mirror;
     reader->origin = (struct replay_origin){.folder = mirror->state,
                                             .alarm.flag = &mirror->damaged,
-                                            .hold = hold,
-                                            .release = release,
+                                            .hold = hold_replay,
+                                            .release = release_replay,
                                             .context = mirror};
     enum tally_err err = arena_open(0, &reader->scratch);
 
@@ -416,7 +421,7 @@ struct links mirror_links(const struct mirror_reader *reader, struct arena *aren
     return export_chain_read(tile_folder_directory(reader->mirror->folder), arena);
 }
 
-/* ---- records ---- */
+/* ---- records --------------------------------------------------------------------------- */
 
 static enum tally_err load_page(struct mirror_reader *reader, uint64_t bundle,
                                 struct page *page, struct tally_diag *diag)
@@ -516,7 +521,7 @@ enum tally_err mirror_count_before(struct mirror_reader *reader, uint64_t time_m
     return TALLY_OK;
 }
 
-/* ---- indexes ---- */
+/* ---- indexes --------------------------------------------------------------------------- */
 
 /* The entry of an event is written once. */
 enum tally_err mirror_find_event(struct mirror_reader *reader,
@@ -547,7 +552,7 @@ enum tally_err mirror_find(struct mirror_reader *reader, const struct mirror_que
     return terms_find(reader->store, &bounded, arena, ret_matches, diag);
 }
 
-/* ---- private replays ---- */
+/* ---- private replays ------------------------------------------------------------------- */
 
 enum tally_err mirror_replay_to(struct mirror_reader *reader, struct ledger_replay *replay,
                                 uint64_t size, mirror_visit *visit, void *context,

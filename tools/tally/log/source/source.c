@@ -1,3 +1,10 @@
+/* A source first chooses a checkpoint, and then reads the pages that it covers.
+ *
+ * Only the trust file decides whether a checkpoint is accepted. What a node reports about
+ * its Config and its size is unverified, and only decides how long to wait for a better one.
+ * Pages from a directory or from nodes are verified by the caller, and those from an HTTP
+ * server here. During sequential reads, each prefetch slot has a thread and a client of its
+ * own; the first shares the source's client, so other uses of it wait for the threads. */
 #include "log/source/source.h"
 
 #include <pthread.h>
@@ -21,10 +28,7 @@
 #include "log/recoveries.h"
 #include "wire/wire.h"
 
-/* ---- nodes ----------------------------------------------------------------------------- */
-
-/* Reads the pages of a source (log/source/source.h) from the nodes of a
- * cluster, and helps to choose its checkpoint. */
+/* ---- pages from nodes ------------------------------------------------------------------ */
 
 enum {
     WAIT_MS = 2000,   /* how long a node may wait for records it has not applied */
@@ -32,9 +36,9 @@ enum {
 };
 
 /* Appends the node's records to the page, which has the format of a bundle. */
-static enum tally_err take_records(const struct tally_log_result *result, uint64_t from,
-                                   uint32_t limit, struct source_page *page,
-                                   struct tally_diag *diag)
+static enum tally_err append_records(const struct tally_log_result *result, uint64_t from,
+                                     uint32_t limit, struct source_page *page,
+                                     struct tally_diag *diag)
 {
     size_t size = page->size;
     struct bytes_writer writer;
@@ -66,9 +70,8 @@ static enum tally_err take_records(const struct tally_log_result *result, uint64
 
 /* Fills a page of which `first` is set. Threads with their own clients may call it at once.
  * Errors: TALLY_E_MALFORMED, TALLY_E_TIMEOUT (the node stays behind), and the client's. */
-static enum tally_err source_nodes_page(const struct source *source,
-                                        struct tally_client *client, struct source_page *page,
-                                        struct tally_diag *diag)
+static enum tally_err page_of_nodes(const struct source *source, struct tally_client *client,
+                                    struct source_page *page, struct tally_diag *diag)
 {
     const uint64_t size = source->checkpoint.checkpoint.size;
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
@@ -87,7 +90,7 @@ static enum tally_err source_nodes_page(const struct source *source,
         if (err != TALLY_OK) return err;
         const uint64_t applied = result->size;
         const bool none = result->records_count == 0;
-        if (!none) err = take_records(result, query.from, query.limit, page, diag);
+        if (!none) err = append_records(result, query.from, query.limit, page, diag);
         tally_client_result_free(result);
         if (err != TALLY_OK) return err;
         if (!none || clock_monotonic_ms() < deadline_ms) continue; /* a node may be behind */
@@ -99,13 +102,13 @@ static enum tally_err source_nodes_page(const struct source *source,
     return tiles_bundle_split(bytes_of(page->data, page->size), count, page->leaves, diag);
 }
 
-/* ---- the proofs of the Configs ---- */
+/* ---- the proofs of the Configs --------------------------------------------------------- */
 
 /* Fetches the proofs of the Configs into the source's arena. If the node lacks some up to the
  * reported Config, other nodes are asked, and the longest list is returned.
  *
  * A ledger may have Configs without a proof, so a search that failed is not repeated. */
-static struct links source_nodes_links(struct source *source)
+static struct links fetch_links(struct source *source)
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
     struct source_reported *reported = &source->reported;
@@ -123,10 +126,10 @@ static struct links source_nodes_links(struct source *source)
     return best;
 }
 
-/* ---- choosing a checkpoint ---- */
+/* ---- what the nodes report ------------------------------------------------------------- */
 
 /* Updates source->reported from a node's status. */
-static void source_nodes_report(struct source *source, const struct tally_status_result *status)
+static void note_reported(struct source *source, const struct tally_status_result *status)
 {
     struct ledger_config *config = arena_alloc(source->arena, sizeof *config);
     struct source_reported *reported = &source->reported;
@@ -145,19 +148,19 @@ static void source_nodes_report(struct source *source, const struct tally_status
 }
 
 /* Updates it and source->confirmed through confirm_status(), if that succeeds. */
-static void source_nodes_confirm(struct source *source)
+static void confirm_size(struct source *source)
 {
     const struct tally_status_result *status = confirm_status(source->client);
 
     if (status == NULL) return;
     source->confirmed = status->records;
-    source_nodes_report(source, status);
+    note_reported(source, status);
     tally_client_result_free(status);
 }
 
 /* Returns true if the source's checkpoint covers the reported Config and has a line by its log
  * key, and no further Config is due. It verifies nothing. */
-static bool source_nodes_settled(const struct source *source)
+static bool is_settled(const struct source *source)
 {
     const struct source_reported *reported = &source->reported;
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
@@ -179,11 +182,11 @@ static bool source_nodes_settled(const struct source *source)
 }
 
 /* Warns if the chosen checkpoint may be out of date. `renews`: it is for a new trust file. */
-static void source_nodes_warn(struct output *output, const struct source *source, bool renews)
+static void warn_if_outdated(struct output *output, const struct source *source, bool renews)
 {
     const bool confirmed = source->confirmed > 0;
 
-    if (renews && !(confirmed && source_nodes_settled(source)))
+    if (renews && !(confirmed && is_settled(source)))
         output_note(output,
                     "the checkpoint may predate a change of the members or of the log key, "
                     "because %s; check the cluster with 'tally cluster status'",
@@ -197,9 +200,9 @@ static void source_nodes_warn(struct output *output, const struct source *source
 /* Fetches the newest checkpoint that covers record `index` and that all voters cosigned. The
  * newest checkpoint of a busy ledger has only the minimum of cosignatures, and there may be
  * none that has all of them; `data` is then NULL. */
-static struct bytes source_nodes_all_voters(struct source *source,
-                                            const struct tally_status_result *status,
-                                            uint64_t index)
+static struct bytes fetch_fully_cosigned(struct source *source,
+                                         const struct tally_status_result *status,
+                                         uint64_t index)
 {
     const struct tally_prove_result *result = NULL;
     struct tlogproof *proof = arena_alloc(source->arena, sizeof *proof);
@@ -225,14 +228,11 @@ enum tally_err source_connect(const struct source *source, struct tally_client *
                                 diag);
 }
 
-/* ---- remote ---------------------------------------------------------------------------- */
+/* ---- pages from an HTTP server --------------------------------------------------------- */
 
-/* Reads the pages of a source (log/source/source.h) from a log served over
- * HTTP.
- *
- * It proves that each page is in the checkpoint's tree before it returns the page. Damage by
- * the server, a cache or the network is therefore a read error, and a fault that an audit finds
- * later is in the signed log. A reader belongs to one thread at a time. */
+/* Each page is proven to be in the checkpoint's tree before it is returned. Damage by the
+ * server, a cache or the network is therefore a read error, and a fault that an audit finds
+ * later is in the signed log. */
 
 enum { ATTEMPTS = 3, PAUSE_MS = 100, RETRY_AFTER_MAX_S = 30 };
 
@@ -261,8 +261,9 @@ static void source_remote_close(struct source_remote *reader)
     free(reader);
 }
 
-static enum tally_err fetch(struct source_remote *reader, const struct checkpoint *checkpoint,
-                            struct source_page *page, struct tally_diag *diag)
+static enum tally_err fetch_bundle(struct source_remote *reader,
+                                   const struct checkpoint *checkpoint,
+                                   struct source_page *page, struct tally_diag *diag)
 {
     const uint64_t index = page->first / TILES_WIDTH;
     const uint32_t skipped = (uint32_t)(page->first % TILES_WIDTH);
@@ -293,12 +294,12 @@ static enum tally_err fetch(struct source_remote *reader, const struct checkpoin
 
 /* Fills a page of which `first` is set. It retries a request that may have failed by chance.
  * Errors: those of client/remote_log.h; TALLY_E_IO also if the page is not in the tree. */
-static enum tally_err source_remote_page(struct source_remote *reader,
-                                         const struct checkpoint *checkpoint,
-                                         struct source_page *page, struct tally_diag *diag)
+static enum tally_err page_of_server(struct source_remote *reader,
+                                     const struct checkpoint *checkpoint,
+                                     struct source_page *page, struct tally_diag *diag)
 {
     for (long attempt = 1;; attempt++) {
-        const enum tally_err err = fetch(reader, checkpoint, page, diag);
+        const enum tally_err err = fetch_bundle(reader, checkpoint, page, diag);
         const struct timespec pause = {remote_log_retry_after_s(reader->log),
                                        attempt * PAUSE_MS * 1000000};
 
@@ -310,15 +311,13 @@ static enum tally_err source_remote_page(struct source_remote *reader,
     }
 }
 
-/* ---- source ---------------------------------------------------------------------------- */
+/* ---- checkpoint and trust -------------------------------------------------------------- */
 
 enum {
     SOURCE_AHEAD = 4,   /* pages to prefetch */
     ASK_AGAIN_MS = 100, /* polling interval while waiting for a checkpoint */
     BUSY_MS = 500,      /* the same for an HTTP server */
 };
-
-/* ---- checkpoint and trust ------------------------------------------------------------ */
 
 enum tally_err source_load_trust(struct output *output, const char *path, struct source *source)
 {
@@ -408,8 +407,8 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
         (unsigned long long)checkpoint->size, (unsigned long long)trust->checkpoint_size);
 }
 
-static enum tally_err begin(struct output *output, const struct source_options *options,
-                            struct source *ret_source)
+static enum tally_err open_common(struct output *output, const struct source_options *options,
+                                  struct source *ret_source)
 {
     const enum tally_err err = arena_open(0, &ret_source->arena);
     const char *path = options->trust_file;
@@ -426,7 +425,7 @@ enum tally_err source_open_directory(struct output *output,
     enum tally_err err;
 
     ret_source->directory = options->location;
-    err = begin(output, options, ret_source);
+    err = open_common(output, options, ret_source);
     if (err != TALLY_OK) return err;
     err = export_checkpoint_read(options->location, ret_source->arena, &ret_source->checkpoint,
                                  &diag);
@@ -452,10 +451,10 @@ static enum tally_err ask_checkpoint(struct source *source, bool current,
                                source->arena, &source->checkpoint, diag);
     const enum tally_err err = tally_client_status(source->client, &status, diag);
     if (err != TALLY_OK) return err;
-    source_nodes_report(source, status);
+    note_reported(source, status);
     const uint64_t records = current ? source->reported.records : 0;
     if (source->asked != SOURCE_TRUSTED)
-        note = source_nodes_all_voters(source, status, records > 0 ? records - 1 : 0);
+        note = fetch_fully_cosigned(source, status, records > 0 ? records - 1 : 0);
     if (note.data == NULL)
         note = arena_copy(source->arena,
                           bytes_of(status->checkpoint.data, status->checkpoint.size));
@@ -517,7 +516,7 @@ static enum tally_err await_checkpoint(struct output *output, struct source *sou
     const uint64_t began_ms = clock_monotonic_ms();
     enum tally_err err;
 
-    if (renews || !source->fresh) source_nodes_confirm(source);
+    if (renews || !source->fresh) confirm_size(source);
     const bool confirmed = source->confirmed > 0;
 
     for (;;) {
@@ -526,7 +525,7 @@ static enum tally_err await_checkpoint(struct output *output, struct source *sou
 
         err = ask_checkpoint(source, current, diag);
         if (err == TALLY_OK) err = check_trust(source, diag);
-        if (err == TALLY_OK && (!patient || (renews ? source_nodes_settled(source)
+        if (err == TALLY_OK && (!patient || (renews ? is_settled(source)
                                                     : !confirmed || source_is_current(source))))
             break;
         if (err != TALLY_OK && !is_transient(source, err, diag)) return err;
@@ -535,7 +534,7 @@ static enum tally_err await_checkpoint(struct output *output, struct source *sou
             return err;
         (void)nanosleep(&pause, NULL);
     }
-    source_nodes_warn(output, source, renews);
+    warn_if_outdated(output, source, renews);
     return TALLY_OK;
 }
 
@@ -548,7 +547,7 @@ enum tally_err source_open_nodes(struct output *output, const struct source_opti
     enum tally_err err;
 
     source->timeout_ms = options->timeout_ms;
-    err = begin(output, options, source);
+    err = open_common(output, options, source);
     if (err != TALLY_OK) return err;
     /* The members' signatures authenticate the log, so TLS need not authenticate the node. The
      * nodes in the trust file may all have been replaced. */
@@ -574,7 +573,7 @@ enum tally_err source_open_url(struct output *output, const struct source_option
         return source_open_nodes(output, options, source);
     source->timeout_ms = options->timeout_ms;
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
-    enum tally_err err = begin(output, options, source);
+    enum tally_err err = open_common(output, options, source);
     if (err != TALLY_OK) return err;
     source->ahead = calloc(SOURCE_AHEAD, sizeof *source->ahead);
     if (source->ahead == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);
@@ -656,7 +655,7 @@ enum tally_err source_read_links(struct source *source, struct links *ret_links,
         return remote_log_links(source->remote, source->arena, ret_links, diag);
     ahead_end(source); /* a prefetch thread may be using the client */
     *ret_links = source->directory != NULL ? export_chain_read(source->directory, source->arena)
-                                           : source_nodes_links(source);
+                                           : fetch_links(source);
     return TALLY_OK;
 }
 
@@ -682,7 +681,7 @@ void source_close(struct source *source)
     *source = (struct source){0};
 }
 
-/* ---- pages --------------------------------------------------------------------------- */
+/* ---- pages ----------------------------------------------------------------------------- */
 
 static enum tally_err page_of_directory(struct source *source, struct source_page *page,
                                         struct tally_diag *diag)
@@ -718,12 +717,12 @@ static enum tally_err page_of_slot(const struct source_ahead *ahead, struct sour
                                    struct tally_diag *diag)
 {
     return ahead->remote != NULL
-               ? source_remote_page(ahead->remote, &ahead->source->checkpoint.checkpoint, page,
-                                    diag)
-               : source_nodes_page(ahead->source, ahead->client, page, diag);
+               ? page_of_server(ahead->remote, &ahead->source->checkpoint.checkpoint, page,
+                                diag)
+               : page_of_nodes(ahead->source, ahead->client, page, diag);
 }
 
-static void *ask(void *context)
+static void *prefetch(void *context)
 {
     struct source_ahead *ahead = context;
 
@@ -739,7 +738,7 @@ static void ahead_begin(struct source *source, uint64_t first)
     if (ahead->asked || first >= source->checkpoint.checkpoint.size) return;
     if (!ahead_connect(source, ahead)) return;
     ahead->page = (struct source_page){.first = first};
-    ahead->asked = pthread_create(&ahead->thread, NULL, ask, ahead) == 0;
+    ahead->asked = pthread_create(&ahead->thread, NULL, prefetch, ahead) == 0;
 }
 
 static enum tally_err page_asked(struct source *source, struct source_page *page,
@@ -786,9 +785,7 @@ void source_page_free(struct source_page *page)
     page->count = 0;
 }
 
-/* ---- recoveries ------------------------------------------------------------------------ */
-
-/* Finds the recoveries of a source without reading its whole log. */
+/* ---- recoveries, without reading the whole log ----------------------------------------- */
 
 static bool read_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
 {

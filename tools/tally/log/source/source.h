@@ -175,9 +175,8 @@ void source_close(struct source *source);
  * Sequential reads from a URL prefetch later pages, and the prefetch threads may use the
  * source's client until source_close(). Free the page even after an error. Errors:
  * TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the file), TALLY_E_IO,
- * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP,
- * they are those of
- * log/source/source.c. */
+ * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP, they are those of
+ * client/remote_log.h, and TALLY_E_IO also if the page is not in the tree. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
                                            struct tally_diag *diag);
