@@ -77,7 +77,7 @@ def any_client(cluster):
         response = cluster.exchange("n1", request)
         check(response.startswith("HTTP/1.1 200 ") and response.endswith("\r\n\r\nthe node is alive\n"), response)
         check("Connection: close\r\n" in response and "Content-Type: text/plain; version=0.0.4" in response, response)
-    check("Allow: GET, HEAD\r\n" in cluster.exchange("n1", "PURGE /livez HTTP/1.0\r\n\r\n"), "the methods are not named")
+    check("Allow: GET, HEAD\r\n" in cluster.exchange("n1", "PURGE /livez HTTP/1.0\r\n\r\n"), "Allow is missing")
 
 
 def main():
