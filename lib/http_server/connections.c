@@ -1,3 +1,10 @@
+/* A fixed table of connections, each of which goes from READING through HANDLING and
+ * WRITING, and then back or to LINGERING.
+ *
+ * A connection has one request at a time, and one timer for the deadline of its state. Input
+ * that follows a request stays in the buffer until the response is sent. The listener pauses
+ * while the table is full or the process has no free descriptor, so waiting clients stay in
+ * the kernel's queue and cost nothing. */
 #include "http_server/connections.h"
 
 #include <event2/buffer.h>
@@ -27,73 +34,15 @@
 #include "http_server/allocated.h"
 #include "http_server/message.h"
 
-/* ---- listener -------------------------------------------------------------------------- */
-
-/* Accepts connections, and stops without resetting one that a client has opened.
- *
- * Only the server's thread uses a listener. */
-
-enum { HTTP_PEER_SIZE = 64 };
-
-struct event_base;
-struct http_listener;
-
-/* Receives a non-blocking socket, which it must close, and the client's IP address. */
-typedef void http_on_accept(void *context, int fd, const char *peer);
+/* ---- the listener ---------------------------------------------------------------------- */
 
 enum { HANDSHAKE_MS = 50, TCP_FLAGS_OFFSET = 13, TCP_SYN = 0x02 };
 
-struct http_listener {
-    struct evconnlistener *socket;
-    http_on_accept *on_accept;
-    void *context;
-    uint64_t stopped_ms; /* 0: it has not stopped */
-};
-
-static void on_socket(struct evconnlistener *socket, evutil_socket_t fd,
-                      struct sockaddr *address, int size, void *argument)
-{
-    const struct http_listener *listener = argument;
-    char peer[HTTP_PEER_SIZE] = "";
-    const int yes = 1;
-
-    (void)socket;
-    (void)getnameinfo(address, (socklen_t)size, peer, sizeof peer, NULL, 0, NI_NUMERICHOST);
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-    listener->on_accept(listener->context, fd, peer);
-}
-
 /* The socket stays readable while the process is out of file descriptors. */
-static void on_error(struct evconnlistener *socket, void *argument)
+static void on_accept_error(struct evconnlistener *socket, void *argument)
 {
     (void)argument;
     (void)evconnlistener_disable(socket);
-}
-
-/* Take ownership of the listening socket `fd`. */
-static struct http_listener *http_listener_open(struct event_base *base, int fd,
-                                                http_on_accept *on_accept, void *context)
-{
-    struct http_listener *listener = allocated(malloc(sizeof *listener));
-
-    *listener = (struct http_listener){.on_accept = on_accept, .context = context};
-    listener->socket = allocated(evconnlistener_new(
-        base, on_socket, listener, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, fd));
-    evconnlistener_set_error_cb(listener->socket, on_error);
-    return listener;
-}
-
-/* Close the socket and free the listener. NULL is accepted. */
-static void http_listener_close(struct http_listener *listener)
-{
-    if (listener != NULL) evconnlistener_free(listener->socket);
-    free(listener);
-}
-
-/* Pause or resume. A failure of accept() pauses the listener too. */
-static void http_listener_enable(struct http_listener *listener, bool enabled)
-{
-    (void)(enabled ? evconnlistener_enable : evconnlistener_disable)(listener->socket);
 }
 
 /* Ignore new clients, but still accept those that have begun to connect.
@@ -101,7 +50,7 @@ static void http_listener_enable(struct http_listener *listener, bool enabled)
  * Closing the socket resets the connections in its queue, and a proxy does not repeat a POST
  * that it has sent on one. A filter therefore drops SYN packets while the queue empties. Their
  * clients try again after a second and are refused, which a proxy can act on. */
-static void http_listener_stop(struct http_listener *listener)
+static void ignore_new_clients(struct evconnlistener *listener)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS_OFFSET),
@@ -111,28 +60,13 @@ static void http_listener_stop(struct http_listener *listener)
     };
     const struct sock_fprog filter = {COUNT(code), code};
 
-    (void)setsockopt(evconnlistener_get_fd(listener->socket), SOL_SOCKET, SO_ATTACH_FILTER,
-                     &filter, sizeof filter);
-    listener->stopped_ms = clock_monotonic_ms();
+    (void)setsockopt(evconnlistener_get_fd(listener), SOL_SOCKET, SO_ATTACH_FILTER, &filter,
+                     sizeof filter);
 }
 
-/* Return whether it has stopped and accepted these clients, so that it can be closed. */
-static bool http_listener_drained(const struct http_listener *listener)
-{
-    struct pollfd queue = {.fd = evconnlistener_get_fd(listener->socket), .events = POLLIN};
-
-    return listener->stopped_ms != 0 &&
-           clock_monotonic_ms() >= listener->stopped_ms + HANDSHAKE_MS &&
-           poll(&queue, 1, 0) == 0;
-}
-
-/* ---- writer ---------------------------------------------------------------------------- */
-
-/* Writes a response, with the headers that every response has, to a buffer. */
+/* ---- writing a response ---------------------------------------------------------------- */
 
 #define HTTP_RESPONSE_START "HTTP/1.1 "
-
-struct evbuffer;
 
 struct http_framing {
     bool head_only; /* omit the body */
@@ -214,8 +148,8 @@ static void put_header(struct evbuffer *to, const char *name, const char *value)
 
 /* Append the response to `to`, and take ownership of its body or file. Afterwards its `status`
  * and `size` describe what was written. */
-static void http_write_response(struct evbuffer *to, struct http_response *response,
-                                struct http_framing framing)
+static void write_response(struct evbuffer *to, struct http_response *response,
+                           struct http_framing framing)
 {
     struct evbuffer *body = allocated(evbuffer_new());
     char date[sizeof "Thu, 01 Jan 1970 00:00:00 GMT"];
@@ -250,7 +184,7 @@ static void http_write_response(struct evbuffer *to, struct http_response *respo
     evbuffer_free(body);
 }
 
-/* ---- connections ----------------------------------------------------------------------- */
+/* ---- one connection -------------------------------------------------------------------- */
 
 enum {
     LINGER_MS = 2000,
@@ -258,6 +192,7 @@ enum {
     PROBE_MS_FIRST = 10,    /* see probe_client() */
     PROBE_MS_MAX = 1000,
     WRITE_SIZE = 256 * 1024,
+    PEER_SIZE = 64,
 };
 
 enum state {
@@ -273,7 +208,7 @@ struct http_connection {
     enum state state;
     struct bufferevent *stream; /* NULL after the client has left */
     struct event *timer;
-    char peer[HTTP_PEER_SIZE];
+    char peer[PEER_SIZE];
     bool ended; /* the client will send nothing more */
     bool last;  /* it closes after this response */
 
@@ -293,11 +228,12 @@ TAILQ_HEAD(connection_list, http_connection);
 
 struct http_connections {
     struct event_base *base;
-    struct http_listener *listener; /* NULL once it has been closed */
+    struct evconnlistener *listener; /* NULL once it has been closed */
     const struct http_server_options *options;
     const struct http_tls *tls;
     struct http_connection_calls calls;
     bool stopping;
+    uint64_t stopped_ms; /* when the stop began */
     size_t open, reserved;
     struct connection_list waiting; /* for a reservation, the oldest first */
     struct http_connection table[];
@@ -323,9 +259,9 @@ static void resume(struct http_connection *connection)
         bufferevent_trigger(connection->stream, EV_READ, BEV_TRIG_DEFER_CALLBACKS);
 }
 
-/* ---- memory -------------------------------------------------------------------------- */
+/* ---- memory ---------------------------------------------------------------------------- */
 
-static bool reserve(struct http_connection *connection)
+static bool reserve_body(struct http_connection *connection)
 {
     struct http_connections *all = connection->all;
     const size_t size = http_reader_state(connection->reader)->body_bound;
@@ -341,7 +277,7 @@ static bool has_room(struct http_connection *connection)
 {
     if (connection->waiting) return false;
     if (connection->received <= HTTP_SMALL_BODY || connection->reserved > 0 ||
-        reserve(connection))
+        reserve_body(connection))
         return true;
     connection->waiting = true;
     TAILQ_INSERT_TAIL(&connection->all->waiting, connection, link);
@@ -370,13 +306,13 @@ static void end_request(struct http_connection *connection)
     for (struct http_connection *other = TAILQ_FIRST(&all->waiting); other != NULL;
          other = next) {
         next = TAILQ_NEXT(other, link);
-        if (!reserve(other)) continue;
+        if (!reserve_body(other)) continue;
         stop_waiting(other);
         resume(other);
     }
 }
 
-/* ---- closing ------------------------------------------------------------------------- */
+/* ---- closing --------------------------------------------------------------------------- */
 
 static void free_place(struct http_connection *connection)
 {
@@ -387,7 +323,7 @@ static void free_place(struct http_connection *connection)
 }
 
 /* An unanswered request keeps its place until its owner has finished with it. */
-static void cut(struct http_connection *connection)
+static void disconnect(struct http_connection *connection)
 {
     bufferevent_free(connection->stream);
     ERR_clear_error();
@@ -430,7 +366,7 @@ static void discard(struct http_connection *connection)
     (void)evbuffer_drain(bufferevent_get_input(connection->stream), size);
     connection->received += size;
     if (connection->ended)
-        cut(connection);
+        disconnect(connection);
     else if (clock_monotonic_ms() < request_end_ms(connection))
         set_timer(connection, LINGER_MS);
 }
@@ -443,7 +379,7 @@ static void probe_client(struct http_connection *connection)
     struct pollfd socket = {.fd = bufferevent_getfd(connection->stream)};
 
     if (poll(&socket, 1, 0) > 0) { /* POLLERR or POLLHUP */
-        cut(connection);
+        disconnect(connection);
         return;
     }
     if (connection->started < strlen(HTTP_RESPONSE_START)) {
@@ -455,7 +391,7 @@ static void probe_client(struct http_connection *connection)
     set_timer(connection, ms < PROBE_MS_MAX ? ms : PROBE_MS_MAX);
 }
 
-/* ---- requests ------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------- */
 
 static void begin_reading(struct http_connection *connection)
 {
@@ -513,17 +449,18 @@ static void read_request(struct http_connection *connection)
     while (connection->state == READING && has_room(connection)) {
         const size_t size = input_size(connection);
 
-        if (size > 0 && connection->reader == NULL) connection->reader = http_reader_open();
+        if (size > 0 && connection->reader == NULL)
+            connection->reader = http_reader_open(connection->all->options->head_max);
         const enum http_progress progress =
             size == 0 ? HTTP_READ_MORE : http_reader_feed(connection->reader, input);
         if (size > 0)
             connection->received = http_reader_state(connection->reader)->request.body.size;
         if (progress == HTTP_READ_ENDLESS) {
-            cut(connection);
+            disconnect(connection);
         } else if (progress != HTTP_READ_MORE) {
             (connection->job == NULL ? pass_head : pass_request)(connection);
         } else if (input_size(connection) == size) {
-            if (connection->ended) cut(connection);
+            if (connection->ended) disconnect(connection);
             return;
         }
     }
@@ -539,8 +476,9 @@ void http_connection_respond(struct http_connection *connection, struct http_res
         return;
     }
     connection->state = WRITING;
-    connection->last = !connection->complete || !reading->keep_alive || all->stopping;
-    http_write_response(
+    connection->last = !connection->complete || !reading->keep_alive || all->stopping ||
+                       all->options->embedded;
+    write_response(
         bufferevent_get_output(connection->stream), response,
         (struct http_framing){.head_only = strcmp(reading->request.method, "HEAD") == 0,
                               .last = connection->last,
@@ -554,7 +492,7 @@ void http_connection_release(struct http_connection *connection)
     (connection->stream == NULL ? free_place : end_request)(connection);
 }
 
-/* ---- libevent's callbacks ------------------------------------------------------------ */
+/* ---- libevent's callbacks -------------------------------------------------------------- */
 
 /* Reading continues during a request, to notice when the client leaves. A high watermark cannot
  * limit it: libevent 2.1.12 spins while a buffer is at that mark. */
@@ -585,7 +523,7 @@ static void on_event(struct bufferevent *stream, short what, void *argument)
 
     if ((what & (BEV_EVENT_EOF | BEV_EVENT_ERROR)) == 0) return;
     if ((what & (BEV_EVENT_ERROR | BEV_EVENT_WRITING)) != 0) {
-        cut(connection);
+        disconnect(connection);
         return;
     }
     connection->ended = true;
@@ -608,19 +546,24 @@ static void on_timer(evutil_socket_t fd, short what, void *argument)
              (connection->reader != NULL || input_size(connection) > 0))
         set_timer(connection, end_ms - now_ms);
     else
-        cut(connection);
+        disconnect(connection);
 }
 
-static void on_accept(void *context, int fd, const char *peer)
+static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
+                      struct sockaddr *address, int size, void *context)
 {
+    const int yes = 1;
     const int flags = BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS;
     struct http_connections *all = context;
     struct http_connection *connection = all->table;
 
     ASSERT(all->open < all->options->connections);
     while (connection->state != FREE) connection++;
-    if (++all->open == all->options->connections) http_listener_enable(all->listener, false);
-    (void)snprintf(connection->peer, sizeof connection->peer, "%s", peer);
+    if (++all->open == all->options->connections) (void)evconnlistener_disable(listener);
+    connection->peer[0] = '\0';
+    (void)getnameinfo(address, (socklen_t)size, connection->peer, sizeof connection->peer, NULL,
+                      0, NI_NUMERICHOST);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     connection->ended = false;
     connection->stream =
         allocated(all->tls == NULL ? bufferevent_socket_new(all->base, fd, flags)
@@ -632,7 +575,7 @@ static void on_accept(void *context, int fd, const char *peer)
     begin_reading(connection);
 }
 
-/* ---- the table ----------------------------------------------------------------------- */
+/* ---- the table ------------------------------------------------------------------------- */
 
 struct http_connections *http_connections_open(struct event_base *base, int listener,
                                                const struct http_server_options *options,
@@ -651,20 +594,23 @@ struct http_connections *http_connections_open(struct event_base *base, int list
         all->table[i].all = all;
         all->table[i].timer = allocated(evtimer_new(base, on_timer, &all->table[i]));
     }
-    all->listener = http_listener_open(base, listener, on_accept, all);
+    all->listener = allocated(evconnlistener_new(
+        base, on_accept, all, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, listener));
+    evconnlistener_set_error_cb(all->listener, on_accept_error);
     return all;
 }
 
 void http_connections_retry(struct http_connections *all)
 {
     if (all->listener != NULL && all->open < all->options->connections)
-        http_listener_enable(all->listener, true);
+        (void)evconnlistener_enable(all->listener);
 }
 
 void http_connections_stop(struct http_connections *all)
 {
     all->stopping = true;
-    http_listener_stop(all->listener);
+    all->stopped_ms = clock_monotonic_ms();
+    ignore_new_clients(all->listener);
     for (size_t i = 0; i < all->options->connections; i++)
         if (all->table[i].state == READING && all->table[i].reader == NULL)
             set_timer(&all->table[i], LAST_REQUEST_MS);
@@ -672,13 +618,17 @@ void http_connections_stop(struct http_connections *all)
 
 static void close_listener(struct http_connections *all)
 {
-    http_listener_close(all->listener);
+    if (all->listener != NULL) evconnlistener_free(all->listener);
     all->listener = NULL;
 }
 
 bool http_connections_drained(struct http_connections *all)
 {
-    if (all->listener != NULL && http_listener_drained(all->listener)) close_listener(all);
+    if (all->listener != NULL && clock_monotonic_ms() >= all->stopped_ms + HANDSHAKE_MS) {
+        struct pollfd queue = {.fd = evconnlistener_get_fd(all->listener), .events = POLLIN};
+
+        if (poll(&queue, 1, 0) == 0) close_listener(all); /* it has accepted all its clients */
+    }
     return all->listener == NULL && all->open == 0;
 }
 
@@ -686,7 +636,7 @@ void http_connections_cut(struct http_connections *all)
 {
     close_listener(all);
     for (size_t i = 0; i < all->options->connections; i++)
-        if (all->table[i].stream != NULL) cut(&all->table[i]);
+        if (all->table[i].stream != NULL) disconnect(&all->table[i]);
 }
 
 void http_connections_close(struct http_connections *all)

@@ -1,3 +1,9 @@
+/* llhttp finds the parts of a request, and pauses after its head and after its body. The
+ * head is copied into one buffer of fixed size, and is converted only when it is complete.
+ *
+ * Every byte outside the body also passes check_framing(), so that no version of llhttp
+ * accepts a line end that a proxy could read differently. The first refusal is kept. No byte
+ * of the body is stored before the caller has set its limit. */
 #include "http_server/reader.h"
 
 #include <event2/buffer.h>
@@ -13,16 +19,7 @@
 #include "http_server/allocated.h"
 #include "wire/http/url.h"
 
-/* ---- head ------------------------------------------------------------------------------ */
-
-/* Converts the URL and the headers of a parsed request, and checks their limits. */
-
-static char *copy_text(struct arena *arena, const char *text)
-{
-    const size_t size = strlen(text) + 1;
-
-    return memcpy(allocated(arena_alloc(arena, size)), text, size);
-}
+/* ---- the URL and the headers ----------------------------------------------------------- */
 
 static struct http_fields split_fields(struct arena *arena, char *name, const char *end)
 {
@@ -75,10 +72,10 @@ static bool is_ambiguous(const struct http_request *request)
     return length != NULL && !consists_of(length, "0123456789");
 }
 
-static const char *decode(struct arena *arena, const char *text, bool plus_is_space)
+static const char *percent_decode(struct arena *arena, const char *text, bool plus_is_space)
 {
     char *decoded = allocated(evhttp_uridecode(text, plus_is_space, NULL));
-    const char *copy = copy_text(arena, decoded);
+    const char *copy = allocated(arena_strdup(arena, decoded));
 
     free(decoded);
     return copy;
@@ -86,7 +83,7 @@ static const char *decode(struct arena *arena, const char *text, bool plus_is_sp
 
 static struct http_fields copy_query(struct arena *arena, const char *query)
 {
-    char *rest = query == NULL ? NULL : copy_text(arena, query), *value;
+    char *rest = query == NULL ? NULL : allocated(arena_strdup(arena, query)), *value;
     struct http_field *items = NULL;
     uint32_t count = 0;
 
@@ -94,8 +91,9 @@ static struct http_fields copy_query(struct arena *arena, const char *query)
         if (value[0] == '\0') continue;
         const char *name = strsep(&value, "=");
         items = allocated(arena_grow(arena, items, count, sizeof *items));
-        items[count++] = (struct http_field){decode(arena, name, true),
-                                             value == NULL ? "" : decode(arena, value, true)};
+        items[count++] =
+            (struct http_field){percent_decode(arena, name, true),
+                                value == NULL ? "" : percent_decode(arena, value, true)};
     }
     return (struct http_fields){items, count};
 }
@@ -104,38 +102,12 @@ static bool copy_url(char *url, struct arena *arena, struct http_request *reques
 {
     if (url[0] != '/' || url[1] == '/' || strstr(url, "%00") != NULL) return false;
     url[strcspn(url, "#")] = '\0';
-    request->path = decode(arena, strsep(&url, "?"), false);
+    request->path = percent_decode(arena, strsep(&url, "?"), false);
     request->query = copy_query(arena, url);
     return true;
 }
 
-/* Set the request's path, query, headers and host. The `size` bytes of `texts` are the URL and
- * then names and values in turn, each with a NUL. The request borrows `texts` and `arena`. */
-static struct http_refusal http_head_convert(char *texts, size_t size, struct arena *arena,
-                                             struct http_request *request)
-{
-    const size_t url_size = strlen(texts);
-    char host[HTTP_HOST_SIZE];
-
-    request->headers = split_fields(arena, texts + url_size + 1, texts + size);
-    /* Each header has two NULs in place of ": " and CRLF. */
-    if (size - 1 + 2 * request->headers.count > HTTP_HEAD_SIZE)
-        return (struct http_refusal){431, "the request headers are longer than 16 KiB"};
-    if (url_size >= HTTP_URL_SIZE)
-        return (struct http_refusal){414, "the URL is longer than 2047 bytes"};
-    if (is_ambiguous(request))
-        return (struct http_refusal){400, "the request has a malformed or repeated header, or "
-                                          "the length of its body is ambiguous"};
-    if (!copy_url(texts, arena, request))
-        return (struct http_refusal){400, "the URL is malformed; use the form "
-                                          "/PATH?NAME=VALUE&NAME=VALUE, without %00"};
-    const char *authority = http_header(request, "Host");
-    http_host(authority == NULL ? "" : authority, host);
-    request->host = copy_text(arena, host);
-    return (struct http_refusal){0, NULL};
-}
-
-/* ---- reader ---------------------------------------------------------------------------- */
+/* ---- limits and refusals --------------------------------------------------------------- */
 
 enum {
     SLICE_SIZE = 16 * 1024,
@@ -150,7 +122,8 @@ struct http_reader {
     const char *checked; /* in the present slice: the end of what check_framing() has seen */
     char previous;       /* the last byte that it has seen */
     size_t framing_size; /* the bytes of the request that are not its body */
-    size_t limit;
+    size_t head_max, url_max;
+    size_t limit; /* of the body */
     struct evbuffer *body;
     char too_large[96];
     size_t texts_size;
@@ -160,17 +133,54 @@ struct http_reader {
 static const struct http_refusal malformed = {
     400, "the request is not valid HTTP/1.1, or the length of its body is ambiguous"};
 
-static int refuse(struct http_reader *reader, struct http_refusal refusal)
+static int set_refusal(struct http_reader *reader, struct http_refusal refusal)
 {
     if (reader->state.refusal.status == 0) reader->state.refusal = refusal;
     return -1;
 }
 
-static int refuse_size(struct http_reader *reader)
+static int refuse_body_size(struct http_reader *reader)
 {
     (void)snprintf(reader->too_large, sizeof reader->too_large,
                    "the body is longer than the limit of %zu bytes", reader->limit);
-    return refuse(reader, (struct http_refusal){413, reader->too_large});
+    return set_refusal(reader, (struct http_refusal){413, reader->too_large});
+}
+
+static int refuse_head_size(struct http_reader *reader, unsigned status)
+{
+    (void)snprintf(reader->too_large, sizeof reader->too_large,
+                   "the request headers are longer than %zu KiB", reader->head_max / 1024);
+    return set_refusal(reader, (struct http_refusal){status, reader->too_large});
+}
+
+/* Set the request's path, query, headers and host, which borrow the reader's texts. */
+static int convert_head(struct http_reader *reader)
+{
+    struct http_request *request = &reader->state.request;
+    struct arena *arena = reader->state.arena;
+    char *url = reader->texts, host[HTTP_HOST_SIZE];
+    const size_t url_size = strlen(url);
+
+    request->headers = split_fields(arena, url + url_size + 1, url + reader->texts_size);
+    /* Each header has two NULs in place of ": " and CRLF. */
+    if (reader->texts_size - 1 + 2 * request->headers.count > reader->head_max)
+        return refuse_head_size(reader, 431);
+    if (url_size > reader->url_max)
+        return set_refusal(reader,
+                           (struct http_refusal){414, "the URL is longer than 2047 bytes"});
+    if (is_ambiguous(request))
+        return set_refusal(
+            reader,
+            (struct http_refusal){400, "the request has a malformed or repeated header, or "
+                                       "the length of its body is ambiguous"});
+    if (!copy_url(url, arena, request))
+        return set_refusal(
+            reader, (struct http_refusal){400, "the URL is malformed; use the form "
+                                               "/PATH?NAME=VALUE&NAME=VALUE, without %00"});
+    const char *authority = http_header(request, "Host");
+    http_host(authority == NULL ? "" : authority, host);
+    request->host = allocated(arena_strdup(arena, host));
+    return 0;
 }
 
 /* Outside the body, CR and LF must occur only as a pair, and no line may begin with white
@@ -182,23 +192,21 @@ static int check_framing(struct http_reader *reader, const char *end)
 
         if ((reader->previous == '\r') != (byte == '\n') || byte == '\0' ||
             (reader->previous == '\n' && (byte == ' ' || byte == '\t')))
-            return refuse(reader, malformed);
+            return set_refusal(reader, malformed);
         reader->previous = byte;
         reader->framing_size++;
     }
     return 0;
 }
 
-/* ---- llhttp's callbacks -------------------------------------------------------------- */
+/* ---- llhttp's callbacks ---------------------------------------------------------------- */
 
 static int on_text(llhttp_t *parser, const char *text, size_t size)
 {
     struct http_reader *reader = parser->data;
 
     if (reader->in_body) return 0;
-    if (size > RAW_HEAD_SIZE - reader->texts_size)
-        return refuse(reader,
-                      (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+    if (size > RAW_HEAD_SIZE - reader->texts_size) return refuse_head_size(reader, 400);
     memcpy(reader->texts + reader->texts_size, text, size);
     reader->texts_size += size;
     return 0;
@@ -214,9 +222,9 @@ static int on_body(llhttp_t *parser, const char *data, size_t size)
     struct http_reader *reader = parser->data;
 
     if (check_framing(reader, data) != 0) return -1;
-    if (reader->previous != '\n') return refuse(reader, malformed);
+    if (reader->previous != '\n') return set_refusal(reader, malformed);
     reader->checked = data + size;
-    if (size > reader->limit - reader->state.request.body.size) return refuse_size(reader);
+    if (size > reader->limit - reader->state.request.body.size) return refuse_body_size(reader);
     ALLOCATED(evbuffer_add(reader->body, data, size) == 0);
     reader->state.request.body.size += size;
     return 0;
@@ -240,7 +248,7 @@ static const llhttp_settings_t callbacks = {
     .on_message_complete = on_end,
 };
 
-/* ---- reading ------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 static bool is_standard(const char *method)
 {
@@ -254,7 +262,7 @@ static bool is_standard(const char *method)
 
 /* llhttp refuses a method that it does not know, but a handler answers it with status 405. The
  * parser therefore gets an ordinary method in its place. Returns false to wait for input. */
-static bool begin(struct http_reader *reader, struct evbuffer *input)
+static bool check_method(struct http_reader *reader, struct evbuffer *input)
 {
     char method[METHOD_SIZE] = "";
     const ev_ssize_t available = evbuffer_copyout(input, method, sizeof method - 1);
@@ -281,17 +289,17 @@ static enum http_progress end_head(struct http_reader *reader)
 
     reader->in_body = true;
     request->method = reader->other_method || !is_standard(method) ? "OTHER" : method;
-    state->refusal =
-        http_head_convert(reader->texts, reader->texts_size, state->arena, request);
+    (void)convert_head(reader);
     if (llhttp_get_http_major(parser) != 1 || reader->previous != '\n' || (chunked && old) ||
         chunked != (http_header(request, "Transfer-Encoding") != NULL))
-        (void)refuse(reader, malformed);
+        (void)set_refusal(reader, malformed);
     request->has_body = chunked || parser->content_length > 0;
     state->keep_alive = llhttp_should_keep_alive(parser) != 0;
     const char *expect = http_header(request, "Expect");
     state->expects_continue = expect != NULL && request->has_body && !old;
     if (state->expects_continue && strcasecmp(expect, "100-continue") != 0)
-        (void)refuse(reader, (struct http_refusal){417, "Expect can only be 100-continue"});
+        (void)set_refusal(reader,
+                          (struct http_refusal){417, "Expect can only be 100-continue"});
     return state->refusal.status == 0 ? HTTP_READ_HEAD : HTTP_READ_REFUSED;
 }
 
@@ -305,7 +313,7 @@ static enum http_progress end_body(struct http_reader *reader)
 
 enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer *input)
 {
-    if (evbuffer_get_length(input) == 0 || (!reader->begun && !begin(reader, input)))
+    if (evbuffer_get_length(input) == 0 || (!reader->begun && !check_method(reader, input)))
         return HTTP_READ_MORE;
     const size_t length = evbuffer_get_length(input);
     const size_t size = length < SLICE_SIZE ? length : SLICE_SIZE;
@@ -314,15 +322,14 @@ enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer 
     reader->checked = data;
     const llhttp_errno_t result = llhttp_execute(&reader->parser, data, size);
     if (result != HPE_OK && result != HPE_PAUSED) {
-        (void)refuse(reader, malformed);
+        (void)set_refusal(reader, malformed);
         return HTTP_READ_REFUSED;
     }
     const char *end = result == HPE_OK ? data + size : llhttp_get_error_pos(&reader->parser);
     if (check_framing(reader, end) != 0) return HTTP_READ_REFUSED;
     (void)evbuffer_drain(input, (size_t)(end - data));
     if (!reader->in_body && reader->framing_size > RAW_HEAD_SIZE) {
-        (void)refuse(reader,
-                     (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+        (void)refuse_head_size(reader, 400);
         return HTTP_READ_REFUSED;
     }
     if (reader->framing_size + reader->state.request.body.size >
@@ -337,19 +344,21 @@ bool http_reader_allow(struct http_reader *reader, size_t limit)
     const bool chunked = (reader->parser.flags & F_CHUNKED) != 0;
 
     reader->limit = limit;
-    if (!chunked && reader->parser.content_length > limit) return refuse_size(reader) == 0;
+    if (!chunked && reader->parser.content_length > limit) return refuse_body_size(reader) == 0;
     reader->state.body_bound = chunked ? limit : (size_t)reader->parser.content_length;
     reader->body = allocated(evbuffer_new());
     llhttp_resume(&reader->parser);
     return true;
 }
 
-struct http_reader *http_reader_open(void)
+struct http_reader *http_reader_open(size_t head_max)
 {
     struct http_reader *reader = allocated(malloc(sizeof *reader + RAW_HEAD_SIZE));
 
     *reader = (struct http_reader){
-        .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)}};
+        .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)},
+        .head_max = head_max == 0 ? HTTP_HEAD_SIZE : head_max,
+        .url_max = head_max == 0 ? HTTP_URL_SIZE - 1 : head_max};
     ALLOCATED(arena_open(0, &reader->state.arena) == TALLY_OK);
     llhttp_init(&reader->parser, HTTP_REQUEST, &callbacks);
     reader->parser.data = reader;

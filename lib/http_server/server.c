@@ -1,7 +1,15 @@
+/* Each request is a job. The server's thread reads it, a worker handles it, and the server's
+ * thread sends the response.
+ *
+ * A job has one owner at a time, as its stage says, and returns from other threads only
+ * through the queue `done`. A connection has at most one job, and keeps its place until that
+ * job is finished, even if the client has left. `done` therefore never overflows. A wake
+ * that arrives while a handler runs is not lost, because a job remembers the count of wakes. */
 #include "http_server/server.h"
 
 #include <errno.h>
 #include <event2/event.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -24,118 +32,6 @@
 #include "http_server/connections.h"
 #include "http_server/site.h"
 
-/* ---- workers --------------------------------------------------------------------------- */
-
-/* A pool of threads that run tasks in order. A task can be withdrawn until it starts.
- *
- * The functions are called by one thread, which is not a worker. */
-
-struct http_workers;
-
-/* The caller zeroes it and embeds it in its own data. Only the pool uses the fields. */
-struct http_task {
-    bool queued;
-    TAILQ_ENTRY(http_task) link;
-};
-
-/* `worker` is the number of the thread, from 0. */
-typedef void http_run_task(struct http_task *task, unsigned worker);
-
-TAILQ_HEAD(task_list, http_task);
-
-struct http_workers {
-    http_run_task *run;
-    _Atomic unsigned started;
-    unsigned count;
-
-    pthread_mutex_t lock; /* protects `tasks`, their fields and `closed` */
-    pthread_cond_t changed;
-    struct task_list tasks;
-    bool closed;
-    pthread_t threads[];
-};
-
-/* Returns NULL when the worker must end. */
-static struct http_task *take(struct http_workers *workers)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    while (TAILQ_EMPTY(&workers->tasks) && !workers->closed)
-        (void)pthread_cond_wait(&workers->changed, &workers->lock);
-    struct http_task *task = TAILQ_FIRST(&workers->tasks);
-    if (task != NULL) {
-        TAILQ_REMOVE(&workers->tasks, task, link);
-        task->queued = false;
-    }
-    (void)pthread_mutex_unlock(&workers->lock);
-    return task;
-}
-
-static void *workers_work(void *argument)
-{
-    struct http_workers *workers = argument;
-    const unsigned number = workers->started++;
-    struct http_task *task;
-
-    while ((task = take(workers)) != NULL) workers->run(task, number);
-    return NULL;
-}
-
-static void http_workers_close(struct http_workers *workers);
-
-/* Start `count` threads. Errors: TALLY_E_NO_MEMORY. */
-static enum tally_err http_workers_open(unsigned count, http_run_task *run,
-                                        struct http_workers **ret_workers)
-{
-    struct http_workers *workers = malloc(sizeof *workers + count * sizeof workers->threads[0]);
-
-    if (workers == NULL) return TALLY_E_NO_MEMORY;
-    *workers = (struct http_workers){
-        .run = run, .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
-    TAILQ_INIT(&workers->tasks);
-    for (; workers->count < count; workers->count++)
-        if (pthread_create(&workers->threads[workers->count], NULL, workers_work, workers) !=
-            0) {
-            http_workers_close(workers);
-            return TALLY_E_NO_MEMORY;
-        }
-    *ret_workers = workers;
-    return TALLY_OK;
-}
-
-/* Wait until all tasks have run, and free the pool. NULL is accepted. */
-static void http_workers_close(struct http_workers *workers)
-{
-    if (workers == NULL) return;
-    (void)pthread_mutex_lock(&workers->lock);
-    workers->closed = true;
-    (void)pthread_mutex_unlock(&workers->lock);
-    (void)pthread_cond_broadcast(&workers->changed);
-    for (unsigned i = 0; i < workers->count; i++) (void)pthread_join(workers->threads[i], NULL);
-    free(workers);
-}
-
-static void http_workers_add(struct http_workers *workers, struct http_task *task)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    TAILQ_INSERT_TAIL(&workers->tasks, task, link);
-    task->queued = true;
-    (void)pthread_mutex_unlock(&workers->lock);
-    (void)pthread_cond_signal(&workers->changed);
-}
-
-/* Return true if the task was waiting, and so will not run. */
-static bool http_workers_withdraw(struct http_workers *workers, struct http_task *task)
-{
-    (void)pthread_mutex_lock(&workers->lock);
-    const bool queued = task->queued;
-    if (queued) TAILQ_REMOVE(&workers->tasks, task, link);
-    task->queued = false;
-    (void)pthread_mutex_unlock(&workers->lock);
-    return queued;
-}
-
-/* ---- server ---------------------------------------------------------------------------- */
-
 enum { LINE_SIZE = 512, STATUS_LEFT = 499, STOP_CHECK_MS = 20, HANDLER_GRACE_MS = 2000 };
 
 enum stage {
@@ -146,7 +42,6 @@ enum stage {
 
 /* A request and its response. The server's thread owns it, except while it is WORKING. */
 struct job {
-    struct http_task task; /* must be first */
     struct http_server *server;
     struct http_connection *connection;
     struct http_request request;
@@ -160,7 +55,8 @@ struct job {
     bool deferred;       /* http_answer() supplies the response */
     _Atomic int holders; /* of a deferred job: its worker and the thread that answers */
     _Atomic bool abandoned;
-    TAILQ_ENTRY(job) link;
+    bool queued;           /* it is in `waiting`; guarded by the server's lock */
+    TAILQ_ENTRY(job) link; /* of `waiting` or `asleep` */
 };
 
 TAILQ_HEAD(job_list, job);
@@ -170,7 +66,6 @@ struct http_server {
     struct http_site site;
     struct event_base *base;
     struct http_connections *connections;
-    struct http_workers *workers;
     struct queue *done; /* has room for a job from every connection */
     int signal;         /* an eventfd: `done` or `wakes` has changed */
     _Atomic uint64_t wakes;
@@ -180,11 +75,19 @@ struct http_server {
     size_t jobs;
     size_t parked; /* the jobs that have a timer */
     struct job_list asleep;
+
+    pthread_t *workers;
+    unsigned workers_count;
+    _Atomic unsigned started; /* numbers the workers */
+    pthread_mutex_t lock;     /* guards the rest */
+    pthread_cond_t changed;
+    struct job_list waiting; /* for a worker, the oldest first */
+    bool closed;
 };
 
-/* ---- jobs ---------------------------------------------------------------------------- */
+/* ---- workers, and jobs that wait ------------------------------------------------------- */
 
-static void complete(struct job *job)
+static void hand_back(struct job *job)
 {
     const struct http_server *server = job->server;
     const bool queued = queue_push(server->done, job);
@@ -209,21 +112,66 @@ void http_answer(const struct http_request *request, struct http_response respon
     struct job *job = job_of(request);
 
     job->response = response;
-    if (--job->holders == 0) complete(job);
+    if (--job->holders == 0) hand_back(job);
 }
 
-static void work(struct http_task *task, unsigned worker)
+/* Wait for the next job. Returns NULL when the worker must end. */
+static struct job *next_job(struct http_server *server)
 {
-    struct job *job = (struct job *)task;
-    const struct http_server_options *options = &job->server->options;
+    (void)pthread_mutex_lock(&server->lock);
+    while (TAILQ_EMPTY(&server->waiting) && !server->closed)
+        (void)pthread_cond_wait(&server->changed, &server->lock);
+    struct job *job = TAILQ_FIRST(&server->waiting);
+    if (job != NULL) {
+        TAILQ_REMOVE(&server->waiting, job, link);
+        job->queued = false;
+    }
+    (void)pthread_mutex_unlock(&server->lock);
+    return job;
+}
 
-    job->request.worker = worker;
-    struct http_response response = options->handle(options->context, &job->request);
-    if (job->deferred)
-        http_response_free(&response);
-    else
-        job->response = response;
-    if (!job->deferred || --job->holders == 0) complete(job);
+static void *worker_main(void *argument)
+{
+    struct http_server *server = argument;
+    const unsigned number = server->started++;
+    struct job *job;
+
+    while ((job = next_job(server)) != NULL) {
+        job->request.worker = number;
+        struct http_response response =
+            server->options.handle(server->options.context, &job->request);
+
+        if (job->deferred)
+            http_response_free(&response);
+        else
+            job->response = response;
+        if (!job->deferred || --job->holders == 0) hand_back(job);
+    }
+    return NULL;
+}
+
+/* Wait until the workers have handled all waiting jobs and have ended. */
+static void join_workers(struct http_server *server)
+{
+    (void)pthread_mutex_lock(&server->lock);
+    server->closed = true;
+    (void)pthread_mutex_unlock(&server->lock);
+    (void)pthread_cond_broadcast(&server->changed);
+    while (server->workers_count > 0)
+        (void)pthread_join(server->workers[--server->workers_count], NULL);
+}
+
+/* Return true if the job was waiting for a worker, and so will not run. */
+static bool withdraw(struct job *job)
+{
+    struct http_server *server = job->server;
+
+    (void)pthread_mutex_lock(&server->lock);
+    const bool queued = job->queued;
+    if (queued) TAILQ_REMOVE(&server->waiting, job, link);
+    job->queued = false;
+    (void)pthread_mutex_unlock(&server->lock);
+    return queued;
 }
 
 static void dispatch(struct job *job)
@@ -234,10 +182,14 @@ static void dispatch(struct job *job)
     job->stage = WORKING;
     job->wakes = server->wakes;
     job->request.expired = job->late;
-    http_workers_add(server->workers, &job->task);
+    (void)pthread_mutex_lock(&server->lock);
+    TAILQ_INSERT_TAIL(&server->waiting, job, link);
+    job->queued = true;
+    (void)pthread_mutex_unlock(&server->lock);
+    (void)pthread_cond_signal(&server->changed);
 }
 
-static void finish(struct job *job)
+static void send_response(struct job *job)
 {
     struct http_server *server = job->server;
     const struct http_server_options *options = &server->options;
@@ -263,8 +215,7 @@ static void on_left(void *argument)
 
     job->abandoned = true;
     if (job->stage == ASLEEP) TAILQ_REMOVE(&server->asleep, job, link);
-    if (job->stage != WORKING || http_workers_withdraw(server->workers, &job->task))
-        finish(job);
+    if (job->stage != WORKING || withdraw(job)) send_response(job);
 }
 
 static void on_wait_end(evutil_socket_t fd, short what, void *argument)
@@ -324,7 +275,7 @@ static void on_signal(evutil_socket_t fd, short what, void *argument)
         if (job->response.park_ms > 0 && !job->request.expired && !job->abandoned)
             park(job);
         else
-            finish(job);
+            send_response(job);
     }
     for (job = TAILQ_FIRST(&server->asleep); job != NULL; job = next) {
         next = TAILQ_NEXT(job, link);
@@ -344,10 +295,10 @@ void http_server_stop(struct http_server *server)
     (void)eventfd_write(server->signal, 1);
 }
 
-/* ---- new requests -------------------------------------------------------------------- */
+/* ---- new requests ---------------------------------------------------------------------- */
 
-static struct http_response refuse(const struct http_server *server,
-                                   struct http_refusal refusal)
+static struct http_response format_refusal(const struct http_server *server,
+                                           struct http_refusal refusal)
 {
     char line[LINE_SIZE];
 
@@ -384,7 +335,7 @@ static bool answer_head(struct job *job, struct http_refusal refusal)
         refusal = (struct http_refusal){403, http_site_admit(&server->site, &job->request)};
     }
     if (refusal.text != NULL) {
-        job->response = refuse(server, refusal);
+        job->response = format_refusal(server, refusal);
         return true;
     }
     log_user(server, &job->request);
@@ -412,7 +363,7 @@ static void on_head(void *context, struct http_connection *connection,
     job->request.abandoned = &job->abandoned;
     server->jobs++;
     if (answer_head(job, reading->refusal)) {
-        finish(job);
+        send_response(job);
         return;
     }
     job->response = (struct http_response){0};
@@ -428,15 +379,15 @@ static void on_request(void *argument, const struct http_reading *reading)
     struct job *job = argument;
 
     if (reading->refusal.status != 0) {
-        job->response = refuse(job->server, reading->refusal);
-        finish(job);
+        job->response = format_refusal(job->server, reading->refusal);
+        send_response(job);
         return;
     }
     job->request.body = reading->request.body;
     dispatch(job);
 }
 
-/* ---- the server ---------------------------------------------------------------------- */
+/* ---- the server ------------------------------------------------------------------------ */
 
 static void on_tick(evutil_socket_t fd, short what, void *argument)
 {
@@ -474,23 +425,44 @@ static void allow_files(unsigned connections)
     (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
-static enum tally_err start(struct http_server *server, int listener)
+/* Return whether `count` more files can be opened; otherwise errno has the reason. libevent
+ * ends the process if it cannot open those of an event loop. */
+static bool has_descriptors(int fd, unsigned count)
 {
+    const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    const bool enough = copy >= 0 && (count == 1 || has_descriptors(fd, count - 1));
+
+    if (copy >= 0) (void)close(copy);
+    return enough;
+}
+
+static enum tally_err start(struct http_server *server, const struct address *address,
+                            struct tally_diag *diag)
+{
+    enum { OPEN_DESCRIPTORS = 8 }; /* the listener, the event loop's and a few to spare */
     const struct timeval second = {.tv_sec = 1};
     struct http_server_options *options = &server->options;
 
-    if (options->workers == 0) options->workers = HTTP_WORKERS;
+    if (options->workers == 0 && options->handle != NULL) options->workers = HTTP_WORKERS;
     if (options->connections == 0) options->connections = HTTP_CONNECTIONS;
     if (options->request_ms == 0) options->request_ms = HTTP_REQUEST_MS;
     if (options->response_ms == 0) options->response_ms = HTTP_RESPONSE_MS;
     if (options->stop_ms == 0) options->stop_ms = HTTP_STOP_MS;
-    allow_files(options->connections);
+    if (!options->embedded) allow_files(options->connections);
     (void)signal(SIGPIPE, SIG_IGN); /* a disconnecting client must not end the process */
     server->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    const int listener =
+        server->signal >= 0 && has_descriptors(server->signal, OPEN_DESCRIPTORS)
+            ? address_listen(address, SOMAXCONN)
+            : -1;
+    if (listener < 0)
+        return fail(diag, TALLY_E_IO, "cannot listen on %s: %s", options->address,
+                    strerror(errno));
     server->base = event_base_new();
-    if (server->signal < 0 || server->base == NULL ||
-        queue_open(options->connections, &server->done) != TALLY_OK)
+    if (server->base == NULL || queue_open(options->connections, &server->done) != TALLY_OK) {
+        (void)close(listener);
         return TALLY_E_NO_MEMORY;
+    }
     server->signalled = allocated(
         event_new(server->base, server->signal, EV_READ | EV_PERSIST, on_signal, server));
     server->tick = allocated(event_new(server->base, -1, EV_PERSIST, on_tick, server));
@@ -499,7 +471,12 @@ static enum tally_err start(struct http_server *server, int listener)
     server->connections = http_connections_open(
         server->base, listener, options, server->site.tls,
         (struct http_connection_calls){on_head, on_request, on_left, server});
-    return http_workers_open(options->workers, work, &server->workers);
+    server->workers = allocated(calloc(options->workers + 1, sizeof *server->workers));
+    for (; server->workers_count < options->workers; server->workers_count++)
+        if (pthread_create(&server->workers[server->workers_count], NULL, worker_main,
+                           server) != 0)
+            return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }
 
 enum tally_err http_server_open(const struct http_server_options *options,
@@ -511,22 +488,21 @@ enum tally_err http_server_open(const struct http_server_options *options,
         return fail(diag, TALLY_E_INVALID,
                     "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
                     options->address);
-    struct http_server *server = calloc(1, sizeof *server);
+    struct http_server *server = malloc(sizeof *server);
     if (server == NULL) return TALLY_E_NO_MEMORY;
-    server->options = *options;
+    *server = (struct http_server){.options = *options,
+                                   .signal = -1,
+                                   .lock = PTHREAD_MUTEX_INITIALIZER,
+                                   .changed = PTHREAD_COND_INITIALIZER};
+    TAILQ_INIT(&server->waiting);
     TAILQ_INIT(&server->asleep);
     enum tally_err err = http_site_open(options, &server->site, diag);
-    const int listener = err == TALLY_OK ? address_listen(&address, SOMAXCONN) : -1;
-    if (err == TALLY_OK && listener < 0)
-        err = fail(diag, TALLY_E_IO, "cannot listen on %s: %s", options->address,
-                   strerror(errno));
-    if (err != TALLY_OK) {
-        http_site_close(&server->site);
-        free(server);
-        return err;
-    }
-    *ret_server = server;
-    return start(server, listener);
+    if (err == TALLY_OK) err = start(server, &address, diag);
+    if (err == TALLY_OK)
+        *ret_server = server;
+    else
+        http_server_close(server);
+    return err;
 }
 
 const char *http_server_url(const struct http_server *server)
@@ -542,15 +518,15 @@ enum tally_err http_server_run(struct http_server *server, struct tally_diag *di
     if (server->jobs > 0)
         return fail(diag, TALLY_E_IO, "the HTTP server stopped with %zu unfinished requests",
                     server->jobs);
-    http_workers_close(server->workers);
-    server->workers = NULL;
+    join_workers(server);
     return TALLY_OK;
 }
 
 void http_server_close(struct http_server *server)
 {
     if (server == NULL) return;
-    http_workers_close(server->workers);
+    join_workers(server);
+    free(server->workers);
     http_connections_close(server->connections);
     if (server->signalled != NULL) event_free(server->signalled);
     if (server->tick != NULL) event_free(server->tick);

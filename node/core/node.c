@@ -1,6 +1,13 @@
-/* Turns events into actions. Each step applies the event's direct changes, runs the Raft step
- * and its effects, and then, always in this order, proposes, starts a write and starts an
- * apply. */
+/* Turns events into actions. Each step applies the event's direct changes, runs the Raft
+ * step and its effects, and then, always in this order, proposes, starts a write and starts
+ * an apply.
+ *
+ * The node does no I/O and reads no clock, so the simulator runs the same code. Invariants:
+ * - At most one write, one apply and one cosignature are in progress.
+ * - A block is applied only when it is committed, durable here and checked.
+ * - Raft sees a received block only after its header and its hash chain were checked.
+ * - A node that has seen two conflicting signed statements halts, and ignores all later
+ *   events. */
 #include "core/node.h"
 
 #include <inttypes.h>
@@ -10,25 +17,17 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-/* ---- actions --------------------------------------------------------------------------- */
-
-/* The action list: appending to it, and releasing the resources of actions. */
+/* ---- the list of actions --------------------------------------------------------------- */
 
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type)
 {
-    if (actions->count == actions->capacity) {
-        const size_t capacity = actions->capacity == 0 ? 32 : actions->capacity * 2;
-        struct node_action *items = realloc(actions->items, capacity * sizeof *items);
-
-        ALLOCATED(items != NULL);
-        actions->items = items;
-        actions->capacity = capacity;
-    }
+    ALLOCATED(ARRAY_RESERVE(actions->items, actions->capacity, actions->count + 1));
     actions->items[actions->count] = (struct node_action){.type = type};
     return &actions->items[actions->count++];
 }
@@ -40,6 +39,23 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
     action->log.name = name;
     action->log.a = a;
     action->log.b = b;
+}
+
+struct node_message *node_message_new(enum node_message_kind kind)
+{
+    struct node_message *message = calloc(1, sizeof *message);
+
+    ALLOCATED(message != NULL);
+    message->kind = kind;
+    return message;
+}
+
+void node_send(struct node *node, uint32_t to, struct node_message *message)
+{
+    struct node_action *action = node_action_add(node->out, NODE_SEND);
+
+    action->send.to = to;
+    action->send.message = message;
 }
 
 void node_message_release(struct node_message *message)
@@ -110,13 +126,11 @@ void node_actions_free(struct node_actions *actions)
     *actions = (struct node_actions){0};
 }
 
-/* ---- start ----------------------------------------------------------------------------- */
-
-/* Opens a node from its durable state, closes it, and reports its status. */
+/* ---- opening, closing and status ------------------------------------------------------- */
 
 /* Put the stored blocks in the cache, and fill `entries` with their metadata for Raft. */
-static enum tally_err take_start(struct node *node, const struct node_start *start,
-                                 struct raft_entry *entries, struct tally_diag *diag)
+static enum tally_err cache_stored_blocks(struct node *node, const struct node_start *start,
+                                          struct raft_entry *entries, struct tally_diag *diag)
 {
     struct tally_hash previous = {0};
 
@@ -144,7 +158,7 @@ static enum tally_err take_start(struct node *node, const struct node_start *sta
 }
 
 /* Return true if there is another voter to ask in the rollback check. */
-static bool asks(const struct raft_members *members, uint32_t self)
+static bool has_other_voter(const struct raft_members *members, uint32_t self)
 {
     for (uint32_t i = 0; i < members->count; i++) {
         if (members->voters[i] && members->ids[i] != self) return true;
@@ -157,8 +171,8 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
 {
     const struct publish_config *publish = node->config.publish;
     const uint64_t last = start->blocks[0].index + start->blocks_count - 1;
-    uint64_t commit =
-        start->hard_state.commit > start->applied ? start->hard_state.commit : start->applied;
+    /* Blocks may have been committed, but not yet on this disk at shutdown. */
+    const uint64_t commit = min_u64(max_u64(start->hard_state.commit, start->applied), last);
     struct raft_config config = {.self = publish->self,
                                  .election_ms = node->config.election_ms,
                                  .heartbeat_ms = node->config.heartbeat_ms};
@@ -174,13 +188,12 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
     enum tally_err err;
 
     if (entries == NULL) return TALLY_E_NO_MEMORY;
-    if (commit > last) commit = last; /* committed, but not yet on this disk at shutdown */
     core.configs = configs;
     err = node_members_start(node, start, commit, configs, &core.configs_count, diag);
-    core.ask_peers =
-        err == TALLY_OK && asks(&configs[core.configs_count - 1].members, publish->self);
+    core.ask_peers = err == TALLY_OK &&
+                     has_other_voter(&configs[core.configs_count - 1].members, publish->self);
     node->asking = core.ask_peers;
-    if (err == TALLY_OK) err = take_start(node, start, entries, diag);
+    if (err == TALLY_OK) err = cache_stored_blocks(node, start, entries, diag);
     core.commit = commit;
     core.entries = entries;
     if (err == TALLY_OK) err = raft_open(&config, &core, &node->raft);
@@ -295,9 +308,7 @@ const struct raft *node_raft(const struct node *node)
     return node->raft;
 }
 
-/* ---- halt ------------------------------------------------------------------------------ */
-
-/* Halts the node when signed statements contradict each other, and formats them as evidence. */
+/* ---- halting on conflicting signed statements ------------------------------------------ */
 
 enum { HEADER_HEX = 2 * BLOCK_HEADER_SIZE + 1, EVIDENCE_SIZE = 3 * HEADER_HEX + 512 };
 
@@ -373,7 +384,7 @@ void node_halt_roots(struct node *node)
     halt(node, "another member cosigned a different Merkle root for the same tree size", text);
 }
 
-/* ---- node ------------------------------------------------------------------------------ */
+/* ---- messages from members ------------------------------------------------------------- */
 
 enum {
     BACKLOG_BLOCKS_MAX = 512,    /* blocks not yet written or verified */
@@ -387,11 +398,6 @@ struct described {
     struct raft_members members[RAFT_BATCH_MAX]; /* of the Configs */
     const struct raft_members *pointers[RAFT_BATCH_MAX];
 };
-
-static uint32_t from_of(const struct node_message *message)
-{
-    return message->raft.from;
-}
 
 /* Decode the membership if the block is an uncommitted Config. A Config is accepted if it is
  * already in our log or node_members_expect() allows it. Returns false if it cannot be accepted
@@ -449,7 +455,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
                              &ret_blocks->members[i], &ret_blocks->pointers[i])) {
             /* The Config must wait until its authorising event is applied here. Accept the
              * blocks before it. */
-            node_log(node->out, "config_not_expected", from_of(message), header.index);
+            node_log(node->out, "config_not_expected", message->raft.from, header.index);
             ret_blocks->count = i;
             return true;
         }
@@ -465,9 +471,9 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
 
 /* Return true if writes or verification lag so far that more blocks would only fill memory.
  * The leader resends dropped blocks. */
-static bool backlog(const struct node *node)
+static bool is_backlogged(const struct node *node)
 {
-    const uint64_t done = node->durable < node->checked ? node->durable : node->checked;
+    const uint64_t done = min_u64(node->durable, node->checked);
 
     return raft_last_index(node->raft) >
            done + (node->space == SPACE_GOOD ? BACKLOG_BLOCKS_MAX : BACKLOG_BLOCKS_MAX_LOW);
@@ -483,7 +489,7 @@ static void on_raft_message(struct node *node, uint32_t from,
     if (message->raft.from != from || message->raft.to != node->config.publish->self) return;
     /* Drop blocks while the disk is full. Raft treats the message as lost. */
     if (message->raft.entries_count > 0 && node->space == SPACE_FULL) return;
-    if (message->raft.entries_count > 0 && backlog(node)) {
+    if (message->raft.entries_count > 0 && is_backlogged(node)) {
         node_log(node->out, "blocks_dropped_backlog", raft_last_index(node->raft),
                  node->checked);
         return;
@@ -532,6 +538,8 @@ static void on_message(struct node *node, const struct node_event *event)
         return;
     }
 }
+
+/* ---- other events ---------------------------------------------------------------------- */
 
 static void on_written(struct node *node)
 {
@@ -608,6 +616,8 @@ static void on_tick(struct node *node, const struct node_event *event)
     node_sign_begin(node); /* the newest boundary may predate a restart */
     node_repeat_cosignature(node);
 }
+
+/* ---- the step -------------------------------------------------------------------------- */
 
 /* A read-only node only answers clients. It does not vote, acknowledge, apply or sign. */
 static void step_read_only(struct node *node, const struct node_event *event)
@@ -690,4 +700,9 @@ void node_step(struct node *node, const struct node_event *event, struct node_ac
     node_apply_begin(node);
     node_slots_evict(node);
     node->out = NULL;
+
+    ASSERT(node->applied <= node->apply_to && node->apply_to <= raft_commit(node->raft));
+    ASSERT(node->apply_to <= min_u64(node->durable, node->checked));
+    ASSERT(max_u64(node->durable, node->checked) <= raft_last_index(node->raft));
+    ASSERT(node->signed_size <= node->sign_asked);
 }

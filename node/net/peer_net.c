@@ -1,3 +1,11 @@
+/* A frame that arrives is pushed on an inbox, so that the frames of one connection keep
+ * their order, and `wake` is called once until the next poll. peer_net_poll() takes frames
+ * out, opens their envelope under `lock`, and calls the owner without it. A sender seals and
+ * sends under `lock`, so that counters leave in order.
+ *
+ * Peers are added while the node runs, and freed only at shutdown, so any thread may look
+ * one up without the lock. Lock order: `lock`, then those of dialers and links. Their events
+ * come without locks. */
 #include "net/peer_net.h"
 
 #include <pthread.h>
@@ -14,10 +22,6 @@
 #include "wire/dialer.h"
 #include "wire/listener.h"
 #include "wire/wire.h"
-
-/* State shared by the files that implement peer_net.
- *   peer_net.c          sending, receiving and polling
- *   peer_net_members.c  each peer's session and connections */
 
 struct peer {
     uint32_t id;
@@ -53,34 +57,24 @@ struct peer_net {
     struct peer_net_counters counters;
 };
 
-/* ---- peer net -------------------------------------------------------------------------- */
-
-/* Design notes
- * - A frame that arrives is pushed on `inbox` (so frames of one connection keep their order)
- *   and `wake` is called once until the next poll.
- * - peer_net_poll takes frames out, opens their envelope under `lock`, and calls the owner
- *   without it.
- * - A sender seals and sends under `lock`, so that counters leave in order.
- * - Lock order: `lock`, then those of dialers and links. Their events come without locks. */
-
 enum { SMALL_SIZE = 4096 };
 
 _Static_assert(PEER_NET_MESSAGE_MAX + PEER_FRAME_OVERHEAD <= LIMIT_PEER_MESSAGE_SIZE, "frame");
 
 /* Call `wake`, at most once between two polls. */
-static void peer_net_wake(void *context)
+static void wake_owner(void *context)
 {
     struct peer_net *net = context;
 
     if (!atomic_exchange(&net->wake_pending, true)) net->config.wake(net->config.context);
 }
 
-/* ---- receiving, on threads of connections ---- */
+/* ---- receiving, on threads of connections ---------------------------------------------- */
 
 static void on_up(void *context, struct link *link)
 {
     (void)link;
-    peer_net_wake(context); /* a Knock can be sent now */
+    wake_owner(context); /* a Knock can be sent now */
 }
 
 /* The frame's channel is not authenticated yet. A false one only puts the frame in the other
@@ -94,7 +88,7 @@ static void on_message(void *context, struct link *link, uint32_t number, struct
     if (atomic_fetch_add(&inbox->size, frame->size) + frame->size <=
             PEER_NET_RECEIVE_SIZE_MAX &&
         queue_push(inbox->frames, frame)) {
-        peer_net_wake(net);
+        wake_owner(net);
         return;
     }
     atomic_fetch_sub(&inbox->size, frame->size);
@@ -110,22 +104,165 @@ static void on_down(void *context, struct link *link, const char *why)
 /* The event callbacks of peer links. */
 static const struct link_events peer_net_events = {on_up, on_message, NULL, on_down};
 
-/* ---- opening and closing ---- */
+/* ---- TLS trust anchors ----------------------------------------------------------------- */
 
-static enum tally_err config_check(const struct peer_net_config *config,
-                                   struct tally_diag *diag)
+/* Return true if members are trusted by their keys rather than by a certificate file. */
+static bool trusts_by_keys(const struct peer_net *net)
 {
-    ASSERT(config->self != 0);
-    ASSERT(config->peers_count <= LIMIT_MEMBERS);
-    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL)
-        return fail(diag, TALLY_E_INVALID, "listening on %.120s requires a certificate",
-                    config->listen_url);
+    return net->config.tls.cert != NULL && net->config.tls.ca == NULL;
+}
+
+/* Return the trust anchors for that mode as PEM, which the caller frees: our certificate, and
+ * the key of `only` or, if that is NULL, of every current peer. Returns NULL if out of
+ * memory. */
+static char *trust_anchors(const struct peer_net *net, const struct peer *only)
+{
+    const char *own = net->config.tls.cert;
+    const size_t size = strlen(own) + (size_t)PEER_NET_PEERS_MAX * CERTIFICATE_KEY_SIZE;
+    char *text = calloc(1, size + 1);
+    struct bytes_writer writer = bytes_writer(text, size);
+
+    if (text == NULL) return NULL;
+    bytes_put(&writer, own, strlen(own));
+    if (only != NULL) {
+        if (sign_key_given(only->tls_key)) certificate_put_public(&writer, only->tls_key);
+        return text;
+    }
+    for (size_t i = 0; i < net->peers_count; i++) {
+        const struct peer *peer = net->peers[i];
+
+        if (!atomic_load(&peer->removed) && sign_key_given(peer->tls_key))
+            certificate_put_public(&writer, peer->tls_key);
+    }
+    return text;
+}
+
+/* Update the listener's trusted keys after a peer was added or removed. */
+static void update_listener_trust(struct peer_net *net)
+{
+    char *text = net->listener != NULL && trusts_by_keys(net) ? trust_anchors(net, NULL) : NULL;
+
+    if (text != NULL) listener_trust(net->listener, text);
+}
+
+/* ---- adding and removing peers --------------------------------------------------------- */
+
+enum { PATIENCE_MS = 3000, PATIENCE_MS_MAX = 12000 }; /* connection attempt timeouts */
+
+static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
+                                const struct peer_net_peer *config, struct tally_diag *diag)
+{
+    ASSERT(config->id != 0 && config->id != net->config.self);
+    if (wire_url_tls(config->url) != wire_url_tls(net->config.listen_url))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.80s and %.80s use different schemes; all members must use the same one",
+                    net->config.listen_url, config->url);
+
+    struct dialer_config dialer = {
+        .url = config->url,
+        .tls = net->config.tls,
+        .patience_ms = PATIENCE_MS,
+        .patience_ms_max = PATIENCE_MS_MAX,
+        .events = &peer_net_events,
+        .context = net,
+    };
+    struct peer_session_config session = {
+        .self = net->config.self,
+        .self_incarnation = net->config.incarnation,
+        .peer = config->id,
+        .peer_incarnation = config->incarnation,
+    };
+    enum tally_err err = TALLY_OK;
+
+    memcpy(session.ledger_id, net->config.ledger_id, sizeof session.ledger_id);
+    session.self_key = net->config.key;
+    memcpy(session.peer_key, config->public_key, sizeof session.peer_key);
+    peer->id = config->id;
+    memcpy(peer->public_key, config->public_key, sizeof peer->public_key);
+    memcpy(peer->tls_key, config->tls_key, sizeof peer->tls_key);
+    peer->incarnation = config->incarnation;
+    strncpy(peer->url, config->url, sizeof peer->url - 1);
+    peer_session_init(&peer->session, &session);
+    secret_wipe(&session, sizeof session);
+
+    char *keys = trusts_by_keys(net) ? trust_anchors(net, peer) : NULL;
+    if (trusts_by_keys(net)) {
+        if (keys == NULL) return TALLY_E_NO_MEMORY;
+        dialer.tls.ca = keys;
+    }
+    for (size_t channel = 0; channel < PEER_CHANNELS && err == TALLY_OK; channel++)
+        err = dialer_open(&dialer, &peer->dialers[channel], diag);
+    free(keys);
+    return err;
+}
+
+static void peer_close(struct peer *peer)
+{
+    for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
+        dialer_close(peer->dialers[channel]);
+    peer_session_wipe(&peer->session);
+    free(peer);
+}
+
+enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *config,
+                            struct tally_diag *diag)
+{
+    struct peer *peer = NULL;
+    enum tally_err err;
+
+    for (size_t i = 0; i < net->peers_count; i++) {
+        struct peer *known = net->peers[i];
+
+        if (known->id != config->id) continue;
+        if (memcmp(known->public_key, config->public_key, sizeof known->public_key) == 0 &&
+            (!trusts_by_keys(net) ||
+             memcmp(known->tls_key, config->tls_key, sizeof known->tls_key) == 0) &&
+            known->incarnation == config->incarnation && strcmp(known->url, config->url) == 0)
+            peer = known;
+        else /* the member has moved, or this entry came from a Config that was truncated */
+            atomic_store(&known->removed, true);
+    }
+    if (peer != NULL) {
+        if (atomic_exchange(&peer->removed, false)) update_listener_trust(net);
+        return TALLY_OK;
+    }
+    if (net->peers_count == PEER_NET_PEERS_MAX)
+        return fail(
+            diag, TALLY_E_BUSY,
+            "too many members have joined, left or moved since this node started; restart it");
+    peer = calloc(1, sizeof *peer);
+    if (peer == NULL) return TALLY_E_NO_MEMORY;
+    err = peer_open(net, peer, config, diag);
+    if (err != TALLY_OK) {
+        peer_close(peer);
+        return err;
+    }
+    net->peers[net->peers_count] = peer; /* before the count, for concurrent readers */
+    atomic_fetch_add(&net->peers_count, 1);
+    update_listener_trust(net);
     return TALLY_OK;
 }
 
-static bool peer_net_by_keys(const struct peer_net *net);
+/* The member with this id, or NULL when there is none or it was removed. */
+static struct peer *find_peer(struct peer_net *net, uint32_t id)
+{
+    for (size_t i = 0; i < net->peers_count; i++) {
+        struct peer *peer = net->peers[i];
+        if (peer->id == id && !atomic_load(&peer->removed)) return peer;
+    }
+    return NULL;
+}
 
-static char *peer_net_trusted(const struct peer_net *net, const struct peer *only);
+void peer_net_remove(struct peer_net *net, uint32_t id)
+{
+    struct peer *peer = find_peer(net, id);
+
+    if (peer == NULL) return;
+    atomic_store(&peer->removed, true);
+    update_listener_trust(net);
+}
+
+/* ---- opening and closing --------------------------------------------------------------- */
 
 static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *diag)
 {
@@ -135,9 +272,9 @@ static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *
                                      .apart = true,
                                      .events = &peer_net_events,
                                      .context = net};
-    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
+    char *keys = trusts_by_keys(net) ? trust_anchors(net, NULL) : NULL;
 
-    if (peer_net_by_keys(net)) {
+    if (trusts_by_keys(net)) {
         if (keys == NULL) return TALLY_E_NO_MEMORY;
         config.tls.ca = keys;
     }
@@ -149,10 +286,13 @@ static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *
 enum tally_err peer_net_open(const struct peer_net_config *config, struct peer_net **ret_net,
                              struct tally_diag *diag)
 {
-    enum tally_err err = config_check(config, diag);
-    struct peer_net *net = err == TALLY_OK ? calloc(1, sizeof *net) : NULL;
+    ASSERT(config->self != 0 && config->peers_count <= LIMIT_MEMBERS);
+    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL)
+        return fail(diag, TALLY_E_INVALID, "listening on %.120s requires a certificate",
+                    config->listen_url);
+    struct peer_net *net = calloc(1, sizeof *net);
+    enum tally_err err = TALLY_OK;
 
-    if (err != TALLY_OK) return err;
     if (net == NULL) return TALLY_E_NO_MEMORY;
     net->config = *config;
     (void)pthread_mutex_init(&net->lock, NULL);
@@ -178,13 +318,11 @@ static void inbox_free(struct inbox *inbox)
     queue_free(inbox->frames);
 }
 
-static void peer_net_free_peers(struct peer_net *net);
-
 void peer_net_close(struct peer_net *net)
 {
     if (net == NULL) return;
     atomic_store(&net->wake_pending, true); /* suppresses further calls of `wake` */
-    peer_net_free_peers(net);
+    for (size_t i = 0; i < net->peers_count; i++) peer_close(net->peers[i]);
     listener_close(net->listener);
     for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
         inbox_free(&net->inboxes[channel]);
@@ -193,7 +331,7 @@ void peer_net_close(struct peer_net *net)
     free(net);
 }
 
-/* ---- sending ---- */
+/* ---- sending --------------------------------------------------------------------------- */
 
 /* Under the lock. */
 static void send_handshake(struct peer_net *net, struct peer *peer, const uint8_t *bytes,
@@ -223,12 +361,10 @@ static bool seal_and_send(struct peer *peer, enum peer_channel channel, struct b
     return sent;
 }
 
-static struct peer *peer_net_find(struct peer_net *net, uint32_t id);
-
 bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
                    struct bytes message)
 {
-    struct peer *peer = peer_net_find(net, to);
+    struct peer *peer = find_peer(net, to);
 
     ASSERT(message.size > 0);
     ASSERT(message.size <= PEER_NET_MESSAGE_MAX);
@@ -244,11 +380,11 @@ bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
     return sent;
 }
 
-/* ---- the loop ---- */
+/* ---- the loop -------------------------------------------------------------------------- */
 
 static void receive_frame(struct peer_net *net, uint64_t now_ms, struct bytes frame)
 {
-    struct peer *peer = peer_net_find(net, peer_frame_sender(frame));
+    struct peer *peer = find_peer(net, peer_frame_sender(frame));
     struct peer_received received;
     uint8_t random[PEER_RANDOM_SIZE];
 
@@ -359,14 +495,14 @@ uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms)
         receive_frame(net, now_ms, buffer_bytes(frame));
         buffer_release(frame);
     }
-    if (frame != NULL) peer_net_wake(net); /* there may be more */
+    if (frame != NULL) wake_owner(net); /* there may be more */
     tick(net, now_ms);
     return now_ms + PEER_NET_POLL_MS;
 }
 
 bool peer_net_connected(struct peer_net *net, uint32_t peer_id)
 {
-    struct peer *peer = peer_net_find(net, peer_id);
+    struct peer *peer = find_peer(net, peer_id);
 
     pthread_mutex_lock(&net->lock);
     const bool connected = peer != NULL && peer->session.established;
@@ -376,7 +512,7 @@ bool peer_net_connected(struct peer_net *net, uint32_t peer_id)
 
 bool peer_net_heard(struct peer_net *net, uint32_t peer_id)
 {
-    struct peer *peer = peer_net_find(net, peer_id);
+    struct peer *peer = find_peer(net, peer_id);
 
     pthread_mutex_lock(&net->lock);
     const bool heard = peer != NULL && peer->session.established && !peer->silent;
@@ -396,173 +532,4 @@ struct peer_net_counters peer_net_counters(struct peer_net *net)
     pthread_mutex_unlock(&net->lock);
     counters.receive_dropped = atomic_load(&net->receive_dropped);
     return counters;
-}
-
-/* ---- members --------------------------------------------------------------------------- */
-
-/* The session and connections of each peer. Peers are added while the node runs, and freed only
- * at shutdown. */
-
-/* ---- TLS trust anchors ---- */
-
-/* Return true if members are trusted by their keys rather than by a certificate file. */
-static bool peer_net_by_keys(const struct peer_net *net)
-{
-    return net->config.tls.cert != NULL && net->config.tls.ca == NULL;
-}
-
-/* Return the trust anchors for that mode as PEM, which the caller frees: our certificate, and
- * the key of `only` or, if that is NULL, of every current peer. Returns NULL if out of
- * memory. */
-static char *peer_net_trusted(const struct peer_net *net, const struct peer *only)
-{
-    const char *own = net->config.tls.cert;
-    const size_t size = strlen(own) + (size_t)PEER_NET_PEERS_MAX * CERTIFICATE_KEY_SIZE;
-    char *text = calloc(1, size + 1);
-    struct bytes_writer writer = bytes_writer(text, size);
-
-    if (text == NULL) return NULL;
-    bytes_put(&writer, own, strlen(own));
-    if (only != NULL) {
-        if (sign_key_given(only->tls_key)) certificate_put_public(&writer, only->tls_key);
-        return text;
-    }
-    for (size_t i = 0; i < net->peers_count; i++) {
-        const struct peer *peer = net->peers[i];
-
-        if (!atomic_load(&peer->removed) && sign_key_given(peer->tls_key))
-            certificate_put_public(&writer, peer->tls_key);
-    }
-    return text;
-}
-
-/* Update the listener's trusted keys after a peer was added or removed. */
-static void trust_peer(struct peer_net *net)
-{
-    char *text =
-        net->listener != NULL && peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
-
-    if (text != NULL) listener_trust(net->listener, text);
-}
-
-/* ---- one member ---- */
-
-enum { PATIENCE_MS = 3000, PATIENCE_MS_MAX = 12000 }; /* connection attempt timeouts */
-
-static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
-                                const struct peer_net_peer *config, struct tally_diag *diag)
-{
-    ASSERT(config->id != 0 && config->id != net->config.self);
-    if (wire_url_tls(config->url) != wire_url_tls(net->config.listen_url))
-        return fail(diag, TALLY_E_INVALID,
-                    "%.80s and %.80s use different schemes; all members must use the same one",
-                    net->config.listen_url, config->url);
-
-    struct dialer_config dialer = {
-        .url = config->url,
-        .tls = net->config.tls,
-        .patience_ms = PATIENCE_MS,
-        .patience_ms_max = PATIENCE_MS_MAX,
-        .events = &peer_net_events,
-        .context = net,
-    };
-    struct peer_session_config session = {
-        .self = net->config.self,
-        .self_incarnation = net->config.incarnation,
-        .peer = config->id,
-        .peer_incarnation = config->incarnation,
-    };
-    enum tally_err err = TALLY_OK;
-
-    memcpy(session.ledger_id, net->config.ledger_id, sizeof session.ledger_id);
-    session.self_key = net->config.key;
-    memcpy(session.peer_key, config->public_key, sizeof session.peer_key);
-    peer->id = config->id;
-    memcpy(peer->public_key, config->public_key, sizeof peer->public_key);
-    memcpy(peer->tls_key, config->tls_key, sizeof peer->tls_key);
-    peer->incarnation = config->incarnation;
-    strncpy(peer->url, config->url, sizeof peer->url - 1);
-    peer_session_init(&peer->session, &session);
-    secret_wipe(&session, sizeof session);
-
-    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, peer) : NULL;
-    if (peer_net_by_keys(net)) {
-        if (keys == NULL) return TALLY_E_NO_MEMORY;
-        dialer.tls.ca = keys;
-    }
-    for (size_t channel = 0; channel < PEER_CHANNELS && err == TALLY_OK; channel++)
-        err = dialer_open(&dialer, &peer->dialers[channel], diag);
-    free(keys);
-    return err;
-}
-
-static void peer_close(struct peer *peer)
-{
-    for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
-        dialer_close(peer->dialers[channel]);
-    peer_session_wipe(&peer->session);
-    free(peer);
-}
-
-static void peer_net_free_peers(struct peer_net *net)
-{
-    for (size_t i = 0; i < net->peers_count; i++) peer_close(net->peers[i]);
-}
-
-enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *config,
-                            struct tally_diag *diag)
-{
-    struct peer *peer = NULL;
-    enum tally_err err;
-
-    for (size_t i = 0; i < net->peers_count; i++) {
-        struct peer *known = net->peers[i];
-
-        if (known->id != config->id) continue;
-        if (memcmp(known->public_key, config->public_key, sizeof known->public_key) == 0 &&
-            (!peer_net_by_keys(net) ||
-             memcmp(known->tls_key, config->tls_key, sizeof known->tls_key) == 0) &&
-            known->incarnation == config->incarnation && strcmp(known->url, config->url) == 0)
-            peer = known;
-        else /* the member has moved, or this entry came from a Config that was truncated */
-            atomic_store(&known->removed, true);
-    }
-    if (peer != NULL) {
-        if (atomic_exchange(&peer->removed, false)) trust_peer(net);
-        return TALLY_OK;
-    }
-    if (net->peers_count == PEER_NET_PEERS_MAX)
-        return fail(
-            diag, TALLY_E_BUSY,
-            "too many members have joined, left or moved since this node started; restart it");
-    peer = calloc(1, sizeof *peer);
-    if (peer == NULL) return TALLY_E_NO_MEMORY;
-    err = peer_open(net, peer, config, diag);
-    if (err != TALLY_OK) {
-        peer_close(peer);
-        return err;
-    }
-    net->peers[net->peers_count] = peer; /* before the count, for concurrent readers */
-    atomic_fetch_add(&net->peers_count, 1);
-    trust_peer(net);
-    return TALLY_OK;
-}
-
-/* The member with this id, or NULL when there is none or it was removed. */
-static struct peer *peer_net_find(struct peer_net *net, uint32_t id)
-{
-    for (size_t i = 0; i < net->peers_count; i++) {
-        struct peer *peer = net->peers[i];
-        if (peer->id == id && !atomic_load(&peer->removed)) return peer;
-    }
-    return NULL;
-}
-
-void peer_net_remove(struct peer_net *net, uint32_t id)
-{
-    struct peer *peer = peer_net_find(net, id);
-
-    if (peer == NULL) return;
-    atomic_store(&peer->removed, true);
-    trust_peer(net);
 }

@@ -9,6 +9,8 @@
  * needs an authority that the ledger records, and the ledger must not have revoked it. If a
  * rule of the configuration knows a certificate's issuer, the configuration decides its level.
  *
+ * It also tracks the certificates in use, so that a node can announce their expiry.
+ *
  * All functions except those that open, close and reload are thread-safe. */
 #ifndef NET_READERS_H
 #define NET_READERS_H
@@ -25,24 +27,8 @@
 #include "config/node_config.h"
 #include "crypto/x509/expiry.h"
 
-/* ---- reader rule ----------------------------------------------------------------------- */
-
-/* One entry of a node's `readers` with the contents of its files, or one access
- * level of the authorities that the ledger records.
- *
- * OpenSSL verifies the certificates. A rule is immutable and thread-safe. */
-
-struct reader_rule {
-    const struct node_config_reader *config;
-    X509_STORE *store;    /* the issuers and their revocation lists; NULL: none */
-    uint32_t checksum;    /* of the files' contents, the names and the access level */
-    struct expiry expiry; /* of the issuer that is announced first */
-};
-
 /* Returns true if the ledger has revoked the certificate with this serial number. */
 typedef bool reader_revoked(void *context, uint64_t serial);
-
-/* ---- readers --------------------------------------------------------------------------- */
 
 /* Each level includes the lower ones. */
 enum reader_access { READER_NONE, READER_GATE, READER_FULL };
@@ -102,7 +88,7 @@ struct expiry readers_expiry(struct readers *readers);
 /* Return bits of enum tally_reading. */
 uint32_t readers_flags(struct readers *readers);
 
-/* ---- in use ---------------------------------------------------------------------------- */
+/* ---- certificates in use --------------------------------------------------------------- */
 
 /* A bounded table of the reader certificates that a node has admitted lately.
  *

@@ -1,3 +1,12 @@
+/* The threads of a node, the queues between them, and how they start and stop. run.h lists
+ * the threads, and run_loop.c has the event loop.
+ *
+ * Each part of the state has one writer: the writer thread for the log and the safety file,
+ * the apply thread for the ledger, and the loop for node/core. A result goes back to the
+ * loop as an event. Client requests have queues of their own, so none delays the
+ * verification of a block. A failed write is never retried, and ends or restarts the
+ * process. A node may exit at any point without losing what it has acknowledged, so its stop
+ * has a deadline. */
 #include "run/run.h"
 
 #include <errno.h>
@@ -11,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -24,13 +34,7 @@
 #include "wire/listener.h"
 #include "wire/wire.h"
 
-/* ---- threads --------------------------------------------------------------------------- */
-
-/* The writer, apply and worker threads, which process their queues until those are closed. */
-
-enum { REQUEST_WORKER_NICE = 5 }; /* nice value of client and scrub threads */
-
-/* ---- writer thread ---- */
+/* ---- the writer thread ----------------------------------------------------------------- */
 
 /* Durably update the safety file, unless it already has this state. */
 static void update_safety_file(struct run *run, struct safety_file_log next)
@@ -87,7 +91,7 @@ static void sign_tree(struct run *run, const struct node_action *action)
     run_bring(run, inbox);
 }
 
-static void *run_writer_main(void *context)
+static void *writer_main(void *context)
 {
     struct run *run = context;
     struct node_action *action;
@@ -104,7 +108,7 @@ static void *run_writer_main(void *context)
     return NULL;
 }
 
-/* ---- apply thread ---- */
+/* ---- the apply thread ------------------------------------------------------------------ */
 
 static void apply_blocks(struct run *run, const struct node_action *action)
 {
@@ -132,7 +136,7 @@ static void apply_blocks(struct run *run, const struct node_action *action)
     run_bring(run, inbox);
 }
 
-static void *run_apply_main(void *context)
+static void *apply_main(void *context)
 {
     struct run *run = context;
     struct node_action *action;
@@ -161,7 +165,9 @@ static void *run_apply_main(void *context)
     return NULL;
 }
 
-/* ---- workers ---- */
+/* ---- workers --------------------------------------------------------------------------- */
+
+enum { REQUEST_WORKER_NICE = 5 }; /* nice value of client and scrub threads */
 
 static void verify_block(struct run *run, const struct node_action *action)
 {
@@ -250,7 +256,7 @@ static void serve_class(struct run *run, enum schedule_class which)
     }
 }
 
-static void *run_worker_main(void *context)
+static void *worker_main(void *context)
 {
     struct run *run = context;
     struct work *work;
@@ -267,34 +273,28 @@ void run_step_back(void)
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), REQUEST_WORKER_NICE);
 }
 
-static void *run_request_worker_main(void *context)
+static void *request_worker_main(void *context)
 {
-    struct run *run = context;
-
     run_step_back();
-    serve_class(run, SCHEDULE_ASKS);
+    serve_class(context, SCHEDULE_ASKS);
     return NULL;
 }
 
 /* These threads keep the normal priority, so that they preempt those of the other classes. */
-static void *run_query_worker_main(void *context)
+static void *query_worker_main(void *context)
 {
     serve_class(context, SCHEDULE_QUERIES);
     return NULL;
 }
 
-static void *run_reader_main(void *context)
+static void *reader_main(void *context)
 {
-    struct run *run = context;
-
     run_step_back();
-    serve_class(run, SCHEDULE_READS);
+    serve_class(context, SCHEDULE_READS);
     return NULL;
 }
 
-/* ---- run ------------------------------------------------------------------------------- */
-
-enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
+/* ---- fatal errors ---------------------------------------------------------------------- */
 
 void run_again(const struct run *run)
 {
@@ -321,7 +321,7 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
     _exit((int)err);
 }
 
-/* ---- queues ---- */
+/* ---- queues ---------------------------------------------------------------------------- */
 
 struct inbox *run_inbox_new(enum node_event_type type)
 {
@@ -356,6 +356,15 @@ struct work *run_work_new(enum work_kind kind)
     return work;
 }
 
+/* Return the request that an action answers, or NULL if it is no answer. */
+static struct served_request *request_of(const struct node_action *action)
+{
+    if (action->type == NODE_ANSWER_APPEND)
+        return (struct served_request *)(uintptr_t)action->answer_append.handle;
+    if (action->type != NODE_ANSWER_WAIT) return NULL;
+    return (struct served_request *)(uintptr_t)action->answer_wait.handle;
+}
+
 static void work_drop(struct work *work)
 {
     switch (work->kind) {
@@ -366,13 +375,7 @@ static void work_drop(struct work *work)
         run_request_drop(work->request);
         break;
     case WORK_ACTION:
-        if (work->action.type == NODE_ANSWER_APPEND) {
-            run_request_drop(
-                (struct served_request *)(uintptr_t)work->action.answer_append.handle);
-        } else if (work->action.type == NODE_ANSWER_WAIT) {
-            run_request_drop(
-                (struct served_request *)(uintptr_t)work->action.answer_wait.handle);
-        }
+        run_request_drop(request_of(&work->action));
         node_action_release(&work->action);
         break;
     case WORK_BLOCK:
@@ -391,7 +394,7 @@ static bool enqueue(struct run *run, struct work *work)
     if (work->kind == WORK_ACTION) {
         /* No client request delays block verification or the answers to recorded appends. */
         if (work->action.type != NODE_ANSWER_WAIT) return queue_push(run->works, work);
-        request = (struct served_request *)(uintptr_t)work->action.answer_wait.handle;
+        request = request_of(&work->action);
     }
     if (request != NULL) client = request->client;
 
@@ -408,16 +411,10 @@ void run_work(struct run *run, struct work *work)
     if (!enqueue(run, work)) work_drop(work);
 }
 
-/* ---- interruptible sleep ---- */
+/* ---- interruptible sleep --------------------------------------------------------------- */
 
-static void rest_open(struct run *run)
-{
-    clock_condition_init(&run->rest.wake);
-    (void)pthread_mutex_init(&run->rest.lock, NULL);
-}
-
-/* end all current and future sleeps */
-static void run_rest_end(struct run *run)
+/* End all current and future sleeps. */
+static void end_sleeps(struct run *run)
 {
     pthread_mutex_lock(&run->rest.lock);
     run->rest.stop = true;
@@ -451,7 +448,9 @@ bool run_rest_or_asked(struct run *run, uint64_t ms)
     return rest(run, ms, true);
 }
 
-/* ---- start and stop ---- */
+/* ---- starting -------------------------------------------------------------------------- */
+
+enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
 
 /* Limit connections so that they cannot use the descriptors that the database needs. */
 static void limit_connections(void)
@@ -580,46 +579,34 @@ static enum tally_err open_queues(struct run *run)
     return err;
 }
 
-/* `name` appears in `top -H`. */
-static bool start(struct run *run, pthread_t *thread, void *(*work)(void *), const char *name)
+/* Start `count` threads. `name` appears in `top -H`. */
+static bool start(struct run *run, struct run_threads *threads, size_t count,
+                  void *(*work)(void *), const char *name)
 {
-    if (pthread_create(thread, NULL, work, run) != 0) return false;
-    (void)pthread_setname_np(*thread, name);
+    ASSERT(threads->count + count <= COUNT(threads->items));
+    for (; count > 0; count--) {
+        if (pthread_create(&threads->items[threads->count], NULL, work, run) != 0) return false;
+        (void)pthread_setname_np(threads->items[threads->count++], name);
+    }
     return true;
 }
 
 static enum tally_err start_threads(struct run *run)
 {
     const long cores = sysconf(_SC_NPROCESSORS_ONLN);
-    const size_t workers = cores < 2                 ? 2
-                           : cores > RUN_WORKERS_MAX ? RUN_WORKERS_MAX
-                                                     : (size_t)cores;
+    const size_t workers = cores < 2 ? 2 : min_u64((uint64_t)cores, RUN_WORKERS_MAX);
+    const size_t scrubs = run->read_only ? 0 : 1; /* it can repair nothing without disk space */
+    const bool started = start(run, &run->servers, 1, writer_main, "writer") &&
+                         start(run, &run->servers, 1, apply_main, "apply") &&
+                         start(run, &run->servers, workers, worker_main, "worker") &&
+                         start(run, &run->servers, workers, request_worker_main, "asker") &&
+                         start(run, &run->servers, workers, query_worker_main, "query") &&
+                         start(run, &run->servers, 1, reader_main, "reader") &&
+                         start(run, &run->servers, 1, run_loop_main, "loop") &&
+                         start(run, &run->sleepers, 1, run_space_main, "space") &&
+                         start(run, &run->sleepers, scrubs, run_scrub_main, "scrub");
 
-    run->writer_started = start(run, &run->writer, run_writer_main, "writer");
-    run->applier_started = start(run, &run->applier, run_apply_main, "apply");
-    while (run->workers_count < workers &&
-           start(run, &run->workers[run->workers_count], run_worker_main, "worker"))
-        run->workers_count++;
-    while (run->request_workers_count < workers &&
-           start(run, &run->request_workers[run->request_workers_count],
-                 run_request_worker_main, "asker"))
-        run->request_workers_count++;
-    while (run->query_workers_count < workers &&
-           start(run, &run->query_workers[run->query_workers_count], run_query_worker_main,
-                 "query"))
-        run->query_workers_count++;
-    run->reader_started = start(run, &run->reader, run_reader_main, "reader");
-    run->loop_started = start(run, &run->loop, run_loop_main, "loop");
-    run->spacer_started = start(run, &run->spacer, run_space_main, "space");
-    /* A scrub cannot repair anything without disk space. */
-    run->scrub_started = !run->read_only && start(run, &run->scrub, run_scrub_main, "scrub");
-    return run->writer_started && run->applier_started && run->workers_count == workers &&
-                   run->request_workers_count == workers &&
-                   run->query_workers_count == workers && run->reader_started &&
-                   run->loop_started && run->spacer_started &&
-                   (run->scrub_started || run->read_only)
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    return started ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 enum tally_err run_open(const struct run_config *config, struct run **ret_run,
@@ -644,7 +631,8 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
     (void)pthread_mutex_init(&run->readers_in_use.lock, NULL);
     run->proofs = proof_cache_open();
     (void)pthread_mutex_init(&run->turn, NULL);
-    rest_open(run);
+    (void)pthread_mutex_init(&run->rest.lock, NULL);
+    clock_condition_init(&run->rest.wake);
     run->started_ms = clock_monotonic_ms();
     limit_connections();
     err = sign_init();
@@ -706,37 +694,32 @@ bool run_signal(struct run *run, int signal)
     }
 }
 
-/* ---- stop ------------------------------------------------------------------------------ */
-
-/* Shuts a node down. */
+/* ---- stopping -------------------------------------------------------------------------- */
 
 enum { STOP_S = 3 }; /* time for all threads to finish their work */
 
-/* Stop accepting requests, then stop each thread before those that it posts to. */
+static void join(const struct run_threads *threads)
+{
+    for (size_t i = 0; i < threads->count; i++) pthread_join(threads->items[i], NULL);
+}
+
+/* Stop accepting requests, and end the threads that only post work. The others end when their
+ * queues are closed and empty. */
 static void stop_threads(struct run *run)
 {
     struct queue *const queues[] = {run->works, run->applies, run->writes, run->inbox,
                                     run->bell};
 
     client_net_stop(run->clients);
-    run_rest_end(run);
-    if (run->scrub_started) pthread_join(run->scrub, NULL);
-    if (run->spacer_started) pthread_join(run->spacer, NULL);
+    end_sleeps(run);
+    join(&run->sleepers);
     run_follow_stop(run);
     atomic_store(&run->stopping, true);
     for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_close(run->requests[i]);
     for (size_t i = 0; i < COUNT(queues); i++) {
         if (queues[i] != NULL) queue_close(queues[i]);
     }
-    if (run->loop_started) pthread_join(run->loop, NULL);
-    if (run->writer_started) pthread_join(run->writer, NULL);
-    if (run->applier_started) pthread_join(run->applier, NULL);
-    for (size_t i = 0; i < run->workers_count; i++) pthread_join(run->workers[i], NULL);
-    for (size_t i = 0; i < run->request_workers_count; i++)
-        pthread_join(run->request_workers[i], NULL);
-    for (size_t i = 0; i < run->query_workers_count; i++)
-        pthread_join(run->query_workers[i], NULL);
-    if (run->reader_started) pthread_join(run->reader, NULL);
+    join(&run->servers);
 }
 
 static void drain_queues(struct run *run)
@@ -766,14 +749,8 @@ static void drop_waiting(struct run *run)
 {
     if (run->node == NULL) return;
     node_abandon(run->node, &run->actions);
-    for (size_t i = 0; i < run->actions.count; i++) {
-        const struct node_action *action = &run->actions.items[i];
-
-        run_request_drop(
-            (struct served_request *)(uintptr_t)(action->type == NODE_ANSWER_APPEND
-                                                     ? action->answer_append.handle
-                                                     : action->answer_wait.handle));
-    }
+    for (size_t i = 0; i < run->actions.count; i++)
+        run_request_drop(request_of(&run->actions.items[i]));
 }
 
 static void close_network(struct run *run)
@@ -814,7 +791,8 @@ static void stop_in_time(struct run *run)
     bool bounded;
 
     (void)sem_init(&patience.done, 0, 0);
-    bounded = run->loop_started && pthread_create(&thread, NULL, end_anyway, &patience) == 0;
+    bounded =
+        run->servers.count > 0 && pthread_create(&thread, NULL, end_anyway, &patience) == 0;
     stop_threads(run);
     close_network(run);
     (void)sem_post(&patience.done);

@@ -1,3 +1,10 @@
+/* The replay drives an ordinary ledger with the steps of apply, and compares each leaf that
+ * it derives with the one that was pushed.
+ *
+ * Events wait until their batch is complete (event.c), and the state is flushed or marked
+ * only between batches. A record that a node does not derive from the state, such as a term
+ * or a Void record, is checked as far as its leaf allows. After an error `fault` names the
+ * record. */
 #include "ledger/replay/replay.h"
 
 #include <inttypes.h>
@@ -19,8 +26,9 @@
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 #include "ledger/state_tree/update.h"
+#include "store/store_overlay.h"
 
-/* ---- void ------------------------------------------------------------------------------ */
+/* ---- Void records ---------------------------------------------------------------------- */
 
 /* Checks Void records, which contain only the first 64 bytes of the event. An event starts with
  * its schema (08 01) and its ledger id (12 20 and 32 bytes), which is enough to check some void
@@ -42,9 +50,9 @@ static bool head_ledger(struct bytes head, const uint8_t **ret_ledger_id)
     return true;
 }
 
-/* void.c: check that a Void record is plausible, as far as its leaf shows. */
-static enum tally_err replay_void(struct ledger_replay *replay, const struct replay_item *item,
-                                  struct tally_diag *diag)
+/* Check that a Void record is plausible, as far as its leaf shows. */
+static enum tally_err check_void(struct ledger_replay *replay, const struct replay_item *item,
+                                 struct tally_diag *diag)
 {
     const struct tally_hash *own = &replay->ledger->govern.ledger_id;
     const uint8_t reason = item->record.void_.reason;
@@ -69,8 +77,10 @@ static enum tally_err replay_void(struct ledger_replay *replay, const struct rep
     return TALLY_OK;
 }
 
-enum tally_err replay_void_run(struct ledger_replay *replay, const struct replay_item *item,
-                               struct tally_diag *diag)
+/* Call this before each record, and with NULL at the end. If a run of Void records ends here,
+ * it checks that the run contained the evidence for its reason. */
+static enum tally_err end_void_run(struct ledger_replay *replay, const struct replay_item *item,
+                                   struct tally_diag *diag)
 {
     struct replay_void_run *run = &replay->voids;
     const bool needs = run->reason == REASON_SIGNERS || run->reason == REASON_LEDGER;
@@ -91,7 +101,7 @@ enum tally_err replay_void_run(struct ledger_replay *replay, const struct replay
                                      : "an event of this ledger with the wrong signers");
 }
 
-/* ---- replay ---------------------------------------------------------------------------- */
+/* ---- opening and queries --------------------------------------------------------------- */
 
 enum tally_err replay_decode(struct bytes leaf, uint64_t index, struct arena *arena,
                              struct replay_item *ret_item, struct tally_diag *diag)
@@ -122,7 +132,7 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
 enum tally_err replay_open(const struct replay_sink *sink, struct ledger_replay **ret_replay)
 {
     struct store *store = NULL;
-    const enum tally_err err = store_mem_open(&store);
+    const enum tally_err err = store_overlay_open(NULL, &store);
 
     return err == TALLY_OK ? replay_open_on(sink, store, ret_replay) : err;
 }
@@ -202,8 +212,6 @@ void replay_root(const struct ledger_replay *replay, struct tally_hash *ret_root
 
 enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *diag)
 {
-    const struct store_hard_state hard_state = {.commit = 1};
-    const struct store_append sync = {.hard_state = &hard_state};
     enum tally_err err = ledger_state_tree_follow(replay->ledger, diag);
 
     if (err == TALLY_OK)
@@ -211,10 +219,10 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
                                                : ledger_write_now(replay->ledger, diag);
     arena_reset(replay->ledger->results, 0);
     replay->flushed = replay->ledger->applied.size;
-    return err == TALLY_OK ? store_append(replay->store, &sync, diag) : err;
+    return err;
 }
 
-/* ---- genesis ---- */
+/* ---- genesis --------------------------------------------------------------------------- */
 
 static enum tally_err push_genesis(struct ledger_replay *replay, const struct replay_item *item,
                                    struct tally_diag *diag)
@@ -247,9 +255,9 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     return replay_pass_mark(replay, diag);
 }
 
-/* ---- records other than events ---- */
+/* ---- records other than events --------------------------------------------------------- */
 
-static enum tally_err differs(struct tally_diag *diag, const char *expected)
+static enum tally_err should_be(struct tally_diag *diag, const char *expected)
 {
     return fail(diag, TALLY_E_MISMATCH, "the record should be %s", expected);
 }
@@ -283,8 +291,8 @@ static enum tally_err push_state(struct apply *apply, const struct replay_item *
                    "a StateRoot that covers %" PRIu64 " records, not %" PRIu64,
                    item->record.index, item->record.state.covers);
     if (item->record.state.covers == item->record.index)
-        return differs(apply->diag, "a StateRoot whose contents match the replayed state");
-    return differs(apply->diag, text);
+        return should_be(apply->diag, "a StateRoot whose contents match the replayed state");
+    return should_be(apply->diag, text);
 }
 
 static enum tally_err push_config(struct apply *apply, const struct replay_item *item)
@@ -346,7 +354,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     case RECORD_TICK:
         return ledger_add_record(replay->ledger, &record);
     case RECORD_VOID:
-        err = replay_void(replay, item, diag);
+        err = check_void(replay, item, diag);
         if (err == TALLY_OK) err = check_member(replay, record.void_.leader, diag);
         return err != TALLY_OK ? err : ledger_add_record(replay->ledger, &record);
     case RECORD_EVENT:
@@ -355,7 +363,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     UNREACHABLE("events are pushed as batches");
 }
 
-/* ---- in order ---- */
+/* ---- pushing records ------------------------------------------------------------------- */
 
 static enum tally_err push_next(struct ledger_replay *replay, const struct replay_item *item,
                                 struct tally_diag *diag)
@@ -377,9 +385,9 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
                     replay->pending[0]->record.event.signers[0].batch_size,
                     replay->pending[0]->record.index);
     if (replay->after_recovery != 0 && item->record.kind != replay->after_recovery)
-        return differs(diag, "the Config or the StateRoot that completes the recovery");
+        return should_be(diag, "the Config or the StateRoot that completes the recovery");
     replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
-    err = replay_void_run(replay, item, diag);
+    err = end_void_run(replay, item, diag);
     if (err == TALLY_OK && replay->pending_count == 0 && replay->observer.before != NULL)
         err = replay->observer.before(replay->observer.context, item->record.time_ms);
     if (err != TALLY_OK) return err;
@@ -408,19 +416,15 @@ enum tally_err replay_push(struct ledger_replay *replay, const struct replay_ite
 enum tally_err replay_end(struct ledger_replay *replay, struct tally_diag *diag)
 {
     const uint64_t size = replay_size(replay) + replay->pending_count;
-    enum tally_err err;
 
     replay->fault = size == 0 ? 0 : size - 1;
     if (size == 0 || replay->last != RECORD_STATE)
         return fail(diag, TALLY_E_MISMATCH,
                     "the last record of a checkpoint should be a StateRoot");
-    err = replay_void_run(replay, NULL, diag);
-    return err;
+    return end_void_run(replay, NULL, diag);
 }
 
-/* ---- prove ----------------------------------------------------------------------------- */
-
-/* Reports and proves how many records are about a subject, and which. */
+/* ---- proofs about the state ------------------------------------------------------------ */
 
 enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
@@ -442,9 +446,9 @@ static bool has_tree(const struct ledger_replay *replay)
                                           : replay->ledger->mapped;
 }
 
-static enum tally_err prove(const struct ledger_replay *replay,
-                            const struct status_notes *notes, struct arena *arena,
-                            struct proof_extra *ret_extra, struct tally_diag *diag)
+static enum tally_err prove_notes(const struct ledger_replay *replay,
+                                  const struct status_notes *notes, struct arena *arena,
+                                  struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct replay_origin *origin = &replay->origin;
     const struct ledger_replay *owner = replay->kind == REPLAY_PRIVATE
@@ -485,7 +489,7 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
         err = subject_state_find(&entries, subjects[i], strlen(subjects[i]), &found,
                                  &subject_state);
     }
-    return err == TALLY_OK ? prove(replay, notes, arena, ret_extra, diag) : err;
+    return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }
 
 static bool note_found(void *found, struct bytes key, struct bytes value)
@@ -536,5 +540,5 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
         now.model = NULL;
         err = status_find(&entries, &now, &answer);
     }
-    return err == TALLY_OK ? prove(replay, notes, arena, ret_extra, diag) : err;
+    return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }

@@ -1,3 +1,9 @@
+/* A read tries the filter of event ids, the cache, the pending puts and then the store.
+ * Invariants:
+ * - Each key has at most one pending put, which an open-addressed table finds.
+ * - A write goes through the cache, so a cached value is always current.
+ * - Subject states live only in their own cache until a flush encodes them.
+ * - After a flush nothing is pending, and the store has every value. */
 #include "ledger/storage/state.h"
 
 #include <stddef.h>
@@ -7,6 +13,7 @@
 #include <tally/err.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -14,7 +21,26 @@
 #include "ledger/storage/answer_reads.h"
 #include "store/store.h"
 
-/* ---- recent ids ------------------------------------------------------------------------ */
+/* ---- the filter of event ids ----------------------------------------------------------- */
+
+/* A filter that recognises most new event ids without reading the store.
+ *
+ * Ids start with their creation time, but an actor's clients can submit them out of order. The
+ * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix
+ * of all older ones. An id with a larger prefix and an unknown hash has never been used. An id
+ * from the far future makes the filter ineffective, but not incorrect. */
+
+enum { RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 300 false positives */
+
+/* Initialise it with zeros, then set `older`. */
+struct recent_ids {
+    uint64_t older; /* the largest prefix of any id that is not in `halves` */
+    uint64_t count;
+    struct {
+        uint64_t largest;
+        uint64_t bits[RECENT_IDS_WORDS];
+    } halves[2]; /* of up to RECENT_IDS each, filled in turn */
+};
 
 /* The three bits of an id are in one word, so that a lookup reads one word of each half. */
 static uint64_t bits_of(uint64_t hash)
@@ -46,15 +72,10 @@ static bool recent_ids_new(const struct recent_ids *ids, uint64_t beginning, uin
            (ids->halves[1].bits[word] & bits) != bits;
 }
 
-/* ---- subject cache --------------------------------------------------------------------- */
+/* ---- the cache of subject states ------------------------------------------------------- */
 
-/* A cache of decoded subject states and their record lists for apply.
- *
- * Each event is added to about five lists, and most events share the same ones. Those are
- * therefore modified in place and encoded once per flush. Only state.c calls this
- * module, on the thread that owns the state. */
-
-struct subject_cache;
+/* Each event is added to about five lists, and most events share the same ones. Those are
+ * therefore modified in place and encoded once per flush. */
 
 enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
 
@@ -76,29 +97,10 @@ struct subject_cache {
     struct entry *buckets[BUCKETS];
 };
 
-static enum tally_err subject_cache_open(struct subject_cache **ret_cache)
-{
-    struct subject_cache *subject_cache = calloc(1, sizeof *subject_cache);
-
-    if (subject_cache == NULL || arena_open(0, &subject_cache->arena) != TALLY_OK) {
-        free(subject_cache);
-        return TALLY_E_NO_MEMORY;
-    }
-    *ret_cache = subject_cache;
-    return TALLY_OK;
-}
-
-/* NULL is accepted */
-static void subject_cache_close(struct subject_cache *subject_cache)
-{
-    if (subject_cache == NULL) return;
-    arena_close(subject_cache->arena);
-    free(subject_cache);
-}
-
 /* Read a subject state from the store; a missing one is all zeros. */
-static enum tally_err load(struct store *store, struct bytes key,
-                           struct state_subject *ret_subject_state, struct tally_diag *diag)
+static enum tally_err read_subject(struct store *store, struct bytes key,
+                                   struct state_subject *ret_subject_state,
+                                   struct tally_diag *diag)
 {
     struct store_value value;
     enum tally_err err = store_get(store, STORE_STATE, key, &value, diag);
@@ -130,7 +132,7 @@ static enum tally_err subject_cache_find(struct subject_cache *subject_cache,
     if (entry == NULL) {
         entry = arena_alloc(subject_cache->arena, sizeof *entry + key.size);
         if (entry == NULL) return TALLY_E_NO_MEMORY;
-        err = load(store, key, &entry->state, diag);
+        err = read_subject(store, key, &entry->state, diag);
         if (err != TALLY_OK) return err;
         entry->changed = entry->told = false;
         entry->hash = hash;
@@ -144,49 +146,12 @@ static enum tally_err subject_cache_find(struct subject_cache *subject_cache,
     return TALLY_OK;
 }
 
-static void subject_cache_changed(struct subject_cache *subject_cache,
-                                  struct state_subject *subject_state, bool told)
+static void visit_entry(const struct entry *entry, state_visit *visit, void *context)
 {
-    struct entry *entry =
-        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
+    uint8_t value[SUBJECT_STATE_SIZE_MAX];
 
-    subject_state->found = true;
-    if (told && !entry->told) {
-        entry->told = true;
-        entry->next_told = subject_cache->told;
-        subject_cache->told = entry;
-    }
-    if (entry->changed) return;
-    entry->changed = true;
-    entry->next_changed = subject_cache->changed;
-    subject_cache->changed = entry;
-}
-
-/* Like state_written(), for subject states that changed with `told` set. */
-static void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit,
-                               void *context)
-{
-    for (struct entry *entry = subject_cache->told; entry != NULL; entry = entry->next_told) {
-        uint8_t value[SUBJECT_STATE_SIZE_MAX];
-
-        visit(context, bytes_of(entry->key, entry->key_size),
-              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
-        entry->told = false;
-    }
-    subject_cache->told = NULL;
-}
-
-/* Visit each subject state that changed since the last flush. */
-static void subject_cache_pending(const struct subject_cache *subject_cache, state_visit *visit,
-                                  void *context)
-{
-    for (const struct entry *entry = subject_cache->changed; entry != NULL;
-         entry = entry->next_changed) {
-        uint8_t value[SUBJECT_STATE_SIZE_MAX];
-
-        visit(context, bytes_of(entry->key, entry->key_size),
-              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
-    }
+    visit(context, bytes_of(entry->key, entry->key_size),
+          bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
 }
 
 /* Write the changed subject states with state_add(). Errors: TALLY_E_NO_MEMORY. */
@@ -219,7 +184,7 @@ static void subject_cache_flushed(struct subject_cache *subject_cache)
     subject_cache->count = 0;
 }
 
-/* ---- state ----------------------------------------------------------------------------- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 enum {
     CACHE_SLOTS = 4096,    /* 2 MiB */
@@ -254,7 +219,7 @@ struct ledger_state {
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
     size_t written_count, written_capacity;
     struct cached *cache;
-    struct subject_cache *subject_cache;
+    struct subject_cache subjects;
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
     void *observer;
@@ -273,7 +238,7 @@ static uint64_t id_beginning(struct bytes key)
     return bytes_get_u64(&reader);
 }
 
-static bool take_largest_id(void *context, struct bytes key, struct bytes value)
+static bool note_largest_id(void *context, struct bytes key, struct bytes value)
 {
     (void)value;
     ((struct recent_ids *)context)->older = id_beginning(key);
@@ -318,7 +283,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
         answer_reads_open(&state->answer_reads) != TALLY_OK ||
-        subject_cache_open(&state->subject_cache) != TALLY_OK) {
+        arena_open(0, &state->subjects.arena) != TALLY_OK) {
         state_close(state);
         return TALLY_E_NO_MEMORY;
     }
@@ -334,7 +299,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
 void state_filter_ids(struct ledger_state *state)
 {
     state->ids.older = 0;
-    if (store_scan_back(state->store, STORE_STATE, bytes_of("i", 1), take_largest_id,
+    if (store_scan_back(state->store, STORE_STATE, bytes_of("i", 1), note_largest_id,
                         &state->ids, NULL) != TALLY_OK)
         state->ids.older = UINT64_MAX; /* later lookups report the damage */
 }
@@ -360,7 +325,7 @@ struct answer_reads *state_answer_reads(const struct ledger_state *state)
     return state->answer_reads;
 }
 
-static bool dropped(const struct ledger_state *state, enum store_family family)
+static bool is_discarded(const struct ledger_state *state, enum store_family family)
 {
     return state->decisions_only && family != STORE_STATE && family != STORE_META;
 }
@@ -369,7 +334,7 @@ void state_close(struct ledger_state *state)
 {
     if (state == NULL) return;
     arena_close(state->arena);
-    subject_cache_close(state->subject_cache);
+    arena_close(state->subjects.arena);
     answer_reads_close(state->answer_reads);
     free(state->puts);
     free(state->slots);
@@ -378,7 +343,7 @@ void state_close(struct ledger_state *state)
     free(state);
 }
 
-/* ---- the cache ---- */
+/* ---- the cache of values --------------------------------------------------------------- */
 
 /* Event ids are looked up once, tree nodes and lists not at all. */
 static bool cacheable(enum store_family family, struct bytes key)
@@ -429,7 +394,7 @@ static void cache_absent(struct ledger_state *state, uint64_t hash, struct bytes
     if (cache_slot(state, hash)->key_size > 0) cache_slot(state, hash)->value_size = ABSENT;
 }
 
-/* ---- pending puts ---- */
+/* ---- pending puts ---------------------------------------------------------------------- */
 
 static struct store_put *put_in(const struct ledger_state *state, const struct slot *slot)
 {
@@ -437,8 +402,8 @@ static struct store_put *put_in(const struct ledger_state *state, const struct s
 }
 
 /* The slot of the key, or the free one where it belongs. */
-static struct slot *find(const struct ledger_state *state, uint64_t hash,
-                         enum store_family family, struct bytes key)
+static struct slot *find_slot(const struct ledger_state *state, uint64_t hash,
+                              enum store_family family, struct bytes key)
 {
     for (size_t at = hash & (state->slots_count - 1);;
          at = (at + 1) & (state->slots_count - 1)) {
@@ -452,7 +417,7 @@ static struct slot *find(const struct ledger_state *state, uint64_t hash,
 }
 
 /* Double the capacity for puts and the number of slots. */
-static enum tally_err grow(struct ledger_state *state)
+static enum tally_err grow_puts(struct ledger_state *state)
 {
     const size_t capacity = state->puts_capacity * 2, count = state->slots_count * 2;
     struct store_put *puts = realloc(state->puts, capacity * sizeof *puts);
@@ -483,8 +448,8 @@ enum tally_err state_add(struct ledger_state *state, enum store_family family, s
     uint8_t *copy;
 
     ASSERT(key.size > 0);
-    if (dropped(state, family)) return TALLY_OK;
-    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
+    if (is_discarded(state, family)) return TALLY_OK;
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
     copy = arena_alloc(state->arena, key.size + value.size);
@@ -503,22 +468,15 @@ enum tally_err state_erase(struct ledger_state *state, enum store_family family,
 {
     const enum tally_err err = state_add(state, family, key, (struct bytes){0});
 
-    ASSERT(family != STORE_STATE && !dropped(state, family));
+    ASSERT(family != STORE_STATE && !is_discarded(state, family));
     if (err == TALLY_OK) state->puts[state->puts_count - 1].erase = true;
     return err;
 }
 
 static enum tally_err note_written(struct ledger_state *state, size_t put)
 {
-    if (state->written_count == state->written_capacity) {
-        const size_t capacity =
-            state->written_capacity == 0 ? PUTS_FIRST : 2 * state->written_capacity;
-        uint32_t *written = realloc(state->written, capacity * sizeof *written);
-
-        if (written == NULL) return TALLY_E_NO_MEMORY;
-        state->written = written;
-        state->written_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(state->written, state->written_capacity, state->written_count + 1))
+        return TALLY_E_NO_MEMORY;
     state->written[state->written_count++] = (uint32_t)put;
     return TALLY_OK;
 }
@@ -530,12 +488,12 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
     struct slot *slot;
     enum tally_err err;
 
-    if (dropped(state, family)) return TALLY_OK;
+    if (is_discarded(state, family)) return TALLY_OK;
     /* Grow first, because growing moves the slots. */
-    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
-    slot = find(state, hash, family, key);
+    slot = find_slot(state, hash, family, key);
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* An event hash is worth caching only once it is looked up. It is written only once, so the
      * value that a lookup caches stays valid. */
@@ -580,7 +538,7 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
     if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
     }
-    slot = find(state, hash, family, key);
+    slot = find_slot(state, hash, family, key);
     if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
     err = store_get(state->store, family, key, &stored, diag);
     /* state_set does not write event hashes through. */
@@ -597,14 +555,26 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
 enum tally_err state_subject(struct ledger_state *state, struct bytes key,
                              struct state_subject **ret_subject_state, struct tally_diag *diag)
 {
-    return subject_cache_find(state->subject_cache, state->store, key,
+    return subject_cache_find(&state->subjects, state->store, key,
                               hash_of(state, STORE_STATE, key), ret_subject_state, diag);
 }
 
 void state_subject_changed(struct ledger_state *state, struct state_subject *subject_state,
                            bool told)
 {
-    subject_cache_changed(state->subject_cache, subject_state, told);
+    struct entry *entry =
+        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
+
+    subject_state->found = true;
+    if (told && !entry->told) {
+        entry->told = true;
+        entry->next_told = state->subjects.told;
+        state->subjects.told = entry;
+    }
+    if (entry->changed) return;
+    entry->changed = true;
+    entry->next_changed = state->subjects.changed;
+    state->subjects.changed = entry;
 }
 
 void state_written(struct ledger_state *state, state_visit *visit, void *context)
@@ -615,7 +585,11 @@ void state_written(struct ledger_state *state, state_visit *visit, void *context
         visit(context, put->key, put->value);
     }
     state->written_count = 0;
-    subject_cache_told(state->subject_cache, visit, context);
+    for (struct entry *entry = state->subjects.told; entry != NULL; entry = entry->next_told) {
+        visit_entry(entry, visit, context);
+        entry->told = false;
+    }
+    state->subjects.told = NULL;
 }
 
 void state_pending(struct ledger_state *state, state_visit *visit, void *context)
@@ -627,7 +601,9 @@ void state_pending(struct ledger_state *state, state_visit *visit, void *context
 
 void state_pending_subjects(struct ledger_state *state, state_visit *visit, void *context)
 {
-    subject_cache_pending(state->subject_cache, visit, context);
+    for (const struct entry *entry = state->subjects.changed; entry != NULL;
+         entry = entry->next_changed)
+        visit_entry(entry, visit, context);
 }
 
 /* Order by family and key, because the store inserts faster next to the previous key. Each key
@@ -642,7 +618,7 @@ static int compare_puts(const void *a, const void *b)
 
 enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 {
-    enum tally_err err = subject_cache_put(state->subject_cache, state);
+    enum tally_err err = subject_cache_put(&state->subjects, state);
 
     if (err != TALLY_OK || state->puts_count == 0) return err;
     qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
@@ -650,7 +626,7 @@ enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
     err = store_put(state->store, state->puts, state->puts_count, diag);
     if (err != TALLY_OK) return err;
     answer_reads_flushed(state->answer_reads);
-    subject_cache_flushed(state->subject_cache);
+    subject_cache_flushed(&state->subjects);
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);
     arena_reset(state->arena, 0);

@@ -1,3 +1,10 @@
+/* Imports a recovered genesis file, and stops a node that a recovery has replaced.
+ *
+ * No leader signed the blocks of such a file. The node therefore verifies the root keys'
+ * proof of every recovery, when it imports the file and again at each start. Every member
+ * has the same blocks from its own copy, and a rebuild takes them from that copy again. A
+ * node halts only on a proof that the root keys in its own log verify, and that is newer
+ * than its own recovery. */
 #include "run/data/recovered.h"
 
 #include <inttypes.h>
@@ -10,108 +17,12 @@
 #include "formats/record/block.h"
 #include "formats/record/genesis.h"
 #include "formats/record/recovered_genesis.h"
-#include "run/jobs/recovery.h"
 #include "run/peers/config_proofs.h"
 #include "run/run_internal.h"
-#include "store/safety_file.h"
-
-/* ---- recover --------------------------------------------------------------------------- */
-
-/* Recreates a lost safety file. Its contents are unknown, so an operator must decide to do
- * this. The database shows how far the log reaches. Only the other members can tell whether it
- * once reached further and what else was cosigned, and the node asks them when it starts. */
-
-/* Add the database's state to the remains of the safety file. */
-static enum tally_err from_log(struct store *store, struct safety_file_data *safety_file,
-                               struct tally_diag *diag)
-{
-    const struct store_hard_state state = job_hard_state(store, &safety_file->log);
-    struct ledger *ledger = NULL;
-    struct block_header header;
-    enum tally_err err = job_header(store, store_last(store), &header, diag);
-
-    if (err == TALLY_OK) err = ledger_open(store, &ledger, diag);
-    if (err != TALLY_OK) return err;
-    safety_file->log = (struct safety_file_log){.term = state.term,
-                                                .vote = state.vote,
-                                                .last_index = header.index,
-                                                .last_term = header.term};
-    block_hash(&header, &safety_file->log.last_hash);
-    if (ledger_boundary(ledger).size > safety_file->signed_size) {
-        safety_file->signed_size = ledger_boundary(ledger).size;
-        safety_file->signed_root = ledger_boundary(ledger).root;
-    }
-    ledger_close(ledger);
-    return TALLY_OK;
-}
-
-static enum tally_err from_database(const char *data, const struct node_keys *keys,
-                                    struct safety_file_data *ret_safety_file,
-                                    struct run_recovered *ret_recovered,
-                                    struct tally_diag *diag)
-{
-    static struct publish_config publish; /* large; one recovery per process */
-    struct ledger_identity identity;
-    struct store *store = NULL;
-    struct arena *arena = NULL;
-    struct safety_file_blocks carried = {0};
-    size_t restored = 0;
-    char path[4096];
-    enum tally_err err = run_path(data, "witness", path, diag);
-
-    if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK)
-        *ret_safety_file = safety_file_remains(path, keys->incarnation, arena, &carried);
-    if (err == TALLY_OK) err = run_path(data, "db", path, diag);
-    if (err == TALLY_OK)
-        err = carried.count > 0 ? store_rocksdb_open(path, &store, diag)
-                                : store_rocksdb_open_read_only(path, &store, diag);
-    if (err == TALLY_OK)
-        err = job_restore(store, &ret_safety_file->log, carried, &restored, diag);
-    if (err == TALLY_OK) err = ledger_read_identity(store, arena, &identity, diag);
-    if (err == TALLY_OK) err = publish_config_load(&identity, keys, 0, &publish, diag);
-    ret_safety_file->ledger_id = publish.ledger_id;
-    ret_safety_file->node_id = publish.self;
-    if (err == TALLY_OK) err = from_log(store, ret_safety_file, diag);
-    if (err == TALLY_OK) {
-        strcpy(ret_recovered->ledger, identity.name);
-        ret_recovered->last_block = ret_safety_file->log.last_index;
-        ret_recovered->signed_size = ret_safety_file->signed_size;
-    }
-    store_close(store);
-    arena_close(arena);
-    return err;
-}
-
-enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered,
-                           struct tally_diag *diag)
-{
-    struct safety_file_data safety_file;
-    struct node_keys keys;
-    unsigned damaged = 0;
-    char path[4096], renamed[4096], key[4096];
-    enum tally_err err = run_path(data, "witness", path, diag);
-
-    if (err == TALLY_OK) err = run_path(data, "witness.damaged", renamed, diag);
-    if (err == TALLY_OK) err = run_path(data, "node.key", key, diag);
-    if (err == TALLY_OK) err = keyfile_node_load(key, &keys, diag);
-    if (err != TALLY_OK) return err;
-    err = run_stopped(data, diag);
-    if (err == TALLY_OK && safety_file_read(path, &safety_file, &damaged, NULL) == TALLY_OK)
-        err = fail(diag, TALLY_E_INVALID,
-                   "safety file %s is intact, so there is nothing to recover", path);
-    if (err == TALLY_OK) err = from_database(data, &keys, &safety_file, ret_recovered, diag);
-    keyfile_node_wipe(&keys);
-    if (err != TALLY_OK) return err;
-    (void)rename(path, renamed); /* it may not exist */
-    return safety_file_create(path, &safety_file, diag);
-}
-
-/* ---- recovered ------------------------------------------------------------------------- */
 
 static const char kept_name[] = "recovered";
 
-/* ---- the identity ---- */
+/* ---- the identity ---------------------------------------------------------------------- */
 
 struct scan {
     struct arena *arena;
@@ -171,7 +82,7 @@ enum tally_err run_recovered_identity(const char *path, struct arena *arena,
                 path);
 }
 
-/* ---- storing the blocks ---- */
+/* ---- storing the blocks ---------------------------------------------------------------- */
 
 static enum tally_err keep_proof(const char *data, uint64_t version, struct bytes proof,
                                  struct tally_diag *diag)
@@ -295,7 +206,7 @@ enum tally_err run_recovered_check(const char *data, struct store *store, uint64
                                                                             : TALLY_E_CORRUPT;
 }
 
-/* ---- a running node ---- */
+/* ---- a running node -------------------------------------------------------------------- */
 
 enum tally_err run_recovered_open(struct run *run, struct tally_diag *diag)
 {
@@ -309,7 +220,8 @@ enum tally_err run_recovered_open(struct run *run, struct tally_diag *diag)
     return err;
 }
 
-static _Noreturn void halt(const struct run *run, const struct recovery *recovery)
+static _Noreturn void halt_as_former_member(const struct run *run,
+                                            const struct recovery *recovery)
 {
     struct tally_diag why = {""};
     char evidence[128];
@@ -366,5 +278,5 @@ void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
         tally_client_result_free(&result->response.append);
     }
     tally_client_close(client);
-    if (replaced) halt(run, &recovery);
+    if (replaced) halt_as_former_member(run, &recovery);
 }

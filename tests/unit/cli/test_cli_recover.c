@@ -13,7 +13,7 @@
 #include "governance/state/serving.h"
 #include "ledger/storage/entries.h"
 #include "run/data/recovered.h"
-#include "run/jobs/recovery.h"
+#include "run/jobs/jobs.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_history.h"
@@ -22,6 +22,7 @@
 #include "support/ledger/random_history.h"
 #include "support/ledger/stage_run.h"
 #include "support/ledger/status_run.h"
+#include "support/store_mem.h"
 
 #define RECOVER "cluster recover --snapshot=log --trust=trust --jobs=1 "
 

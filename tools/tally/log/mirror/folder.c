@@ -1,3 +1,10 @@
+/* Files change in an order that leaves a valid export after a crash at any point: tiles
+ * become durable, then the note that covers them is replaced, and then the partial files of
+ * the previous note are deleted.
+ *
+ * `checkpoint` is never larger than `latest`. A full tile never changes, and a narrower
+ * partial tile is a prefix of a wider one, so readers are served from the files of `latest`
+ * alone. */
 #include "log/mirror/folder.h"
 
 #include <dirent.h>
@@ -13,7 +20,6 @@
 
 #include "base/count.h"
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -21,7 +27,7 @@
 #include "base/text/text.h"
 #include "log/export/exporter.h"
 
-/* ---- path ------------------------------------------------------------------------------ */
+/* ---- paths of tiles -------------------------------------------------------------------- */
 
 /* Reads the digits of an index, whatever separates them. */
 static uint64_t read_digits(const char *from, const char *to)
@@ -65,7 +71,7 @@ static uint64_t tiles_partial_index(int level, uint64_t size)
     return (size >> (level == TILES_BUNDLE ? 0 : level * 8)) / TILES_WIDTH;
 }
 
-/* ---- prune ----------------------------------------------------------------------------- */
+/* ---- deleting partial files ------------------------------------------------------------ */
 
 /* Deletes the partial tiles and bundles that the notes of an export no longer need.
  *
@@ -98,7 +104,9 @@ static void tiles_prune_size(int folder, uint64_t size, uint64_t latest, uint64_
     }
 }
 
-/* `path` is "" or ends in a slash. The size of a path limits the depth. */
+/* Deletes all other partial files, and the temporary files of a killed process. It reads every
+ * directory, and nobody may be writing. `path` is "" or ends in a slash. The size of a path
+ * limits the depth. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static void prune_below(int folder, const char *path, uint64_t latest, uint64_t checkpoint)
 {
@@ -132,14 +140,7 @@ static void prune_below(int folder, const char *path, uint64_t latest, uint64_t 
     (void)closedir(open);
 }
 
-/* Deletes all other partial files, and the temporary files of a killed process. It reads every
- * directory, and nobody may be writing. */
-static void tiles_prune_all(int folder, uint64_t latest, uint64_t checkpoint)
-{
-    prune_below(folder, "", latest, checkpoint);
-}
-
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- the folder ------------------------------------------------------------------------ */
 
 const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
 
@@ -153,11 +154,10 @@ struct tile_folder {
      * while it changes `notes`, and a reader holds `reading` until its file is open. A file is
      * deleted only after the change, so a reader never looks for a deleted file. */
     pthread_mutex_t writing, reading;
-    pthread_cond_t changed;                     /* of `notes`, with `reading` */
     struct export_checkpoint notes[TILE_NOTES]; /* zeroed, or with a note from malloc() */
 };
 
-/* ---- notes ---- */
+/* ---- notes ----------------------------------------------------------------------------- */
 
 static enum tally_err copy_note(struct bytes note, struct export_checkpoint *ret_copy,
                                 struct tally_diag *diag)
@@ -179,8 +179,8 @@ static uint64_t size_of(const struct tile_folder *folder, enum tile_note which)
 
 /* Stores a note, shows it to readers, and deletes the partial files of the previous one. The
  * caller holds `writing`. */
-static enum tally_err replace(struct tile_folder *folder, enum tile_note which,
-                              struct bytes note, struct tally_diag *diag)
+static enum tally_err replace_note(struct tile_folder *folder, enum tile_note which,
+                                   struct bytes note, struct tally_diag *diag)
 {
     const struct export_checkpoint old = folder->notes[which];
     struct export_checkpoint copy;
@@ -195,7 +195,6 @@ static enum tally_err replace(struct tile_folder *folder, enum tile_note which,
     }
     (void)pthread_mutex_lock(&folder->reading);
     folder->notes[which] = copy;
-    (void)pthread_cond_broadcast(&folder->changed);
     (void)pthread_mutex_unlock(&folder->reading);
     tiles_prune_size(folder->fd, old.checkpoint.size, size_of(folder, TILE_LATEST),
                      size_of(folder, TILE_CHECKPOINT));
@@ -209,20 +208,6 @@ uint64_t tile_folder_size(struct tile_folder *folder, enum tile_note which)
     const uint64_t size = size_of(folder, which);
     (void)pthread_mutex_unlock(&folder->reading);
     return size;
-}
-
-uint64_t tile_folder_wait(struct tile_folder *folder, enum tile_note which, uint64_t size,
-                          uint64_t timeout_ms)
-{
-    const struct timespec until = clock_deadline(timeout_ms);
-
-    (void)pthread_mutex_lock(&folder->reading);
-    while (size_of(folder, which) <= size &&
-           pthread_cond_timedwait(&folder->changed, &folder->reading, &until) == 0)
-        continue;
-    const uint64_t now = size_of(folder, which);
-    (void)pthread_mutex_unlock(&folder->reading);
-    return now;
 }
 
 enum tally_err tile_folder_note(struct tile_folder *folder, enum tile_note which,
@@ -239,7 +224,7 @@ enum tally_err tile_folder_note(struct tile_folder *folder, enum tile_note which
                              : export_checkpoint_parse(note, ret_note, NULL);
 }
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 static enum tally_err load_note(struct tile_folder *folder, enum tile_note which,
                                 struct arena *arena, struct tally_diag *diag)
@@ -260,8 +245,8 @@ static enum tally_err load_note(struct tile_folder *folder, enum tile_note which
     return err;
 }
 
-static enum tally_err load(struct tile_folder *folder, struct arena *arena,
-                           struct tally_diag *diag)
+static enum tally_err load_notes(struct tile_folder *folder, struct arena *arena,
+                                 struct tally_diag *diag)
 {
     struct bytes foreign = {0};
     enum tally_err err = load_note(folder, TILE_LATEST, arena, diag);
@@ -272,7 +257,7 @@ static enum tally_err load(struct tile_folder *folder, struct arena *arena,
         err = fail(diag, TALLY_E_IO, "cannot sync directory '%s' to disk: %s",
                    folder->directory, strerror(errno));
     if (err == TALLY_OK && size_of(folder, TILE_CHECKPOINT) > size_of(folder, TILE_LATEST))
-        err = replace(folder, TILE_LATEST, folder->notes[TILE_CHECKPOINT].note, diag);
+        err = replace_note(folder, TILE_LATEST, folder->notes[TILE_CHECKPOINT].note, diag);
     if (err == TALLY_OK && size_of(folder, TILE_LATEST) == 0 &&
         faccessat(folder->fd, LOST, F_OK, 0) != 0)
         err = export_dir_foreign(folder->directory, arena, &foreign, diag);
@@ -292,12 +277,11 @@ enum tally_err tile_folder_open(const char *directory, struct tile_folder **ret_
     folder->fd = -1;
     (void)pthread_mutex_init(&folder->writing, NULL);
     (void)pthread_mutex_init(&folder->reading, NULL);
-    clock_condition_init(&folder->changed);
     (void)snprintf(folder->directory, sizeof folder->directory, "%s", directory);
     enum tally_err err = export_dir_make(directory, diag);
     if (err == TALLY_OK) err = state_folder_lock(directory, NULL, &folder->fd, diag);
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = load(folder, arena, diag);
+    if (err == TALLY_OK) err = load_notes(folder, arena, diag);
     arena_close(arena);
     if (err != TALLY_OK) {
         tile_folder_close(folder);
@@ -314,7 +298,6 @@ void tile_folder_close(struct tile_folder *folder)
     for (size_t i = 0; i < TILE_NOTES; i++) free((void *)folder->notes[i].note.data);
     (void)pthread_mutex_destroy(&folder->writing);
     (void)pthread_mutex_destroy(&folder->reading);
-    (void)pthread_cond_destroy(&folder->changed);
     free(folder);
 }
 
@@ -323,10 +306,10 @@ const char *tile_folder_directory(const struct tile_folder *folder)
     return folder->directory;
 }
 
-/* ---- reading ---- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 /* Finds the end of the first `width` hashes or entries in a file. */
-static bool measure(int fd, int level, uint32_t width, size_t *ret_size)
+static bool measure_prefix(int fd, int level, uint32_t width, size_t *ret_size)
 {
     struct stat status;
     size_t size = level == TILES_BUNDLE ? 0 : (size_t)width * TALLY_HASH_BYTES;
@@ -360,7 +343,7 @@ enum tally_err tile_folder_file(struct tile_folder *folder, int level, uint64_t 
         tally_diag_set(diag, "cannot open %s: %s", path, strerror(error));
         return error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO;
     }
-    if (!measure(fd, level, width, ret_size)) {
+    if (!measure_prefix(fd, level, width, ret_size)) {
         (void)close(fd);
         return fail(diag, TALLY_E_CORRUPT, "%s is truncated or cannot be read", path);
     }
@@ -388,12 +371,12 @@ enum tally_err tile_folder_read(struct tile_folder *folder, int level, uint64_t 
     return err;
 }
 
-/* ---- writing ---- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 enum tally_err tile_folder_tidy(struct tile_folder *folder, struct tally_diag *diag)
 {
     (void)pthread_mutex_lock(&folder->writing);
-    tiles_prune_all(folder->fd, size_of(folder, TILE_LATEST), size_of(folder, TILE_CHECKPOINT));
+    prune_below(folder->fd, "", size_of(folder, TILE_LATEST), size_of(folder, TILE_CHECKPOINT));
     (void)pthread_mutex_unlock(&folder->writing);
     /* A directory may exist without being durable. */
     const enum tally_err err = export_dir_sync(folder->directory, diag);
@@ -421,7 +404,7 @@ enum tally_err tile_folder_update(struct tile_folder *folder, struct source *sou
     }
     if (err != TALLY_OK) return err;
     (void)pthread_mutex_lock(&folder->writing);
-    err = replace(folder, TILE_LATEST, source->checkpoint.note, diag);
+    err = replace_note(folder, TILE_LATEST, source->checkpoint.note, diag);
     (void)pthread_mutex_unlock(&folder->writing);
     return err;
 }
@@ -469,7 +452,7 @@ enum tally_err tile_folder_publish(struct tile_folder *folder, struct bytes note
                  (unsigned long long)size, (unsigned long long)size_of(folder, TILE_CHECKPOINT),
                  (unsigned long long)size_of(folder, TILE_LATEST));
     if (err == TALLY_OK) err = write_partials(folder, size, diag);
-    if (err == TALLY_OK) err = replace(folder, TILE_CHECKPOINT, note, diag);
+    if (err == TALLY_OK) err = replace_note(folder, TILE_CHECKPOINT, note, diag);
     (void)pthread_mutex_unlock(&folder->writing);
     return err;
 }

@@ -55,9 +55,6 @@ TALLY_NODISCARD enum tally_err tile_folder_set_aside(struct tile_folder *folder,
 
 /* Returns the tree size of a note, or 0 if there is none yet. */
 uint64_t tile_folder_size(struct tile_folder *folder, enum tile_note which);
-/* Likewise, but first waits until it exceeds `size`, for at most `timeout_ms`. */
-uint64_t tile_folder_wait(struct tile_folder *folder, enum tile_note which, uint64_t size,
-                          uint64_t timeout_ms);
 /* Copies a note into the arena. Errors: TALLY_E_NOT_FOUND (none yet), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err tile_folder_note(struct tile_folder *folder,
                                                 enum tile_note which, struct arena *arena,
@@ -76,7 +73,7 @@ TALLY_NODISCARD enum tally_err tile_folder_read(struct tile_folder *folder, int 
                                                 uint8_t **ret_data, size_t *ret_size,
                                                 struct tally_diag *diag);
 
-/* ---- path ------------------------------------------------------------------------------ */
+/* ---- paths of tiles -------------------------------------------------------------------- */
 
 /* Parses the paths of tiles, which come from requests and directories. Thread-safe. */
 
