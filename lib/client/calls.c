@@ -1,4 +1,9 @@
-/* The calls of tally/client.h, one for each kind of request. */
+/* The calls of tally/client.h, tally/eligibility.h and tally/effects.h, one for each kind of
+ * request. client.c sends the requests and retries them.
+ *
+ * A public result is a member of the union in a struct result, so one function frees them all.
+ * A node refuses a request with a field that it does not know as TALLY_E_MALFORMED. A call then
+ * asks what an older node can answer, unless that could turn a no into a yes. */
 #include <stddef.h>
 #include <string.h>
 #include <tally/client.h>
@@ -9,16 +14,14 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/members.h"
+#include "client/older/eligibility.h"
 #include "client/perform.h"
 #include "client/rpc/rpc.h"
-#include "client/rpc/rpc_answer.h"
 #include "crypto/keys/signer.h"
 #include "crypto/pubkey.h"
 #include "governance/eligibility/mismatch.h"
 
-/* ---- result ---------------------------------------------------------------------------- */
-
-/* Allocates and frees the results of calls. */
+/* ---- results ---- */
 
 enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
                                  struct tally_diag *diag)
@@ -54,23 +57,27 @@ void tally_client_result_free(const void *public_result)
     client_result_free((struct result *)(uintptr_t)((const char *)public_result - AT));
 }
 
-/* ---- eligibility ----------------------------------------------------------------------- */
+/* Performs a request, and stores the address of its public result in the caller's pointer. */
+static enum tally_err call(struct tally_client *client, const struct rpc_request *request,
+                           uint32_t wait_ms, void *ret_pointer, struct tally_diag *diag)
+{
+    struct result *result = NULL;
+    const enum tally_err err = client_perform(client, request, wait_ms, &result, diag);
 
-/* The calls of tally/eligibility.h.
- *
- * A node refuses a request with a field that it does not know as TALLY_E_MALFORMED. These calls
- * then ask an older node what it can answer, unless that could turn a no into a yes. */
+    if (err != TALLY_OK) return err;
+    const void *body = &result->response.append;
+
+    memcpy(ret_pointer, &body, sizeof body);
+    return TALLY_OK;
+}
+
+/* ---- eligibility answers ---- */
 
 static enum tally_err node_too_old(struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_LEVEL,
                 "the node's version of tallyd does not support this request; upgrade "
                 "tallyd on every node");
-}
-
-static void discard(struct result *result)
-{
-    tally_client_result_free(&result->response.append);
 }
 
 enum tally_err client_answer_cosigned(struct tally_client *client,
@@ -97,7 +104,7 @@ enum tally_err client_answer_cosigned(struct tally_client *client,
     }
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? node_too_old(diag) : err;
     if (needs_new_node && result->response.answer.as_of_ms == 0) {
-        discard(result);
+        client_result_free(result);
         return node_too_old(diag);
     }
     *ret_answer = &result->response.answer;
@@ -124,77 +131,6 @@ enum tally_err tally_client_answer(struct tally_client *client,
 
 /* ---- serving artifacts ---- */
 
-static enum tally_err answer_of_live(const struct tally_live_endpoint *from, uint64_t size,
-                                     struct arena *arena, struct tally_serving *to)
-{
-    struct tally_answer *answer = arena_alloc(arena, sizeof *answer);
-    struct tally_check_result check = {.answer = from->answer,
-                                       .why = from->why,
-                                       .warning = from->warning,
-                                       .environment = from->environment,
-                                       .version = from->version,
-                                       .size = size};
-
-    memcpy(check.manifest_root, from->manifest_root, sizeof check.manifest_root);
-    to->answer = answer;
-    return answer == NULL ? TALLY_E_NO_MEMORY : rpc_answer_of_check(&check, arena, answer);
-}
-
-/* Converts the response to a live query into the equivalent page of serving artifacts. */
-static enum tally_err serving_of_live(const struct tally_serving_query *query,
-                                      struct result *result)
-{
-    const struct tally_live_result live = result->response.live;
-    const bool one_endpoint = query->endpoint != NULL && query->endpoint[0] != '\0';
-    struct tally_serving *items =
-        arena_zalloc(result->arena, 2 * live.endpoints_count, sizeof *items);
-    enum tally_err err = items == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-    size_t count = 0;
-
-    for (size_t i = 0; i < live.endpoints_count && err == TALLY_OK; i++) {
-        const struct tally_live_endpoint *from = &live.endpoints[i];
-        struct tally_serving item = {.subject = from->endpoint,
-                                     .name = from->deployment,
-                                     .environment = from->environment,
-                                     .version = from->version};
-
-        memcpy(item.manifest_root, from->manifest_root, sizeof item.manifest_root);
-        if (!query->without_answers)
-            err = answer_of_live(from, live.size, result->arena, &item);
-        if (from->version[0] != '\0') items[count++] = item;
-        if (!one_endpoint || !query->without_answers || from->next_deployment[0] == '\0')
-            continue;
-        item.how = TALLY_SERVING_ROLLOUT;
-        item.name = from->next_deployment;
-        item.version = "";
-        memcpy(item.manifest_root, from->next_root, sizeof item.manifest_root);
-        items[count++] = item;
-    }
-    result->response.serving =
-        (struct tally_serving_result){items, count, live.next, live.size, .partial = true};
-    return err;
-}
-
-static enum tally_err ask_live(struct tally_client *client,
-                               const struct tally_serving_query *query,
-                               struct result **ret_result, struct tally_diag *diag)
-{
-    const struct rpc_request request = {
-        .kind = RPC_LIVE,
-        .live = {query->environment, query->after, query->endpoint, query->weights}};
-    enum tally_err err;
-
-    /* An older node can continue only after a whole endpoint; other positions have a space. */
-    if (query->strict || query->next_level ||
-        (query->after != NULL && strchr(query->after, ' ') != NULL))
-        return TALLY_E_MALFORMED;
-    err = client_perform(client, &request, 0, ret_result, diag);
-    if (err != TALLY_OK) return err;
-    err = serving_of_live(query, *ret_result);
-    if (err != TALLY_OK) discard(*ret_result);
-    return err;
-}
-
 static bool has_answers(const struct tally_serving_query *query,
                         const struct tally_serving_result *result)
 {
@@ -214,10 +150,10 @@ enum tally_err tally_client_serving(struct tally_client *client,
     struct result *result = NULL;
     enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_E_MALFORMED) err = ask_live(client, query, &result, diag);
+    if (err == TALLY_E_MALFORMED) err = older_serving(client, query, &result, diag);
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? node_too_old(diag) : err;
     if (!has_answers(query, &result->response.serving)) {
-        discard(result);
+        client_result_free(result);
         return fail(diag, TALLY_E_MALFORMED,
                     "the node's response lists an artifact without its eligibility answer");
     }
@@ -232,32 +168,19 @@ const char *tally_serving_how_name(enum tally_serving_how how)
     return (size_t)how < COUNT(names) ? names[how] : "unknown";
 }
 
-/* ---- calls ----------------------------------------------------------------------------- */
+/* ---- appends, reads and transfers ---- */
 
 enum tally_err tally_client_append(struct tally_client *client, const uint8_t *batch,
                                    size_t batch_size, enum tally_ack ack,
                                    const struct tally_append_result **ret_result,
                                    struct tally_diag *diag)
 {
-    struct result *result = NULL;
-
     const struct rpc_request request = {.kind = RPC_APPEND,
                                         .append = {.batch = bytes_of(batch, batch_size),
                                                    .ack = ack,
                                                    .timeout_ms = client_attempt_ms(client)}};
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
-    if (err == TALLY_OK) *ret_result = &result->response.append;
-    return err;
-}
 
-static enum tally_err get(struct tally_client *client, const struct rpc_request *request,
-                          const struct tally_get_result **ret_result, struct tally_diag *diag)
-{
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, request, 0, &result, diag);
-
-    if (err == TALLY_OK) *ret_result = &result->response.get;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_get(struct tally_client *client, uint64_t index,
@@ -266,7 +189,7 @@ enum tally_err tally_client_get(struct tally_client *client, uint64_t index,
 {
     const struct rpc_request request = {.kind = RPC_GET, .get = {.index = index}};
 
-    return get(client, &request, ret_result, diag);
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_get_event(struct tally_client *client, const uint8_t event_hash[32],
@@ -276,7 +199,7 @@ enum tally_err tally_client_get_event(struct tally_client *client, const uint8_t
     struct rpc_request request = {.kind = RPC_GET, .get = {.by_hash = true}};
 
     memcpy(request.get.event_hash, event_hash, sizeof request.get.event_hash);
-    return get(client, &request, ret_result, diag);
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_log(struct tally_client *client,
@@ -285,11 +208,8 @@ enum tally_err tally_client_log(struct tally_client *client,
                                 struct tally_diag *diag)
 {
     const struct rpc_request request = {.kind = RPC_LOG, .log = *query};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, query->wait_ms, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.log;
-    return err;
+    return call(client, &request, query->wait_ms, ret_result, diag);
 }
 
 enum tally_err tally_client_prove(struct tally_client *client, uint64_t index,
@@ -310,11 +230,8 @@ enum tally_err tally_client_prove_many(struct tally_client *client,
 {
     const struct rpc_request request = {
         .kind = RPC_PROVE, .fresh = query->since > 0 || query->count > 0, .prove = *query};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, query->wait_ms, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.prove;
-    return err;
+    return call(client, &request, query->wait_ms, ret_result, diag);
 }
 
 enum tally_err tally_client_status(struct tally_client *client,
@@ -322,11 +239,8 @@ enum tally_err tally_client_status(struct tally_client *client,
                                    struct tally_diag *diag)
 {
     const struct rpc_request request = {.kind = RPC_STATUS};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.status;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_key(struct tally_client *client, const uint8_t key_id[32],
@@ -334,12 +248,9 @@ enum tally_err tally_client_key(struct tally_client *client, const uint8_t key_i
                                 struct tally_diag *diag)
 {
     struct rpc_request request = {.kind = RPC_KEY};
-    struct result *result = NULL;
 
     memcpy(request.key_id, key_id, sizeof request.key_id);
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
-    if (err == TALLY_OK) *ret_result = &result->response.key;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 static enum tally_err ask_subject(struct tally_client *client, const char *subject, bool proof,
@@ -348,11 +259,8 @@ static enum tally_err ask_subject(struct tally_client *client, const char *subje
 {
     const struct rpc_request request = {
         .kind = RPC_SUBJECT, .fresh = proof, .proof = proof, .subject = subject};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.subject;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_subject(struct tally_client *client, const char *subject,
@@ -376,11 +284,8 @@ enum tally_err tally_client_check(struct tally_client *client,
 {
     const struct rpc_request request = {
         .kind = RPC_CHECK, .fresh = query->proof, .question.check = *query};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.answer.check;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_live(struct tally_client *client,
@@ -389,11 +294,8 @@ enum tally_err tally_client_live(struct tally_client *client,
                                  struct tally_diag *diag)
 {
     const struct rpc_request request = {.kind = RPC_LIVE, .live = *query};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.live;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_approvals(struct tally_client *client,
@@ -402,11 +304,8 @@ enum tally_err tally_client_approvals(struct tally_client *client,
                                       struct tally_diag *diag)
 {
     const struct rpc_request request = {.kind = RPC_APPROVALS, .approvals = *query};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.approvals;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_ask(struct tally_client *client, const uint8_t *event,
@@ -414,11 +313,8 @@ enum tally_err tally_client_ask(struct tally_client *client, const uint8_t *even
                                 struct tally_diag *diag)
 {
     const struct rpc_request request = {.kind = RPC_ASK, .event = bytes_of(event, event_size)};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.ask;
-    return err;
+    return call(client, &request, 0, ret_result, diag);
 }
 
 enum tally_err tally_client_transfer(struct tally_client *client, uint32_t member,
@@ -448,25 +344,23 @@ enum tally_err tally_client_transfer_by(struct tally_client *client, uint32_t me
     if (err == TALLY_OK) err = tally_client_status(client, &status, diag);
     if (err != TALLY_OK) return err;
     request.transfer.time_ms = clock_wall_ms();
+    const size_t size =
+        rpc_transfer_text(status->origin, member, request.transfer.time_ms, text);
+    tally_client_result_free(status);
     if (pubkey_type(pubkey_unwrap(signer->public_key)) != PUBKEY_ED25519)
         return fail(
             diag, TALLY_E_INVALID,
             "a leadership transfer cannot be signed with a P-256 key or a passkey; use an "
             "admin's Ed25519 key");
     memcpy(request.transfer.public_key, signer->public_key, sizeof request.transfer.public_key);
-    const size_t size =
-        rpc_transfer_text(status->origin, member, request.transfer.time_ms, text);
-    tally_client_result_free(status);
     err = signer_sign(signer, bytes_of(text, size), request.transfer.signature, diag);
     if (err != TALLY_OK) return err;
     err = client_perform(client, &request, 0, &result, diag);
-    if (err == TALLY_OK) tally_client_result_free(&result->response.status);
+    if (err == TALLY_OK) client_result_free(result);
     return err;
 }
 
-/* ---- effects --------------------------------------------------------------------------- */
-
-/* The calls of tally/effects.h. */
+/* ---- effects ---- */
 
 enum tally_err tally_client_effects(struct tally_client *client, const uint8_t *event,
                                     size_t event_size,
@@ -475,14 +369,12 @@ enum tally_err tally_client_effects(struct tally_client *client, const uint8_t *
 {
     const struct rpc_request request = {.kind = RPC_EFFECTS,
                                         .event = bytes_of(event, event_size)};
-    struct result *result = NULL;
-    const enum tally_err err = client_perform(client, &request, 0, &result, diag);
+    const enum tally_err err = call(client, &request, 0, ret_result, diag);
 
     /* An older node refuses the request. If the event is malformed, so is the next request. */
-    if (err == TALLY_E_MALFORMED)
-        return tally_client_ask(client, event, event_size, ret_result, diag);
-    if (err == TALLY_OK) *ret_result = &result->response.ask;
-    return err;
+    return err == TALLY_E_MALFORMED
+               ? tally_client_ask(client, event, event_size, ret_result, diag)
+               : err;
 }
 
 const char *tally_effect_kind_name(enum tally_effect_kind kind)

@@ -1,8 +1,8 @@
 /* rpc - Encodes and decodes the requests and responses of the client protocol.
  *
  * The schema is proto/rpc.proto. Clients and nodes both use the plain structs in this header,
- * and never see the generated types. Sizes and counts are checked before memory is allocated
- * for them, and LIMIT_ARENA_* in base/limits.h caps the memory used for decoding.
+ * and never see the generated types. LIMIT_ARENA_* in base/limits.h caps the memory for a
+ * decoded message, and the structs take memory in proportion to that message.
  *
  * Decoded structs borrow from the arena. Encoding returns a buffer that the caller must
  * release. The functions are thread-safe. */
@@ -45,6 +45,7 @@ enum rpc_kind {
     RPC_SERVING,
     RPC_EFFECTS, /* with the members of RPC_ASK */
 };
+enum { RPC_KIND_LAST = RPC_EFFECTS };
 
 /* A request to transfer leadership. An admin's key signs rpc_transfer_text(). */
 struct rpc_transfer {
@@ -157,10 +158,6 @@ TALLY_NODISCARD enum tally_err rpc_response_decode(struct bytes bytes, struct ar
  * at its deadline. */
 struct buffer *rpc_error_encode(enum tally_err code, const char *message,
                                 const char *leader_url);
-
-/* ---- kind ------------------------------------------------------------------------------ */
-
-/* The names of the kinds of requests. Thread-safe. */
 
 /* Return the name of the field of the message Request that has this number (an enum rpc_kind),
  * or "unknown". The text is static. */
