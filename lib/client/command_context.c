@@ -9,7 +9,7 @@
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 
-/* ---- option words ---------------------------------------------------------------------- */
+/* ---- names of options in messages ---- */
 
 /* Returns the size of the option name at `at`, which may be a conversion such as %.64s. */
 static size_t name_size(const char *at)
@@ -67,7 +67,7 @@ const char *option_words(const struct command_context *context, const char *text
     return strlen(to) < OPTION_WORDS_SIZE - 1 ? to : text;
 }
 
-/* ---- command context ------------------------------------------------------------------- */
+/* ---- options and messages ---- */
 
 enum { LINE_SIZE = 1024 };
 

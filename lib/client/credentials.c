@@ -16,7 +16,7 @@
 #include "crypto/secret.h"
 #include "formats/note/trust.h"
 
-/* ---- credentials ----------------------------------------------------------------------- */
+/* ---- the certificate's files ---- */
 
 const char *credentials_variable(const char *name, char ret_value[PATH_MAX])
 {
@@ -63,7 +63,7 @@ bool credentials_renewed(struct credentials *credentials)
     return watched_files_differ(&credentials->file, 1) && credentials->file.seen.st_nlink > 0;
 }
 
-/* ---- expiry notice --------------------------------------------------------------------- */
+/* ---- notices about expiring certificates ---- */
 
 static const struct {
     const char *label, *what, *remedy;

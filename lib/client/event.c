@@ -1,4 +1,7 @@
-/* Implements tally/event.h: builds events from JSON and signs them as a batch. */
+/* Implements tally/event.h: converts public keys and signatures, opens signers, and builds
+ * events from JSON as one batch.
+ *
+ * Nothing here contacts a node. A batch owns one arena with everything that it points to. */
 #include <string.h>
 #include <tally/event.h>
 
@@ -13,9 +16,7 @@
 #include "formats/event/draft.h"
 #include "formats/receipt/receipt.h"
 
-/* ---- public key ------------------------------------------------------------------------ */
-
-/* Implements the functions of tally/event.h that convert public keys and signatures. */
+/* ---- public keys and signatures ---- */
 
 enum tally_err tally_public_key_parse(const void *data, size_t size,
                                       struct tally_public_key *ret_key, struct tally_diag *diag)
@@ -58,7 +59,7 @@ enum tally_err tally_signature_from_der(const void *der, size_t size, uint8_t re
     return p256_signature_from_der(bytes_of(der, size), ret_signature);
 }
 
-/* ---- signers ------------------------------------------------------------------------- */
+/* ---- signers ---- */
 
 enum tally_err tally_signer_open_passphrase(const char *key_file, const void *passphrase,
                                             size_t passphrase_size,
@@ -89,7 +90,7 @@ void tally_signer_close(struct tally_signer *signer)
     key_source_close(signer);
 }
 
-/* ---- batches ------------------------------------------------------------------------- */
+/* ---- batches ---- */
 
 /* The result and its memory. The batch is the first member, so a pointer to it is also a
  * pointer to this struct. */
@@ -125,8 +126,8 @@ static enum tally_err make_events(const char *const *json, size_t count,
     return TALLY_OK;
 }
 
-static enum tally_err tell(const struct batch *batch, struct arena *arena,
-                           struct tally_batch **ret_batch)
+static enum tally_err describe_batch(const struct batch *batch, struct arena *arena,
+                                     struct tally_batch **ret_batch)
 {
     struct made *made = arena_zalloc(arena, 1, sizeof *made);
     struct tally_batch_event *events = arena_zalloc(arena, batch->events_count, sizeof *events);
@@ -184,7 +185,7 @@ static enum tally_err make_batch(const void *trust, size_t trust_size, const cha
         err = sign ? sign_batch(events, (uint32_t)count, signers, fill.signers_count,
                                 fill.ledger_id, arena, &batch, diag)
                    : unsigned_batch(events, (uint32_t)count, arena, &batch, diag);
-    if (err == TALLY_OK) err = tell(&batch, arena, ret_batch);
+    if (err == TALLY_OK) err = describe_batch(&batch, arena, ret_batch);
     receipt_judge_close(judge);
     if (err != TALLY_OK) arena_close(arena);
     return err;

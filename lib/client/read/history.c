@@ -1,3 +1,8 @@
+/* Reads the log of a node in pages, and searches the events that were read.
+ *
+ * A history has only allowed events, in the order of their records, and each is copied into the
+ * arena before its page is freed. It shows what was recorded. Whether something still counts is
+ * a question for the node's rules, and must not be derived from a history. */
 #include "client/read/history.h"
 
 #include <inttypes.h>
@@ -11,41 +16,19 @@
 #include "formats/event/json/event_json.h"
 #include "formats/record/record.h"
 
-/* ---- history --------------------------------------------------------------------------- */
+/* ---- reading and searching ---- */
 
-enum { PAGE = 500, FIRST_CAPACITY = 64 };
+enum { PAGE = 500 };
 
 struct reading {
     struct arena *arena;
     struct history *history;
-    uint32_t capacity;
     history_visit *visit; /* if set, it receives the events instead of `history` */
     void *context;
 };
 
-/* Returns the slot for the next event, growing the array if necessary. */
-static struct history_event *next_slot(struct reading *reading)
-{
-    struct history *history = reading->history;
-
-    if (history->count == reading->capacity) {
-        const uint32_t capacity =
-            reading->capacity == 0 ? FIRST_CAPACITY : 2 * reading->capacity;
-        struct history_event *events =
-            arena_zalloc(reading->arena, capacity, sizeof *history->events);
-
-        if (events == NULL) return NULL;
-        if (history->count > 0)
-            memcpy(events, history->events, history->count * sizeof *events);
-        history->events = events;
-        reading->capacity = capacity;
-    }
-    return &history->events[history->count];
-}
-
-/* Decodes a leaf. Returns TALLY_E_NOT_FOUND unless it is an allowed event. */
-static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena,
-                             struct history_event *ret_event, struct tally_diag *diag)
+enum tally_err history_decode(const struct tally_bytes *leaf, struct arena *arena,
+                              struct history_event *ret_event, struct tally_diag *diag)
 {
     const struct bytes bytes = arena_copy(arena, bytes_of(leaf->data, leaf->size));
     struct record *record = arena_zalloc(arena, 1, sizeof *record);
@@ -61,15 +44,21 @@ static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena
     return record_event(record, arena, &ret_event->event, diag);
 }
 
-static enum tally_err add(struct reading *reading, const struct tally_bytes *leaf,
-                          struct tally_diag *diag)
+static enum tally_err append_event(struct reading *reading, const struct tally_bytes *leaf,
+                                   struct tally_diag *diag)
 {
-    struct history_event *slot = next_slot(reading);
+    struct history *history = reading->history;
+    struct history_event event;
+    const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
 
-    if (slot == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = decode(leaf, reading->arena, slot, diag);
-    if (err == TALLY_OK) reading->history->count++;
-    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    struct history_event *events =
+        arena_grow(reading->arena, history->events, history->count, sizeof event);
+
+    if (events == NULL) return TALLY_E_NO_MEMORY;
+    events[history->count++] = event;
+    history->events = events;
+    return TALLY_OK;
 }
 
 static enum tally_err pass_on(struct reading *reading, const struct tally_bytes *leaf,
@@ -78,7 +67,7 @@ static enum tally_err pass_on(struct reading *reading, const struct tally_bytes 
     struct history_event event;
 
     arena_reset(reading->arena, 0);
-    const enum tally_err err = decode(leaf, reading->arena, &event, diag);
+    const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
     if (err == TALLY_OK) return reading->visit(reading->context, &event);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
@@ -90,36 +79,6 @@ enum tally_err history_read(struct cluster cluster, const char *subject, uint32_
     const struct tally_log_query query = {.subject = subject, .type = type};
 
     return history_query(cluster, &query, arena, ret_history, diag);
-}
-
-static int compare_indexes(const void *a, const void *b)
-{
-    const uint64_t x = ((const struct history_event *)a)->index;
-    const uint64_t y = ((const struct history_event *)b)->index;
-
-    return x < y ? -1 : x > y;
-}
-
-static enum tally_err history_join(struct history *history, const struct history *more,
-                                   struct arena *arena);
-
-enum tally_err history_read_types(struct cluster cluster, const char *subject,
-                                  const enum event_type *types, struct arena *arena,
-                                  struct history *ret_history, struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-
-    *ret_history = (struct history){0};
-    for (; *types != 0 && err == TALLY_OK; types++) {
-        struct history more;
-
-        err = history_read(cluster, subject, *types, arena, &more, diag);
-        if (err == TALLY_OK) err = history_join(ret_history, &more, arena);
-    }
-    if (err == TALLY_OK && ret_history->count > 1)
-        qsort(ret_history->events, ret_history->count, sizeof *ret_history->events,
-              compare_indexes);
-    return err;
 }
 
 static enum tally_err read_pages(struct cluster cluster, struct tally_log_query query,
@@ -135,12 +94,38 @@ static enum tally_err read_pages(struct cluster cluster, struct tally_log_query 
         err = cluster.calls->log(cluster.client, &query, &result, diag);
         if (err != TALLY_OK) break;
         for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
-            err = (reading->visit != NULL ? pass_on : add)(reading, &result->records[i], diag);
+            err = (reading->visit != NULL ? pass_on : append_event)(reading,
+                                                                    &result->records[i], diag);
         is_end = result->next >= result->size || result->next <= query.from ||
                  (query.to != 0 && result->next >= query.to);
         query.from = result->next;
         cluster.calls->free_result(result);
     }
+    return err;
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t x = ((const struct history_event *)a)->index;
+    const uint64_t y = ((const struct history_event *)b)->index;
+
+    return x < y ? -1 : x > y;
+}
+
+enum tally_err history_read_types(struct cluster cluster, const char *subject,
+                                  const enum event_type *types, struct arena *arena,
+                                  struct history *ret_history, struct tally_diag *diag)
+{
+    struct reading reading = {.arena = arena, .history = ret_history};
+    enum tally_err err = TALLY_OK;
+
+    *ret_history = (struct history){0};
+    for (; *types != 0 && err == TALLY_OK; types++)
+        err = read_pages(cluster, (struct tally_log_query){.subject = subject, .type = *types},
+                         &reading, diag);
+    if (err == TALLY_OK && ret_history->count > 1)
+        qsort(ret_history->events, ret_history->count, sizeof *ret_history->events,
+              compare_indexes);
     return err;
 }
 
@@ -185,7 +170,7 @@ enum tally_err history_event(struct cluster cluster, const struct tally_hash *ev
     enum tally_err err = cluster.calls->event(cluster.client, event_hash->bytes, &result, diag);
 
     if (err != TALLY_OK) return err;
-    err = decode(&result->record, arena, ret_event, diag);
+    err = history_decode(&result->record, arena, ret_event, diag);
     cluster.calls->free_result(result);
     return err;
 }
@@ -233,21 +218,6 @@ enum tally_err history_since(struct cluster cluster, uint64_t time_ms, struct ar
     if (err == TALLY_OK && low == count) err = TALLY_E_NOT_FOUND;
     *ret_index = low;
     return err;
-}
-
-/* Append the events of `more` to `history`. Errors: TALLY_E_NO_MEMORY. */
-static enum tally_err history_join(struct history *history, const struct history *more,
-                                   struct arena *arena)
-{
-    const uint32_t count = history->count + more->count;
-    struct history_event *events = arena_zalloc(arena, count, sizeof *events);
-
-    if (events == NULL) return TALLY_E_NO_MEMORY;
-    if (history->count > 0) memcpy(events, history->events, history->count * sizeof *events);
-    if (more->count > 0)
-        memcpy(events + history->count, more->events, more->count * sizeof *events);
-    *history = (struct history){.count = count, .events = events};
-    return TALLY_OK;
 }
 
 const struct history_event *history_find(const struct history *history,
@@ -389,7 +359,7 @@ enum tally_err history_policy_now(struct cluster cluster, struct arena *arena,
     return history_policy(cluster, version, arena, ret_policy, diag);
 }
 
-/* ---- cursor ---------------------------------------------------------------------------- */
+/* ---- following the log across recoveries ---- */
 
 /* The recoveries of a node's log, compared with a cursor. */
 struct survey {

@@ -27,6 +27,12 @@ struct history {
     struct history_event *events; /* sorted by index */
 };
 
+/* Copy a record into the arena and decode it. Errors: TALLY_E_NOT_FOUND (it is not an allowed
+ * event), TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err history_decode(const struct tally_bytes *leaf,
+                                              struct arena *arena,
+                                              struct history_event *ret_event,
+                                              struct tally_diag *diag);
 /* Read the events of `subject` and of all subjects below it (NULL: of the whole ledger) that
  * have this type (0: any type). They are allocated in the arena. Errors: those of the client,
  * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
@@ -110,7 +116,7 @@ TALLY_NODISCARD enum tally_err history_policy_now(struct cluster cluster, struct
                                                   struct history_policy *ret_policy,
                                                   struct tally_diag *diag);
 
-/* ---- cursor ---------------------------------------------------------------------------- */
+/* ---- following the log across recoveries ---- */
 
 /* Reads the log from a position that survives disaster recoveries.
  *

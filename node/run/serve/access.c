@@ -1,3 +1,9 @@
+/* Decides for each request whether its client may make it.
+ *
+ * The rules come from the configuration's files and from the ledger's state. Those in force are
+ * never older than the state from which a response was read: while apply may have changed them,
+ * a worker takes them again before it responds. A node that has not caught up may lack a
+ * restriction, so it serves no records. A state that cannot be read admits nobody. */
 #include "run/serve/access.h"
 
 #include <pthread.h>
@@ -21,7 +27,7 @@
 #include "wire/timer.h"
 #include "wire/tls/config.h"
 
-/* ---- member keys ----------------------------------------------------------------------- */
+/* ---- member keys ---- */
 
 /* The set of TLS keys of all present and former members of the ledger.
  *
@@ -29,12 +35,10 @@
  * missed. A former member does so too, to learn that a recovery has replaced its cluster. The
  * set is read from the log when it is needed. Thread-safe. */
 
-struct store;
-
 struct member_keys {
     pthread_mutex_t lock; /* guards the fields below */
     uint8_t (*keys)[SIGN_PUBLIC_BYTES];
-    size_t count;
+    size_t count, capacity;
     uint64_t next; /* the first record that was not read yet */
 };
 
@@ -57,13 +61,10 @@ static bool contains(const struct member_keys *keys, const uint8_t key[SIGN_PUBL
     return false;
 }
 
-static void add(struct member_keys *keys, const struct ledger_member *member)
+static void add_member(struct member_keys *keys, const struct ledger_member *member)
 {
     if (!sign_key_given(member->tls_key) || contains(keys, member->tls_key)) return;
-    uint8_t(*more)[SIGN_PUBLIC_BYTES] = realloc(keys->keys, (keys->count + 1) * sizeof *more);
-
-    ALLOCATED(more != NULL);
-    keys->keys = more;
+    ALLOCATED(ARRAY_RESERVE(keys->keys, keys->capacity, keys->count + 1));
     memcpy(keys->keys[keys->count++], member->tls_key, SIGN_PUBLIC_BYTES);
 }
 
@@ -72,7 +73,7 @@ static bool add_config(struct member_keys *keys, struct bytes encoded, struct ar
     struct ledger_config config;
 
     if (ledger_config_decode(encoded, arena, &config, NULL) != TALLY_OK) return false;
-    for (uint32_t i = 0; i < config.members_count; i++) add(keys, &config.members[i]);
+    for (uint32_t i = 0; i < config.members_count; i++) add_member(keys, &config.members[i]);
     return true;
 }
 
@@ -92,7 +93,8 @@ static bool add_record(struct member_keys *keys, struct store *store, uint64_t i
     if (event_decode(record.event.event, arena, &event, NULL) != TALLY_OK) return false;
     if (event.type == EVENT_LEDGER_GENESIS)
         return add_config(keys, event.genesis.config, arena);
-    if (event.member_changed->action == MEMBER_ADD) add(keys, &event.member_changed->member);
+    if (event.member_changed->action == MEMBER_ADD)
+        add_member(keys, &event.member_changed->member);
     return true;
 }
 
@@ -133,7 +135,7 @@ static bool member_keys_has(struct member_keys *keys, struct store *store,
     return found;
 }
 
-/* ---- access ---------------------------------------------------------------------------- */
+/* ---- access levels ---- */
 
 enum { RELOAD_MS = 1000, KINDS = 32, KINDS_SIZE = 256 };
 
@@ -361,8 +363,8 @@ static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
     return (atomic_fetch_or(kinds, bit) & bit) == 0;
 }
 
-static void explain(const struct reader *reader, struct reader_verdict verdict,
-                    enum rpc_kind kind, struct tally_diag *diag)
+static void explain_refusal(const struct reader *reader, struct reader_verdict verdict,
+                            enum rpc_kind kind, struct tally_diag *diag)
 {
     if (reader->chain == NULL)
         tally_diag_set(diag, "access refused: this ledger requires a reader certificate; get "
@@ -403,7 +405,7 @@ enum tally_err access_check(struct access *access, const struct client_request *
                 "reader=%s from=\"%s\" request=%s why=\"the certificate %s\"", reader->name,
                 reader->address, rpc_kind_name(kind),
                 verdict.access == READER_NONE ? verdict.why : "has the access level gate");
-    explain(reader, verdict, kind, diag);
+    explain_refusal(reader, verdict, kind, diag);
     return TALLY_E_ACCESS;
 }
 

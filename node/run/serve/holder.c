@@ -1,3 +1,9 @@
+/* Holds checks while their answer is yes.
+ *
+ * The table of held requests knows nothing about a node, so that tests can drive it with their
+ * own clock. Only the holder's thread uses it; workers pass their requests through a queue. A
+ * released request is evaluated again for its response, so a response is never as old as the
+ * yes for which it was held. */
 #include "run/serve/holder.h"
 
 #include <stdlib.h>
@@ -9,7 +15,7 @@
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 
-/* ---- held ------------------------------------------------------------------------------ */
+/* ---- the table of held requests ---- */
 
 struct held_request {
     struct held_request *next;
@@ -127,7 +133,7 @@ void held_clear(struct held *held, void (*release)(void *context, void *request)
     while (held->groups != NULL) (void)release_until(held, &held->groups, UINT64_MAX, release);
 }
 
-/* ---- holder ---------------------------------------------------------------------------- */
+/* ---- the holder's thread ---- */
 
 enum {
     STEP_MS = 10, /* how often to look for applied blocks while requests are held */

@@ -1,7 +1,7 @@
 /* holder - Serves checks with `wait_ms`, which the node holds while their answer is yes.
  *
  * A query worker evaluates such a check after its read round, and passes a yes to the holder's
- * thread, which owns the table of held.h. Held checks occupy neither a worker nor one of the
+ * thread, which owns the table below. Held checks occupy neither a worker nor one of the
  * core's waits. */
 #ifndef SERVE_HOLDER_H
 #define SERVE_HOLDER_H
@@ -29,7 +29,7 @@ void holder_serve(struct holder *holder, struct served_request *request);
  * the holder soon sends its clients to other nodes. Thread-safe. */
 void holder_in_contact(struct holder *holder, uint64_t at_ms);
 
-/* ---- held ------------------------------------------------------------------------------ */
+/* ---- the table of held requests ---- */
 
 /* The table of checks that a node holds while their answer is yes.
  *

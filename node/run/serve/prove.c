@@ -1,4 +1,9 @@
-/* Serves receipts and status proofs. */
+/* Serves receipts and status proofs.
+ *
+ * A proof needs a published checkpoint, so each request has two halves: one that asks the loop
+ * to wait for a suitable checkpoint, and one that builds the response from it. The cache keeps
+ * proofs by the hash of their request. They are all for one checkpoint, and the cache is
+ * bounded in items and in bytes. */
 #include "run/serve/prove.h"
 
 #include <pthread.h>
@@ -11,7 +16,7 @@
 #include "formats/event/level.h"
 #include "run/run_internal.h"
 
-/* ---- proof cache ----------------------------------------------------------------------- */
+/* ---- the cache ---- */
 
 enum {
     ITEMS_MAX = 4096,
@@ -43,7 +48,7 @@ struct proof_cache *proof_cache_open(void)
     return cache;
 }
 
-static void empty(struct proof_cache *cache)
+static void clear_cache(struct proof_cache *cache)
 {
     for (size_t i = 0; i < cache->count; i++) {
         cache->slots[cache->items[i].slot] = 0;
@@ -57,7 +62,7 @@ static void empty(struct proof_cache *cache)
 void proof_cache_close(struct proof_cache *cache)
 {
     if (cache == NULL) return;
-    empty(cache);
+    clear_cache(cache);
     pthread_mutex_destroy(&cache->lock);
     free(cache);
 }
@@ -69,7 +74,7 @@ static bool is_for(const struct proof_cache *cache, struct bytes checkpoint)
 }
 
 /* Returns the request's slot, or the free one that it would take. */
-static uint16_t find(const struct proof_cache *cache, const struct tally_hash *request)
+static uint16_t find_slot(const struct proof_cache *cache, const struct tally_hash *request)
 {
     uint32_t slot = ((uint32_t)request->bytes[0] << 8 | request->bytes[1]) % SLOTS;
 
@@ -87,7 +92,8 @@ struct buffer *proof_cache_get(struct proof_cache *cache, struct bytes checkpoin
 
     hash_sha256(request.data, request.size, &hash);
     pthread_mutex_lock(&cache->lock);
-    const uint16_t number = is_for(cache, checkpoint) ? cache->slots[find(cache, &hash)] : 0;
+    const uint16_t number =
+        is_for(cache, checkpoint) ? cache->slots[find_slot(cache, &hash)] : 0;
 
     if (number != 0 && now_ms < cache->items[number - 1].until_ms)
         answer = buffer_hold(cache->items[number - 1].answer);
@@ -105,11 +111,11 @@ void proof_cache_put(struct proof_cache *cache, struct bytes checkpoint, struct 
     pthread_mutex_lock(&cache->lock);
     if (!is_for(cache, checkpoint) || cache->count == ITEMS_MAX ||
         cache->size + size > SIZE_MAX_TOTAL) {
-        empty(cache);
+        clear_cache(cache);
         cache->checkpoint = buffer_copy(checkpoint);
         ALLOCATED(cache->checkpoint != NULL);
     }
-    const uint16_t slot = find(cache, &hash);
+    const uint16_t slot = find_slot(cache, &hash);
 
     if (cache->slots[slot] == 0) {
         cache->items[cache->count++] = (struct item){hash, buffer_hold(answer), until_ms, slot};
@@ -119,7 +125,7 @@ void proof_cache_put(struct proof_cache *cache, struct bytes checkpoint, struct 
     pthread_mutex_unlock(&cache->lock);
 }
 
-/* ---- prove ----------------------------------------------------------------------------- */
+/* ---- receipts and status proofs ---- */
 
 /* The limit on proof bytes in one answer. The last proof may exceed it by up to
  * LIMIT_PROOF_FILE_SIZE. */

@@ -1,4 +1,12 @@
-/* Serves client requests on the worker threads. */
+/* Serves client requests on the worker threads.
+ *
+ * A struct served_request has one owner at a time. A worker either responds, which frees the
+ * request, or posts it to the event loop, which later returns it to a worker in an action. Each
+ * request gets exactly one response, and access is checked when it arrives, after each wait and
+ * before the response is sent. Workers read only the store, as of the last flush.
+ *
+ * A forwarded append has two ends here: the leader serves it like a client's, and the follower
+ * turns the leader's response into its own. The core tracks it in between. */
 #include "run/serve/serve.h"
 
 #include <stdlib.h>
@@ -9,14 +17,18 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "crypto/hash.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
 
-/* ---- forward --------------------------------------------------------------------------- */
+/* The limit on record bytes in one answer to `log`; the client requests further pages. It is
+ * below the response limit because an answer stays in memory until the client reads it. */
+enum { LOG_SIZE_MAX = 1024 * 1024 };
 
-/* The two ends of a forwarded request: the leader serves it like a client's, and the follower
- * turns the leader's response into its own. node/core/node_forward.c tracks it in between. */
+enum { READ_MS = 5000 }; /* time to obtain a read index and to apply it */
+
+/* ---- responding and waiting ---- */
 
 /* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
 static const char *serve_leader_url(struct run *run, uint32_t leader,
@@ -25,112 +37,6 @@ static const char *serve_leader_url(struct run *run, uint32_t leader,
     if (leader == run->publish.self) return run->config->advertise;
     return run_client_url(run, leader, buffer) ? buffer : NULL;
 }
-
-/* ---- on the leader ---- */
-
-struct origin {
-    struct run *run;
-    uint32_t member;
-    uint64_t id;
-};
-
-/* Runs on any thread. An empty response means that the node is stopping, and the queues may be
- * gone. */
-static void relay(void *context, struct bytes response)
-{
-    struct origin *origin = context;
-    struct buffer *copy = response.size == 0 ? NULL : buffer_copy(response);
-
-    if (copy != NULL) {
-        struct inbox *inbox = run_inbox_new(NODE_RELAY);
-
-        inbox->batch = copy;
-        inbox->event.relay.to = origin->member;
-        inbox->event.relay.id = origin->id;
-        inbox->event.relay.response = copy;
-        run_post(origin->run, inbox);
-    }
-    free(origin);
-}
-
-/* A request that cannot be served is dropped, like a lost message. */
-void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request)
-{
-    struct origin *origin = malloc(sizeof *origin);
-
-    if (origin == NULL) return;
-    *origin = (struct origin){.run = run, .member = from, .id = id};
-    if (!client_net_inject(run->clients, request, relay, origin)) free(origin);
-}
-
-/* ---- on the follower ---- */
-
-struct bytes serve_forward_payload(const struct served_request *request)
-{
-    if (client_request_injected(request->client)) return (struct bytes){0};
-    return client_request_bytes(request->client);
-}
-
-/* Fill `request->known` from the leader's outcomes. Returns false if they cannot be used. */
-static bool take_outcomes(struct served_request *request, const struct rpc_response *response,
-                          uint64_t *ret_index_max)
-{
-    if (response->kind != RPC_APPEND ||
-        response->append.outcomes_count != request->events_count)
-        return false;
-    request->known =
-        arena_zalloc(request->arena, request->events_count, sizeof *request->known);
-    if (request->known == NULL) return false;
-    for (uint32_t i = 0; i < request->events_count; i++) {
-        const struct tally_outcome *from = &response->append.outcomes[i];
-        struct node_answer_event *to = &request->known[i];
-        const size_t rules_max = COUNT(to->failed_rules);
-
-        *to = (struct node_answer_event){.index = from->index,
-                                         .time_ms = from->time_ms,
-                                         .allowed = from->allowed,
-                                         .repeated_request = from->repeated,
-                                         .policy_version = from->policy_version};
-        for (size_t k = 0; k < from->failed_rules_count && k < rules_max; k++)
-            to->failed_rules[to->failed_rules_count++] = from->failed_rules[k];
-        if (from->index > *ret_index_max) *ret_index_max = from->index;
-    }
-    return true;
-}
-
-static void serve_append_known(struct run *run, struct served_request *request,
-                               uint64_t index_max);
-
-/* Answer a forwarded append from the leader's response. */
-static void serve_forward_answer(struct run *run, struct served_request *request,
-                                 uint32_t leader, struct bytes bytes)
-{
-    static const struct rpc_response unusable = {
-        .code = TALLY_E_TIMEOUT,
-        .message = "cannot decode the leader's response; send the identical request again"};
-    struct rpc_response response;
-    uint64_t index_max = 0;
-    const enum tally_err err = rpc_response_decode(bytes, request->arena, &response, NULL);
-
-    if (err == TALLY_OK && response.code != TALLY_OK) {
-        serve_answer(request, &response);
-    } else if (err == TALLY_OK && take_outcomes(request, &response, &index_max)) {
-        request->leader = leader;
-        serve_append_known(run, request, index_max);
-    } else {
-        serve_answer(request, &unusable);
-    }
-}
-
-/* ---- serve ----------------------------------------------------------------------------- */
-
-/* The limit on record bytes in one answer to `log`; the client requests further pages. It is
- * below the response limit because an answer stays in memory until the client reads it. */
-enum { LOG_SIZE_MAX = 1024 * 1024 };
-
-enum { READ_MS = 5000 }; /* time to obtain a read index and to apply it */
-
-static void dispatch(struct run *run, struct served_request *request);
 
 struct tally_bytes serve_lend(struct bytes bytes)
 {
@@ -162,6 +68,16 @@ void serve_error(struct run *run, struct served_request *request, enum tally_err
     /* A client request never triggers a rebuild directly; the scrub confirms the damage. */
     if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
     serve_answer(request, &response);
+}
+
+/* Sends the response, or the error if there is one. */
+static void conclude(struct run *run, struct served_request *request, enum tally_err err,
+                     const struct rpc_response *response, const struct tally_diag *diag)
+{
+    if (err == TALLY_OK)
+        serve_answer(request, response);
+    else
+        serve_error(run, request, err, diag);
 }
 
 void serve_busy(struct client_request *client)
@@ -197,7 +113,7 @@ void serve_wait_young(struct run *run, struct served_request *request, enum node
     run_post(run, inbox);
 }
 
-/* ---- append ---- */
+/* ---- the response to an append ---- */
 
 static void answer_append(struct run *run, struct served_request *request,
                           const struct node_answer_event *events, uint32_t count,
@@ -252,6 +168,101 @@ static void serve_append_known(struct run *run, struct served_request *request,
     else
         serve_wait(run, request, NODE_WAIT_PROOF, index_max, 0, request->rpc.append.timeout_ms);
 }
+
+/* ---- forwarded appends, on the leader ---- */
+
+struct origin {
+    struct run *run;
+    uint32_t member;
+    uint64_t id;
+};
+
+/* Runs on any thread. An empty response means that the node is stopping, and the queues may be
+ * gone. */
+static void relay(void *context, struct bytes response)
+{
+    struct origin *origin = context;
+    struct buffer *copy = response.size == 0 ? NULL : buffer_copy(response);
+
+    if (copy != NULL) {
+        struct inbox *inbox = run_inbox_new(NODE_RELAY);
+
+        inbox->batch = copy;
+        inbox->event.relay.to = origin->member;
+        inbox->event.relay.id = origin->id;
+        inbox->event.relay.response = copy;
+        run_post(origin->run, inbox);
+    }
+    free(origin);
+}
+
+/* A request that cannot be served is dropped, like a lost message. */
+void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request)
+{
+    struct origin *origin = malloc(sizeof *origin);
+
+    if (origin == NULL) return;
+    *origin = (struct origin){.run = run, .member = from, .id = id};
+    if (!client_net_inject(run->clients, request, relay, origin)) free(origin);
+}
+
+/* ---- forwarded appends, on the follower ---- */
+
+struct bytes serve_forward_payload(const struct served_request *request)
+{
+    if (client_request_injected(request->client)) return (struct bytes){0};
+    return client_request_bytes(request->client);
+}
+
+/* Fill `request->known` from the leader's outcomes. Returns false if they cannot be used. */
+static bool take_outcomes(struct served_request *request, const struct rpc_response *response,
+                          uint64_t *ret_index_max)
+{
+    if (response->kind != RPC_APPEND ||
+        response->append.outcomes_count != request->events_count)
+        return false;
+    request->known =
+        arena_zalloc(request->arena, request->events_count, sizeof *request->known);
+    if (request->known == NULL) return false;
+    for (uint32_t i = 0; i < request->events_count; i++) {
+        const struct tally_outcome *from = &response->append.outcomes[i];
+        struct node_answer_event *to = &request->known[i];
+        const size_t rules_max = COUNT(to->failed_rules);
+
+        *to = (struct node_answer_event){.index = from->index,
+                                         .time_ms = from->time_ms,
+                                         .allowed = from->allowed,
+                                         .repeated_request = from->repeated,
+                                         .policy_version = from->policy_version};
+        for (size_t k = 0; k < from->failed_rules_count && k < rules_max; k++)
+            to->failed_rules[to->failed_rules_count++] = from->failed_rules[k];
+        if (from->index > *ret_index_max) *ret_index_max = from->index;
+    }
+    return true;
+}
+
+/* Answer a forwarded append from the leader's response. */
+static void serve_forward_answer(struct run *run, struct served_request *request,
+                                 uint32_t leader, struct bytes bytes)
+{
+    static const struct rpc_response unusable = {
+        .code = TALLY_E_TIMEOUT,
+        .message = "cannot decode the leader's response; send the identical request again"};
+    struct rpc_response response;
+    uint64_t index_max = 0;
+    const enum tally_err err = rpc_response_decode(bytes, request->arena, &response, NULL);
+
+    if (err == TALLY_OK && response.code != TALLY_OK) {
+        serve_answer(request, &response);
+    } else if (err == TALLY_OK && take_outcomes(request, &response, &index_max)) {
+        request->leader = leader;
+        serve_append_known(run, request, index_max);
+    } else {
+        serve_answer(request, &unusable);
+    }
+}
+
+/* ---- appends ---- */
 
 static void serve_batch(struct run *run, struct served_request *request, struct buffer *batch)
 {
@@ -344,6 +355,8 @@ void serve_append_answer(struct run *run, const struct node_action *action)
     serve_answer(request, &response);
 }
 
+/* ---- records, keys and subjects ---- */
+
 static void serve_get(struct run *run, struct served_request *request)
 {
     const struct rpc_get *get = &request->rpc.get;
@@ -424,62 +437,6 @@ static void serve_log(struct run *run, struct served_request *request, bool wait
     }
 }
 
-/* Fail a read that must see all acknowledged writes, when this node cannot guarantee that. */
-static void answer_not_now(struct run *run, struct served_request *request,
-                           const struct node_action *action)
-{
-    struct rpc_response response = {.code = action->answer_wait.code};
-    char url[LIMIT_URL_SIZE + 1] = "";
-
-    response.message =
-        action->answer_wait.why != NULL
-            ? action->answer_wait.why
-            : "this node could not confirm with a quorum that its state is current";
-    if (response.code == TALLY_E_NOT_LEADER)
-        response.leader_url = serve_leader_url(run, action->answer_wait.leader, url);
-    serve_answer(request, &response);
-}
-
-void serve_wait_answer(struct run *run, const struct node_action *action)
-{
-    struct served_request *request =
-        (struct served_request *)(uintptr_t)action->answer_wait.handle;
-    const struct buffer *checkpoint = action->answer_wait.checkpoint;
-    struct tally_diag diag = {{0}};
-
-    /* The client may have lost its access while it waited. An append has already happened. */
-    if (request->rpc.kind != RPC_APPEND &&
-        access_check(run->access, request->client, request->rpc.kind, &diag) != TALLY_OK) {
-        serve_error(run, request, TALLY_E_ACCESS, &diag);
-    } else if (request->reading) {
-        request->reading = false;
-        if (action->answer_wait.code == TALLY_OK) {
-            if (!serve_prove_after_read(run, request, action)) dispatch(run, request);
-        } else {
-            answer_not_now(run, request, action);
-        }
-    } else if (request->rpc.kind == RPC_LOG) {
-        serve_log(run, request, true);
-    } else if (action->answer_wait.code == TALLY_E_NOT_LEADER) {
-        answer_not_now(run, request, action);
-    } else if (action->answer_wait.code != TALLY_OK) {
-        enum tally_err err = action->answer_wait.code;
-
-        if (request->rpc.kind == RPC_PROVE && err == TALLY_E_TIMEOUT) err = TALLY_E_QUORUM;
-        tally_diag_set(
-            &diag,
-            "the record is not yet covered by a published checkpoint with enough cosignatures");
-        serve_error(run, request, err, &diag);
-    } else if (request->rpc.kind == RPC_CHECK || request->rpc.kind == RPC_SUBJECT) {
-        serve_prove_status_proof_answer(run, request, buffer_bytes(checkpoint));
-    } else if (request->rpc.kind == RPC_APPEND) {
-        answer_append(run, request, request->known, request->events_count,
-                      buffer_bytes(checkpoint));
-    } else {
-        serve_prove_answer(run, request, buffer_bytes(checkpoint));
-    }
-}
-
 static void serve_key(struct run *run, struct served_request *request)
 {
     struct rpc_response response = {.kind = RPC_KEY};
@@ -501,7 +458,6 @@ static void serve_key(struct run *run, struct served_request *request)
 enum tally_err serve_find_subject(struct run *run, struct served_request *request,
                                   struct rpc_response *response, struct tally_diag *diag)
 {
-    static const struct tally_hash none;
     struct ledger_subject subject;
     const enum tally_err err =
         ledger_read_subject(run->store, request->rpc.subject, &subject, diag);
@@ -510,7 +466,7 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
     memcpy(response->subject.head, subject.head.bytes, 32);
     memcpy(response->subject.registered, subject.registered.bytes, 32);
     memcpy(response->subject.manifest_root, subject.manifest_root.bytes, 32);
-    response->subject.has_manifest_root = memcmp(&subject.manifest_root, &none, 32) != 0;
+    response->subject.has_manifest_root = !hash_is_zero(&subject.manifest_root);
     response->subject.index = subject.head_index;
     response->subject.events = subject.events;
     return ledger_read_lapsed(run->store, request->rpc.subject, clock_wall_ms(),
@@ -521,22 +477,112 @@ static void serve_subject(struct run *run, struct served_request *request)
 {
     struct rpc_response response = {.kind = RPC_SUBJECT};
     struct tally_diag diag = {{0}};
-    enum tally_err err;
 
-    if (request->rpc.proof) {
+    if (request->rpc.proof)
         serve_prove_status_proof(run, request);
-        return;
-    }
-    err = serve_find_subject(run, request, &response, &diag);
-    if (err != TALLY_OK)
-        serve_error(run, request, err, &diag);
     else
-        serve_answer(request, &response);
+        conclude(run, request, serve_find_subject(run, request, &response, &diag), &response,
+                 &diag);
 }
 
-static void serve_ask(struct run *run, struct served_request *request);
+/* ---- dry runs ---- */
 
-static void serve_eligibility(struct run *run, struct served_request *request);
+/* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
+ * records, and costs one decision, without a block, disk write or signature. The search for its
+ * effects has a time limit. */
+
+enum { EFFECTS_MS = 2000 };
+
+static bool expired(void *deadline_ms)
+{
+    return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
+}
+
+/* Returns NULL if the search fails, because the decision is still useful. */
+static const struct tally_effects *find_effects(struct run *run, struct served_request *request,
+                                                struct tally_diag *diag)
+{
+    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger),
+                                                   .expired = expired,
+                                                   .context = &deadline_ms};
+    struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
+
+    if (effects == NULL) return NULL;
+    const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
+                                              &options, request->arena, effects, diag);
+
+    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    return err == TALLY_OK ? effects : NULL;
+}
+
+static void serve_ask(struct run *run, struct served_request *request)
+{
+    struct rpc_response response = {.kind = request->rpc.kind};
+    struct ledger_event_result result = {0};
+    struct tally_diag diag = {{0}};
+    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
+                                          request->arena, &result, &response.ask.slip, &diag);
+
+    if (err != TALLY_OK) {
+        serve_error(run, request, err, &diag);
+        return;
+    }
+    if (response.kind == RPC_EFFECTS) response.ask.effects = find_effects(run, request, &diag);
+    response.ask.outcome = (struct tally_outcome){
+        .index = result.index,
+        .time_ms = result.time_ms,
+        .allowed = result.allowed,
+        .repeated = result.outcome == LEDGER_REPEATED,
+        .failed_rules = result.failed_rules,
+        .failed_rules_count = result.failed_rules_count,
+        .policy_version = result.policy_version,
+    };
+    response.ask.why = result.why;
+    response.ask.remarks = result.remarks;
+    response.ask.remarks_count = result.remarks_count;
+    serve_answer(request, &response);
+}
+
+/* ---- answers and lists ---- */
+
+/* Serves eligibility, serving and approval queries from the applied state and the node's
+ * clock. */
+
+static enum tally_err read_answer(struct store *store, const struct served_request *request,
+                                  struct rpc_response *response, struct tally_diag *diag)
+{
+    const struct rpc_request *rpc = &request->rpc;
+    struct arena *arena = request->arena;
+    const uint64_t now_ms = clock_wall_ms();
+
+    switch (rpc->kind) {
+    case RPC_CHECK:
+        return ledger_check(store, arena, &rpc->question, now_ms, &response->answer, diag);
+    case RPC_SERVING:
+        return ledger_serving(store, arena, &rpc->serving, now_ms, &response->serving, diag);
+    case RPC_LIVE:
+        return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
+    default:
+        return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
+                                diag);
+    }
+}
+
+static void serve_eligibility(struct run *run, struct served_request *request)
+{
+    struct rpc_response response = {.kind = request->rpc.kind};
+    struct tally_diag diag = {{0}};
+
+    if (response.kind == RPC_CHECK && request->rpc.question.check.proof)
+        serve_prove_status_proof(run, request);
+    else if (request->rpc.hold_ms > 0)
+        holder_serve(run->holder, request);
+    else
+        conclude(run, request, read_answer(run->store, request, &response, &diag), &response,
+                 &diag);
+}
 
 /* ---- arrival ---- */
 
@@ -617,109 +663,60 @@ void serve_request(struct run *run, struct client_request *client)
         dispatch(run, request);
 }
 
-/* ---- ask ------------------------------------------------------------------------------- */
+/* ---- after a wait ---- */
 
-/* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
- * records, and costs one decision, without a block, disk write or signature. The search for its
- * effects has a time limit. */
-
-enum { EFFECTS_MS = 2000 };
-
-static bool expired(void *deadline_ms)
+/* Fail a read that must see all acknowledged writes, when this node cannot guarantee that. */
+static void answer_not_now(struct run *run, struct served_request *request,
+                           const struct node_action *action)
 {
-    return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
-}
+    struct rpc_response response = {.code = action->answer_wait.code};
+    char url[LIMIT_URL_SIZE + 1] = "";
 
-/* Returns NULL if the search fails, because the decision is still useful. */
-static const struct tally_effects *find_effects(struct run *run, struct served_request *request,
-                                                struct tally_diag *diag)
-{
-    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
-    const struct ledger_effects_options options = {.answer_reads =
-                                                       ledger_answer_reads(run->ledger),
-                                                   .expired = expired,
-                                                   .context = &deadline_ms};
-    struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
-
-    if (effects == NULL) return NULL;
-    const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
-                                              &options, request->arena, effects, diag);
-
-    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
-    return err == TALLY_OK ? effects : NULL;
-}
-
-/* serve/ask.c, serve/eligibility.c */
-static void serve_ask(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = request->rpc.kind};
-    struct ledger_event_result result = {0};
-    struct tally_diag diag = {{0}};
-    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
-                                          request->arena, &result, &response.ask.slip, &diag);
-
-    if (err != TALLY_OK) {
-        serve_error(run, request, err, &diag);
-        return;
-    }
-    if (response.kind == RPC_EFFECTS) response.ask.effects = find_effects(run, request, &diag);
-    response.ask.outcome = (struct tally_outcome){
-        .index = result.index,
-        .time_ms = result.time_ms,
-        .allowed = result.allowed,
-        .repeated = result.outcome == LEDGER_REPEATED,
-        .failed_rules = result.failed_rules,
-        .failed_rules_count = result.failed_rules_count,
-        .policy_version = result.policy_version,
-    };
-    response.ask.why = result.why;
-    response.ask.remarks = result.remarks;
-    response.ask.remarks_count = result.remarks_count;
+    response.message =
+        action->answer_wait.why != NULL
+            ? action->answer_wait.why
+            : "this node could not confirm with a quorum that its state is current";
+    if (response.code == TALLY_E_NOT_LEADER)
+        response.leader_url = serve_leader_url(run, action->answer_wait.leader, url);
     serve_answer(request, &response);
 }
 
-/* ---- eligibility ----------------------------------------------------------------------- */
-
-/* Serves eligibility, serving and approval queries from the applied state and the node's
- * clock. */
-
-static enum tally_err answer(struct store *store, const struct served_request *request,
-                             struct rpc_response *response, struct tally_diag *diag)
+void serve_wait_answer(struct run *run, const struct node_action *action)
 {
-    const struct rpc_request *rpc = &request->rpc;
-    struct arena *arena = request->arena;
-    const uint64_t now_ms = clock_wall_ms();
-
-    switch (rpc->kind) {
-    case RPC_CHECK:
-        return ledger_check(store, arena, &rpc->question, now_ms, &response->answer, diag);
-    case RPC_SERVING:
-        return ledger_serving(store, arena, &rpc->serving, now_ms, &response->serving, diag);
-    case RPC_LIVE:
-        return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
-    default:
-        return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
-                                diag);
-    }
-}
-
-static void serve_eligibility(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = request->rpc.kind};
+    struct served_request *request =
+        (struct served_request *)(uintptr_t)action->answer_wait.handle;
+    const struct buffer *checkpoint = action->answer_wait.checkpoint;
     struct tally_diag diag = {{0}};
-    enum tally_err err;
 
-    if (response.kind == RPC_CHECK && request->rpc.question.check.proof) {
-        serve_prove_status_proof(run, request);
-        return;
-    }
-    if (request->rpc.hold_ms > 0) {
-        holder_serve(run->holder, request);
-        return;
-    }
-    err = answer(run->store, request, &response, &diag);
-    if (err != TALLY_OK)
+    /* The client may have lost its access while it waited. An append has already happened. */
+    if (request->rpc.kind != RPC_APPEND &&
+        access_check(run->access, request->client, request->rpc.kind, &diag) != TALLY_OK) {
+        serve_error(run, request, TALLY_E_ACCESS, &diag);
+    } else if (request->reading) {
+        request->reading = false;
+        if (action->answer_wait.code == TALLY_OK) {
+            if (!serve_prove_after_read(run, request, action)) dispatch(run, request);
+        } else {
+            answer_not_now(run, request, action);
+        }
+    } else if (request->rpc.kind == RPC_LOG) {
+        serve_log(run, request, true);
+    } else if (action->answer_wait.code == TALLY_E_NOT_LEADER) {
+        answer_not_now(run, request, action);
+    } else if (action->answer_wait.code != TALLY_OK) {
+        enum tally_err err = action->answer_wait.code;
+
+        if (request->rpc.kind == RPC_PROVE && err == TALLY_E_TIMEOUT) err = TALLY_E_QUORUM;
+        tally_diag_set(
+            &diag,
+            "the record is not yet covered by a published checkpoint with enough cosignatures");
         serve_error(run, request, err, &diag);
-    else
-        serve_answer(request, &response);
+    } else if (request->rpc.kind == RPC_CHECK || request->rpc.kind == RPC_SUBJECT) {
+        serve_prove_status_proof_answer(run, request, buffer_bytes(checkpoint));
+    } else if (request->rpc.kind == RPC_APPEND) {
+        answer_append(run, request, request->known, request->events_count,
+                      buffer_bytes(checkpoint));
+    } else {
+        serve_prove_answer(run, request, buffer_bytes(checkpoint));
+    }
 }

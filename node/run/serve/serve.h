@@ -13,13 +13,11 @@ struct served_request;
  * decodes the request and posts it to the loop, which any thread may do. */
 void serve_request(struct run *run, struct client_request *client);
 void serve_status(struct run *run, struct served_request *request);
-/* peers/follow.c */
 void serve_configs(struct run *run, struct served_request *request);
-/* serve/forward.c: on the event loop, serve a request that member `from` forwarded. */
+/* On the event loop, serve a request that member `from` forwarded. */
 void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request);
 /* Return the bytes to forward for a request. They are empty if it was forwarded already. */
 struct bytes serve_forward_payload(const struct served_request *request);
-/* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* Return a description of `trouble`, or "" if there is none. Thread-safe. */
 const char *serve_trouble(enum tally_trouble trouble);
@@ -55,7 +53,7 @@ bool serve_prove_after_read(struct run *run, struct served_request *request,
                             const struct node_action *read);
 void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
                                      struct bytes checkpoint);
-/* Answer an append from `request->known`, whose highest record is `index_max`. */
+/* Continue a request that the loop has returned in an action. */
 void serve_append_answer(struct run *run, const struct node_action *action);
 void serve_wait_answer(struct run *run, const struct node_action *action);
 /* Answer E_BUSY without looking into the request. */
