@@ -6,11 +6,11 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/answers/approval_check.h"
-#include "ledger/answers/duties.h"
 #include "ledger/answers/judged_results.h"
 #include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
+#include "ledger/views/duties.h"
 
 enum {
     PAGE = 64,           /* requests in one answer */

@@ -1,6 +1,6 @@
 /* Lists outstanding duties: emergencies that have not been reviewed, and erasures that are
  * due. */
-#include "ledger/answers/duties.h"
+#include "ledger/views/duties.h"
 
 #include <tally/client.h>
 

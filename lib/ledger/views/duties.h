@@ -1,7 +1,7 @@
 /* duties - Lists the outstanding tasks, other than approvals, that `tally pending` shows. Any
  * thread may call it. */
-#ifndef ANSWERS_DUTIES_H
-#define ANSWERS_DUTIES_H
+#ifndef VIEWS_DUTIES_H
+#define VIEWS_DUTIES_H
 
 #include <tally/client.h>
 
