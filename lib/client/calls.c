@@ -308,6 +308,14 @@ enum tally_err tally_client_approvals(struct tally_client *client,
     return call(client, &request, 0, ret_result, diag);
 }
 
+enum tally_err client_validity(struct tally_client *client, const struct validity_query *query,
+                               const struct validity_page **ret_page, struct tally_diag *diag)
+{
+    const struct rpc_request request = {.kind = RPC_VALIDITY, .validity = *query};
+
+    return call(client, &request, 0, ret_page, diag);
+}
+
 enum tally_err tally_client_ask(struct tally_client *client, const uint8_t *event,
                                 size_t event_size, const struct tally_ask_result **ret_result,
                                 struct tally_diag *diag)

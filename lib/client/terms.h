@@ -28,6 +28,14 @@ TALLY_NODISCARD enum tally_err client_answer_cosigned(struct tally_client *clien
                                                       uint32_t cosignatures_min,
                                                       const struct tally_answer **ret_answer,
                                                       struct tally_diag *diag);
+/* Lists one page of records with their validity. Free it with tally_client_result_free(). An
+ * older node refuses the request as TALLY_E_MALFORMED. */
+struct validity_page;
+struct validity_query;
+TALLY_NODISCARD enum tally_err client_validity(struct tally_client *client,
+                                               const struct validity_query *query,
+                                               const struct validity_page **ret_page,
+                                               struct tally_diag *diag);
 /* How many nodes a caller tries to find the proofs of Configs. The URLs do not tell how many
  * nodes a load balancer has, and an outdated trust file must still fail promptly. */
 enum { CLIENT_TRIES_MAX = 12 };

@@ -16,6 +16,7 @@ enum schedule_class schedule_class_of(enum rpc_kind kind, size_t size)
     case RPC_APPROVALS:
     case RPC_CONFIGS:
     case RPC_EFFECTS:
+    case RPC_VALIDITY:
         return SCHEDULE_READS;
     case RPC_APPEND:
     case RPC_ASK:

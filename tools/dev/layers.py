@@ -103,6 +103,9 @@ MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/"
 MAY["tools/tally"] = CRYPTO | tally("cli output")
 MAY["tests"] = set(MAY)
 
+# A file that belongs to another layer than its folder.
+PART_OF = {"lib/client/older/validity": "lib/client/read"}
+
 # The node's core is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
 PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h", "inttypes.h"}}
 
@@ -137,7 +140,8 @@ INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 def folder_of(path):
     """The key of MAY for a source file, or None."""
-    return next((key.as_posix() for key in (path.with_suffix(""), *path.parents) if key.as_posix() in MAY), None)
+    keys = (key.as_posix() for key in (path.with_suffix(""), *path.parents))
+    return next((PART_OF.get(key, key) for key in keys if key in MAY or key in PART_OF), None)
 
 
 def fault(path, root, folder, kind, name):

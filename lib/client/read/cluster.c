@@ -55,6 +55,7 @@ const struct cluster_calls cluster_client_calls = {
     .effects = tally_client_effects,
     .free_result = tally_client_result_free,
     .answer_cosigned = client_answer_cosigned,
+    .validity = client_validity,
     .terms = client_terms,
     .set_terms = client_set_terms,
     .next_node = client_next_node,

@@ -65,6 +65,8 @@ struct cluster_calls {
                                       uint32_t cosignatures_min,
                                       const struct tally_answer **ret_answer,
                                       struct tally_diag *diag);
+    enum tally_err (*validity)(struct tally_client *client, const struct validity_query *query,
+                               const struct validity_page **ret_page, struct tally_diag *diag);
     struct client_terms (*terms)(const struct tally_client *client);
     void (*set_terms)(struct tally_client *client, struct client_terms terms);
     void (*next_node)(struct tally_client *client);

@@ -147,6 +147,8 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
     case RPC_APPROVALS:
         return CHECK_NAMES(diag, request->approvals.version, request->approvals.environment,
                            request->approvals.person, request->approvals.after);
+    case RPC_VALIDITY:
+        return CHECK_NAMES(diag, request->validity.subject);
     case RPC_ASK:
     case RPC_EFFECTS:
         if (request->event.size == 0) return invalid(diag, "the event is empty");
@@ -349,6 +351,14 @@ static const struct binding_row configs_rows[] = {
 };
 static const struct binding configs = {BINDING(CONFIGS, configs_request, configs_rows)};
 
+#define VALIDITY Tally__ValidityRequest, struct rpc_request
+static const struct binding_row validity_rows[] = {
+    U32(VALIDITY, type, validity.type),
+    TEXT(VALIDITY, subject, validity.subject),
+    U64(VALIDITY, from, validity.from),
+};
+static const struct binding validity = {BINDING(VALIDITY, validity_request, validity_rows)};
+
 static const struct binding *const bodies[RPC_KIND_LAST + 1] = {
     [RPC_APPEND] = &append,       [RPC_GET] = &get,
     [RPC_LOG] = &log_query,       [RPC_PROVE] = &prove,
@@ -357,7 +367,7 @@ static const struct binding *const bodies[RPC_KIND_LAST + 1] = {
     [RPC_CHECK] = &check,         [RPC_LIVE] = &live,
     [RPC_APPROVALS] = &approvals, [RPC_ASK] = &ask,
     [RPC_CONFIGS] = &configs,     [RPC_SERVING] = &serving,
-    [RPC_EFFECTS] = &ask,
+    [RPC_EFFECTS] = &ask,         [RPC_VALIDITY] = &validity,
 };
 
 /* ---- encoding and decoding ---- */

@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "formats/record/validity.h"
 
 enum {
     RPC_LOG_LIMIT_MAX = 1000,    /* records in one answer */
@@ -44,8 +45,9 @@ enum rpc_kind {
     RPC_CONFIGS,
     RPC_SERVING,
     RPC_EFFECTS, /* with the members of RPC_ASK */
+    RPC_VALIDITY,
 };
-enum { RPC_KIND_LAST = RPC_EFFECTS };
+enum { RPC_KIND_LAST = RPC_VALIDITY };
 
 /* A request to transfer leadership. An admin's key signs rpc_transfer_text(). */
 struct rpc_transfer {
@@ -84,6 +86,7 @@ struct rpc_request {
         struct tally_live_query live;       /* the same */
         struct tally_serving_query serving; /* the same */
         struct tally_approvals_query approvals;
+        struct validity_query validity;
         struct bytes event;      /* RPC_ASK: encoded; 1..LIMIT_EVENT_SIZE */
         uint64_t config_version; /* RPC_CONFIGS: return later versions than this */
     };
@@ -114,6 +117,7 @@ struct rpc_response {
         struct tally_approvals_result approvals;
         struct tally_ask_result ask;
         struct rpc_configs configs;
+        struct validity_page validity;
     };
     struct rpc_configs chain; /* with proof files: the links to add to each of them */
 };

@@ -588,6 +588,58 @@ static const struct binding_row approvals_rows[] = {
 static const struct binding approvals = {BINDING(APPROVALS, approvals_response, approvals_rows),
                                          .fill = fill_approvals, .take = take_approvals};
 
+/* ---- validity ---- */
+
+#define APPROVER Tally__RecipeApproval, struct recipe_approval
+static const struct binding_row approver_rows[] = {
+    TEXT(APPROVER, by, by),
+    U64(APPROVER, index, index),
+    U64(APPROVER, time_ms, time_ms),
+    TEXT(APPROVER, lost, lost),
+};
+static const struct binding approver = {BINDING(APPROVER, recipe_approval, approver_rows)};
+
+/* A newer node may know further values. */
+static enum tally_err take_validity(const void *message, void *value,
+                                    const struct binding_reader *reader)
+{
+    const Tally__Validity *from = message;
+    struct validity *to = value;
+
+    if (from->status > DELEGATION_COMPROMISED)
+        to->delegation = (struct delegation_validity){.status = DELEGATION_UNKNOWN};
+    if (from->deadline > DEADLINE_ERASURE) to->deadline.kind = DEADLINE_NONE;
+    if (from->state <= RECIPE_WITHDRAWN) return TALLY_OK;
+    return binding_invalid(reader, "a recipe in the response has an unknown state");
+}
+
+#define VALIDITY Tally__Validity, struct validity
+static const struct binding_row validity_rows[] = {
+    BYTES(VALIDITY, record, record),
+    U32(VALIDITY, deadline, deadline.kind),
+    U64(VALIDITY, due_ms, deadline.due_ms),
+    U32(VALIDITY, status, delegation.status),
+    U64(VALIDITY, since_ms, delegation.since_ms),
+    FLAG(VALIDITY, lapsed, delegation.lapsed),
+    FLAG(VALIDITY, renewed, delegation.renewed),
+    U32(VALIDITY, state, recipe.state),
+    FLAG(VALIDITY, judged, recipe.judged),
+    FLAG(VALIDITY, accepted, recipe.accepted),
+    U32(VALIDITY, missing, recipe.missing),
+    NESTED_LIST(VALIDITY, approvals, recipe.approvals, recipe.approvals_count, APPROVER,
+                approver),
+};
+static const struct binding validity = {BINDING(VALIDITY, validity, validity_rows),
+                                        .take = take_validity};
+
+#define VALIDITIES Tally__ValidityResponse, struct validity_page
+static const struct binding_row validities_rows[] = {
+    NESTED_LIST(VALIDITIES, items, items, items_count, VALIDITY, validity),
+    U64(VALIDITIES, next, next),
+};
+static const struct binding validities = {
+    BINDING(VALIDITIES, validity_response, validities_rows)};
+
 /* ---- the response ---- */
 
 #define ENVELOPE Tally__Response, struct rpc_response
@@ -621,6 +673,7 @@ static const struct body {
     [RPC_CONFIGS] = {TALLY__RESPONSE__BODY_CONFIGS, &configs},
     [RPC_SERVING] = {TALLY__RESPONSE__BODY_SERVING, &serving},
     [RPC_EFFECTS] = {TALLY__RESPONSE__BODY_EFFECTS, &ask},
+    [RPC_VALIDITY] = {TALLY__RESPONSE__BODY_VALIDITY, &validities},
 };
 
 /* Cuts a text to LIMIT_TEXT_SIZE bytes, between two characters. NULL: out of memory. */

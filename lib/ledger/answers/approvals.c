@@ -169,9 +169,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
         err = add_request(asking, scan->versions[i], &scan->requests[i]);
     result->next = scan->next;
     if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
-    err = ledger_duties(asking->store, entries, asking->query->person, result);
-    return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->checker, result)
-                           : err;
+    return ledger_duties(asking->store, &asking->checker, result);
 }
 
 /* ---- one version ---- */

@@ -18,6 +18,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
+#include "ledger/views/validity.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -547,8 +548,8 @@ static void serve_ask(struct run *run, struct served_request *request)
 
 /* ---- answers and lists ---- */
 
-/* Serves eligibility, serving and approval queries from the applied state and the node's
- * clock. */
+/* Serves eligibility, serving, approval and validity queries from the applied state and the
+ * node's clock. */
 
 static enum tally_err read_answer(struct store *store, const struct served_request *request,
                                   struct rpc_response *response, struct tally_diag *diag)
@@ -564,13 +565,15 @@ static enum tally_err read_answer(struct store *store, const struct served_reque
         return ledger_serving(store, arena, &rpc->serving, now_ms, &response->serving, diag);
     case RPC_LIVE:
         return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
+    case RPC_VALIDITY:
+        return ledger_validity(store, arena, &rpc->validity, now_ms, &response->validity, diag);
     default:
         return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
                                 diag);
     }
 }
 
-static void serve_eligibility(struct run *run, struct served_request *request)
+static void serve_answer_or_list(struct run *run, struct served_request *request)
 {
     struct rpc_response response = {.kind = request->rpc.kind};
     struct tally_diag diag = {{0}};
@@ -618,7 +621,8 @@ static void dispatch(struct run *run, struct served_request *request)
     case RPC_LIVE:
     case RPC_SERVING:
     case RPC_APPROVALS:
-        serve_eligibility(run, request);
+    case RPC_VALIDITY:
+        serve_answer_or_list(run, request);
         return;
     case RPC_ASK:
     case RPC_EFFECTS:

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 #include "formats/record/batch.h"
+#include "ledger/views/validity.h"
 #include "log/cluster.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, RULES_OF_ONE = 256 };
@@ -261,6 +262,19 @@ static enum tally_err approvals(struct tally_client *client,
     return ledger_approvals(ledger_cluster.run.store, arena, query, 0, result, diag);
 }
 
+static enum tally_err validity(struct tally_client *client, const struct validity_query *query,
+                               const struct validity_page **ret_page, struct tally_diag *diag)
+{
+    struct ledger_run *run = &ledger_cluster.run;
+    struct validity_page *page = must_alloc(sizeof *page);
+
+    (void)client;
+    if (ledger_cluster.lacks_validity) return TALLY_E_MALFORMED;
+    ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
+    *ret_page = page;
+    return ledger_validity(run->store, arena, query, run->chain.time_ms, page, diag);
+}
+
 static enum tally_err ask(struct tally_client *client, const uint8_t *event, size_t event_size,
                           const struct tally_ask_result **ret_result, struct tally_diag *diag)
 {
@@ -316,6 +330,7 @@ static const struct cluster_calls calls = {
     .answer = answer,
     .serving = serving,
     .approvals = approvals,
+    .validity = validity,
     .ask = ask,
     .effects = effects,
     .free_result = free_result,

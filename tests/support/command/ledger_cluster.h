@@ -16,6 +16,7 @@ struct ledger_cluster {
     struct ledger_run run;
     enum tally_err refuse; /* the next append is refused with this; TALLY_OK: not */
     bool lose_answer;      /* the next append is recorded, and its answer lost */
+    bool lacks_validity;   /* it refuses that request, as a released node does */
     uint32_t appends;
     void (*after_status)(void); /* runs when a status response is complete; may be NULL */
 };

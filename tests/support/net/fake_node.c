@@ -31,8 +31,7 @@ static const struct tally_live_endpoint endpoint = {.endpoint = "endpoint/b",
 
 static void answer(struct client_request *request, const char *leader_url)
 {
-    static const uint8_t bytes[] = "payload";
-    static const struct tally_bytes payload = {bytes, sizeof bytes};
+    static const struct tally_bytes payload = {(const uint8_t *)"payload", sizeof "payload"};
     static const struct tally_outcome outcome = {.index = 7, .time_ms = 8, .allowed = true};
     struct rpc_response response = {.code = TALLY_OK};
     struct rpc_request asked;
@@ -50,6 +49,7 @@ static void answer(struct client_request *request, const char *leader_url)
     switch (asked.kind) {
     case RPC_NONE:
     case RPC_TRANSFER:
+    case RPC_VALIDITY:
         break;
     case RPC_CONFIGS:
         response.configs = (struct rpc_configs){&payload, 1};

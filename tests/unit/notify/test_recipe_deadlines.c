@@ -52,7 +52,9 @@ static const char *console_lists(uint64_t days)
     size_t i;
 
     listed[0] = '\0';
+    ledger_cluster.run.chain.time_ms += days * TEAM_DAY_MS;
     ck_assert_int_eq(deadlines_ask(NULL, clock_wall_ms() + days * TEAM_DAY_MS, &list, NULL), 0);
+    ledger_cluster.run.chain.time_ms -= days * TEAM_DAY_MS;
     json_array_foreach(list, i, row)
     {
         const size_t at = strlen(listed);

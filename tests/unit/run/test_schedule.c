@@ -80,9 +80,9 @@ END_TEST
 
 START_TEST(expensive_requests_never_share_threads_with_checks)
 {
-    static const enum rpc_kind expensive[] = {RPC_APPEND,  RPC_ASK,     RPC_TRANSFER,  RPC_NONE,
-                                              RPC_LOG,     RPC_PROVE,   RPC_APPROVALS, RPC_LIVE,
-                                              RPC_SERVING, RPC_CONFIGS, RPC_EFFECTS};
+    static const enum rpc_kind expensive[] = {
+        RPC_APPEND,    RPC_ASK,  RPC_TRANSFER, RPC_NONE,    RPC_LOG,     RPC_PROVE,
+        RPC_APPROVALS, RPC_LIVE, RPC_SERVING,  RPC_CONFIGS, RPC_EFFECTS, RPC_VALIDITY};
 
     for (size_t i = 0; i < sizeof expensive / sizeof expensive[0]; i++)
         ck_assert_int_ne(schedule_class_of(expensive[i], 10), SCHEDULE_QUERIES);

@@ -36,6 +36,7 @@ const DEADLINES = new Map([
     'grace_period',
     ['Grace period for withdrawn data ends', 'It must stop running. Replace it with a version without that data.'],
   ],
+  ['approval_or_grace_period', ['Approval or grace period ends', 'It must then stop running.']],
   ['evidence', ['Evidence becomes too old', 'The policy requires a newer evaluation.']],
   ['request', ['Request expires', 'It must then be made again.']],
   ['delegation', ['Delegation expires', 'The service can no longer act for its giver.']],
@@ -115,7 +116,7 @@ export async function readAttention(principal) {
     incidents: openIncidents(incidents ?? []),
     warned: serving.filter((row) => row.may_run === true && !row.differs && row.warnings.length > 0),
     /** @type {Json[]} */
-    suspended: (status?.delegations_at_risk ?? []).filter((/** @type {Json} */ one) => one.status !== 'active'),
+    suspended: (status?.delegations_at_risk ?? []).filter((/** @type {Json} */ one) => one.status.startsWith('giver_')),
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);

@@ -5,64 +5,51 @@
 #include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
+#include "ledger/views/delegations.h"
 #include "output/out.h"
 #include "report/report.h"
-#include "status/delegations.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 static const char root_key[] = "root key";
 
-/* maps[0]: name of an open span -> its number among the spans. */
-
 /* The period during which a key, role, delegation or suspension applies. It may still be
  * open. */
 struct span {
-    struct span *next;
     json_t *row; /* owned; see access_close() */
     uint64_t from_ms, until_ms;
 };
+
+/* report->maps[0] has the number of each open span under its name. */
 struct access {
-    struct span *first, **end;
-    uint64_t count;
+    struct span *spans;
+    uint32_t count;
     uint64_t now_index, now_ms;
     const char *actor;
 };
-
-static struct access *access_of(struct report *report)
-{
-    struct access *access = report->state;
-
-    if (access != NULL) return access;
-    access = arena_zalloc(report->arena, 1, sizeof *access);
-    if (access != NULL) access->end = &access->first;
-    report->state = access;
-    return access;
-}
 
 static struct span *span_at(const struct report *report, const char *name)
 {
     const struct access *access = report->state;
     const json_t *number = json_object_get(report->maps[0], name);
-    struct span *span = access->first;
 
-    if (number == NULL) return NULL;
-    for (json_int_t i = json_integer_value(number); i > 0; i--) span = span->next;
-    return span;
+    return number == NULL ? NULL : &access->spans[json_integer_value(number)];
 }
 
+/* Takes ownership of `row`, which may be NULL. */
 static enum tally_err begin_span(struct report *report, const char *name, json_t *row,
                                  uint64_t expires_ms)
 {
     struct access *access = report->state;
-    struct span *span = arena_alloc(report->arena, sizeof *span);
+    struct span *spans = arena_grow(report->arena, access->spans, access->count, sizeof *spans);
     const bool expires = expires_ms != 0;
 
-    if (row == NULL || span == NULL) {
+    if (row == NULL || spans == NULL) {
         json_decref(row);
         return TALLY_E_NO_MEMORY;
     }
-    *span = (struct span){
+    access->spans = spans;
+    spans[access->count] = (struct span){
         .row = row, .from_ms = access->now_ms, .until_ms = expires ? expires_ms : UINT64_MAX};
     (void)json_object_set_new(row, "from_index", out_json_number(access->now_index));
     (void)json_object_set_new(row, "from", out_json_time(access->now_ms));
@@ -74,8 +61,6 @@ static enum tally_err begin_span(struct report *report, const char *name, json_t
 
         (void)json_object_set_new(row, open[i], json_string(""));
     }
-    *access->end = span;
-    access->end = &span->next;
     if (json_object_set_new(report->maps[0], name, json_integer((json_int_t)access->count++)) !=
         0)
         return TALLY_E_NO_MEMORY;
@@ -263,8 +248,11 @@ static enum tally_err begin_genesis(struct report *report, const struct event_ge
 static enum tally_err access_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    struct access *access = access_of(report);
     char name[KEY_SIZE];
+
+    if (report->state == NULL)
+        report->state = arena_zalloc(report->arena, 1, sizeof(struct access));
+    struct access *access = report->state;
 
     if (access == NULL) return TALLY_E_NO_MEMORY;
     access->now_index = item->record.index;
@@ -318,16 +306,17 @@ static enum tally_err access_record(struct report *report, const struct replay_i
 static enum tally_err note_lapse(struct report *report, struct ledger_replay *replay,
                                  json_t *row)
 {
-    struct delegation_standing standing;
+    struct delegation_validity delegation;
 
     if (!out_is(row, "what", "delegation")) return TALLY_OK;
-    const enum tally_err err = delegations_standing(
+    const enum tally_err err = delegation_view(
         replay_entries(replay, &report->refusal), out_text_in(row, "principal"),
-        report_number(json_object_get(row, "from_index")), report_now(report), &standing);
+        report_number(json_object_get(row, "from_index")), report_now(report), &delegation);
 
-    if (err != TALLY_OK || standing.lapse == NULL) return err;
-    return json_object_set_new(
-               row, "note", json_sprintf("lapsed, because its giver %s", standing.lapse)) == 0
+    if (err != TALLY_OK || !delegation.lapsed) return err;
+    return json_object_set_new(row, "note",
+                               json_sprintf("lapsed, because its giver %s",
+                                            delegation_lapse_text(delegation.status))) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -339,8 +328,9 @@ static enum tally_err access_state(struct report *report, struct ledger_replay *
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
-    for (const struct span *span = access == NULL ? NULL : access->first;
-         span != NULL && err == TALLY_OK; span = span->next) {
+    for (uint32_t i = 0; access != NULL && i < access->count && err == TALLY_OK; i++) {
+        const struct span *span = &access->spans[i];
+
         err = note_lapse(report, replay, span->row);
         const char *note = out_text_or_null(span->row, "note");
         const uint64_t index = report_number(json_object_get(span->row, "from_index"));
@@ -363,8 +353,9 @@ static enum tally_err access_end(struct report *report)
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
-    for (const struct span *span = access == NULL ? NULL : access->first;
-         span != NULL && err == TALLY_OK; span = span->next) {
+    for (uint32_t i = 0; access != NULL && i < access->count && err == TALLY_OK; i++) {
+        const struct span *span = &access->spans[i];
+
         if (report->has_to && span->from_ms >= report->to_ms) continue;
         if (report->has_from && span->until_ms <= report->from_ms) continue;
         err = report_add(report, json_incref(span->row));
@@ -376,9 +367,8 @@ static void access_close(struct report *report)
 {
     const struct access *access = report->state;
 
-    for (const struct span *span = access == NULL ? NULL : access->first; span != NULL;
-         span = span->next)
-        json_decref(span->row);
+    for (uint32_t i = 0; access != NULL && i < access->count; i++)
+        json_decref(access->spans[i].row);
 }
 
 static const enum event_type types[] = {EVENT_LEDGER_GENESIS,       EVENT_ROOT_ROTATED,

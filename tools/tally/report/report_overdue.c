@@ -1,4 +1,10 @@
-/* report overdue: evaluations and monitoring that are late, and deadlines that have passed. */
+/* The report `overdue`: evaluations and monitoring that are late, and deadlines that have
+ * passed.
+ *
+ * The pass over the log only keeps candidate records. Each row is decided afterwards, from the
+ * state at the report's moment: deadlines by ledger/views/deadlines.h, and results and breaches
+ * by the ledger's own judgement. Whatever the replay returns is valid only until it is used
+ * again, so the texts of a row are copied first. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,17 +17,14 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/state/governance.h"
+#include "ledger/views/deadlines.h"
 #include "output/out.h"
 #include "report/judgement.h"
 #include "report/needs.h"
 #include "report/report.h"
 #include "report/serving.h"
-#include "status/deadlines.h"
 
-/* ---- suites ---------------------------------------------------------------------------- */
-
-/* Tells, for the overdue report, how each evaluation suite of a serving version
- * stands. Results are valid until the replay is used again. One thread. */
+/* ---- the evaluation suites of a serving version ---- */
 
 struct suite {
     const char *name;
@@ -42,13 +45,14 @@ enum { FAULT_SIZE = LIMIT_SUBJECT_SIZE + 1024 };
 #define NO_PASS "the newest evaluation of the suite '%s' did not pass%s%s"
 
 /* The texts of `suite` are copied. */
-static enum tally_err add(struct arena *arena, struct suites *suites, struct suite suite)
+static enum tally_err append_suite(struct arena *arena, struct suites *suites,
+                                   struct suite suite)
 {
     const bool has_fault = suite.fault != NULL;
     struct suite *items = arena_grow(arena, suites->items, suites->count, sizeof suite);
 
-    suite.name = (const char *)arena_copy(arena, text_bytes(suite.name)).data;
-    if (has_fault) suite.fault = (const char *)arena_copy(arena, text_bytes(suite.fault)).data;
+    suite.name = arena_strdup(arena, suite.name);
+    if (has_fault) suite.fault = arena_strdup(arena, suite.fault);
     if (items == NULL || suite.name == NULL || (has_fault && suite.fault == NULL))
         return TALLY_E_NO_MEMORY;
     items[suites->count++] = suite;
@@ -56,10 +60,10 @@ static enum tally_err add(struct arena *arena, struct suites *suites, struct sui
     return TALLY_OK;
 }
 
-/* ---- by records ---- */
+/* ---- suites by their records ---- */
 
-/* Otherwise: take the evaluations of an artifact from the newest records of each suite.
- * Errors: as judgement_of().
+/* Below feature level 5, or without a version: take the evaluations of an artifact from the
+ * newest records of each suite. Errors: as judgement_of().
  *
  * A measured result counts unless the ledger made it a failure. */
 static enum tally_err suites_of_records(struct report *report, const struct history *newest,
@@ -85,14 +89,14 @@ static enum tally_err suites_of_records(struct report *report, const struct hist
 
         (void)snprintf(fault, sizeof fault, NO_PASS, event->judged.suite,
                        judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
-        err = add(report->arena, ret_suites,
-                  (struct suite){event->judged.suite, event->hash, item->time_ms,
-                                 passed ? NULL : fault, !passed});
+        err = append_suite(report->arena, ret_suites,
+                           (struct suite){event->judged.suite, event->hash, item->time_ms,
+                                          passed ? NULL : fault, !passed});
     }
     return err;
 }
 
-/* ---- by the ledger's state ---- */
+/* ---- suites by the ledger's state ---- */
 
 /* The newest results of one suite. */
 struct newest {
@@ -122,8 +126,9 @@ static enum tally_err is_counted(const struct evidence *evidence, uint32_t numbe
     return err;
 }
 
-static enum tally_err look_at(const struct evidence *evidence, const struct verdict *verdict,
-                              uint32_t number, struct newest *newest)
+static enum tally_err weigh_result(const struct evidence *evidence,
+                                   const struct verdict *verdict, uint32_t number,
+                                   struct newest *newest)
 {
     const struct result *result = &evidence->results.items[number];
     bool valid = false, counted = false;
@@ -175,7 +180,7 @@ static enum tally_err add_suite(const struct evidence *evidence, const struct ve
     else if (newest->counted == NULL)
         fault =
             inquiry_text(inquiry, "the approval counts no evaluation of the suite '%s'", name);
-    return add(
+    return append_suite(
         inquiry->entries->arena, suites,
         (struct suite){name, result->event, result->time_ms, fault, newest->failure != NULL});
 }
@@ -205,13 +210,13 @@ static enum tally_err suites_of_version(struct report *report, const char *versi
             first = !same_suite(&results->items[k], &results->items[i]);
         for (uint32_t k = i; first && k < results->count && err == TALLY_OK; k++)
             if (same_suite(&results->items[k], &results->items[i]))
-                err = look_at(&evidence, &verdict, k, &newest);
+                err = weigh_result(&evidence, &verdict, k, &newest);
         if (err == TALLY_OK) err = add_suite(&evidence, &verdict, &newest, ret_suites);
     }
     return err == TALLY_OK && inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
-/* ---- report overdue -------------------------------------------------------------------- */
+/* ---- rows ---- */
 
 enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
@@ -607,9 +612,7 @@ static void overdue_needs(struct report *report, struct needs *needs)
 
     (void)report;
     needs_types(needs, types, needs->to);
-    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++)
-        if (deadline_is_set_by(event_types[i]->type))
-            needs_types(needs, (const enum event_type[]){event_types[i]->type, 0}, needs->to);
+    needs_types(needs, deadline_event_types, needs->to);
 }
 
 static const char *const overdue_columns[] = {

@@ -1,3 +1,7 @@
+/* Builds the JSON of 'tally status' from the unverified responses of a node.
+ *
+ * The list of what serves is complete, or the call fails. The other parts are notices, and one
+ * that cannot be read is left out, so that it never hides an artifact that may not run. */
 #include "status/overview.h"
 
 #include <jansson.h>
@@ -16,12 +20,7 @@
 #include "status/delegations.h"
 #include "status/serving_list.h"
 
-/* ---- serving rows ---------------------------------------------------------------------- */
-
-/* Reads everything that is serving as the rows of 'tally status --json', and
- * marks the mismatches among them (mismatch.h). One thread for each client. */
-
-struct json_t;
+/* ---- what serves, with its mismatches (mismatch.h) ---- */
 
 struct listing {
     struct arena *arena;
@@ -142,7 +141,7 @@ static enum tally_err serving_rows_read(struct output *output, struct tally_clie
     return err;
 }
 
-/* ---- overview -------------------------------------------------------------------------- */
+/* ---- the overview ---- */
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 

@@ -1,7 +1,7 @@
 /* overview - Collects, as JSON, what is serving and what needs attention. It is the output of
  * 'tally status --json'. The facts are unverified responses of a node. One thread for each
  * client. Release a result with json_decref(). Errors, reported: those of
- * serving_rows_read(). */
+ * serving_each() and history_read(). */
 #ifndef STATUS_OVERVIEW_H
 #define STATUS_OVERVIEW_H
 

@@ -7,8 +7,8 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/find.h"
-#include "client/read/delegations.h"
 #include "client/read/history.h"
+#include "client/read/validity.h"
 #include "crypto/hash.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/delegation.h"
@@ -110,15 +110,16 @@ enum tally_err find_delegation(struct workflow_run *run)
     const struct history_event *chosen = NULL;
     struct find_choice choice = {.count = 0};
     struct tally_diag diag = {""};
-    struct delegation_list list;
+    struct validity_list list;
     enum tally_err err;
 
     if (workflow_has(run, "delegation")) return TALLY_OK;
-    err =
-        delegation_list_read(run->cluster, run->subject, run->now_ms, run->arena, &list, &diag);
+    err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, run->now_ms,
+                        run->arena, &list, &diag);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     for (uint32_t i = 0; i < list.count; i++)
-        if (!delegation_has_ended(&list.items[i])) find_add(&choice, list.items[i].grant);
+        if (!delegation_has_ended(list.items[i].delegation.status))
+            find_add(&choice, &list.items[i].record);
     err = find_choose(run, &choice, "delegation", "it has no current delegation", &chosen);
     return err == TALLY_OK ? workflow_set_hash(run, "delegation", chosen->event.hash.bytes)
                            : err;

@@ -11,33 +11,35 @@
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
-static void print_item(struct cli *cli, const struct delegation_item *item)
+static void print_item(struct cli *cli, const struct validity_item *item)
 {
-    const struct event *event = &item->grant->event;
+    const struct event *event = &item->record.event;
     const struct event_delegation *terms = &event->delegation_granted;
     char text[DELEGATIONS_TEXT_SIZE], time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
 
     out_line(cli->output, "service", "%s", event->subject);
     out_line(cli->output, "  giver", "%s", event->actor);
-    out_line(cli->output, "  status", "%s%s%s", delegation_status_name(item->status),
-             item->since_ms == 0 ? "" : " since ",
-             item->since_ms == 0 ? "" : out_time_ms(item->since_ms, time));
+    out_line(cli->output, "  status", "%s%s%s", delegation_status_name(item->delegation.status),
+             item->delegation.since_ms == 0 ? "" : " since ",
+             item->delegation.since_ms == 0 ? ""
+                                            : out_time_ms(item->delegation.since_ms, time));
     out_line(cli->output, "  expires", "%s", out_time_ms(terms->expires_ms, time));
     out_line(cli->output, "  scope", "%s",
              delegations_join(terms->scopes, terms->scopes_count, text));
     out_line(cli->output, "  events", "%s",
              delegations_join(terms->types, terms->types_count, text));
-    out_line(cli->output, "  record", "%llu, event %s", (unsigned long long)item->grant->index,
+    out_line(cli->output, "  record", "%llu, event %s", (unsigned long long)item->record.index,
              out_hex(event->hash.bytes, hex));
 }
 
-static enum tally_err print(struct cli *cli, const struct delegation_list *list)
+static enum tally_err print(struct cli *cli, const struct validity_list *list)
 {
     json_t *rows = cli_flag(cli, "json") ? json_array() : NULL;
     uint32_t shown = 0;
 
     for (uint32_t i = 0; i < list->count; i++) {
-        if (delegation_has_ended(&list->items[i]) && !cli_flag(cli, "all")) continue;
+        if (delegation_has_ended(list->items[i].delegation.status) && !cli_flag(cli, "all"))
+            continue;
         shown++;
         if (rows == NULL)
             print_item(cli, &list->items[i]);
@@ -54,14 +56,14 @@ static enum tally_err print(struct cli *cli, const struct delegation_list *list)
 
 static enum tally_err list(struct cli *cli, struct tally_client *client, const char *service)
 {
-    struct delegation_list delegations;
+    struct validity_list delegations;
     struct tally_diag diag = {""};
     struct arena *arena = NULL;
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = delegation_list_read(cluster_of(client), service, clock_wall_ms(), arena,
-                               &delegations, &diag);
+    err = validity_read(cluster_of(client), EVENT_DELEGATION_GRANTED, service, clock_wall_ms(),
+                        arena, &delegations, &diag);
     err = err == TALLY_OK ? print(cli, &delegations) : cluster_fail(cli->output, err, &diag);
     arena_close(arena);
     return err;
@@ -100,10 +102,9 @@ const struct cli_command command_delegation_list = {
         "Shows each delegation with its giver, scope, event types and expiry. Its status is "
         "active or service_suspended, or, if its giver could no longer grant it, "
         "giver_suspended, giver_without_key or giver_not_permitted. A delegation that has "
-        "ended has the "
-        "status expired, revoked, giver_replaced or compromised. The output is an unverified "
-        "response from one node; 'tally report access' proves it, and also shows a delegation "
-        "that depends indirectly on a compromised key.",
+        "ended has the status expired, revoked, giver_replaced or compromised. The status is "
+        "unknown if an older node cannot tell whether it depends on a compromised key. The "
+        "output is an unverified response from one node; 'tally report access' proves it.",
     .examples = "tally delegation list --principal=ci",
     .run = run,
 };

@@ -1,10 +1,10 @@
 /* tally recipe show, tally recipe list: print recipes from a node's unverified response. */
 #include <jansson.h>
-#include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/build/workflow.h"
-#include "client/read/history.h"
+#include "client/read/validity.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
@@ -13,62 +13,49 @@
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
-/* The allowed events about recipes. */
 struct listing {
     struct cli *cli;
     struct cluster cluster;
     struct arena *arena;
-    struct history history;
+    struct validity_list recipes;
 };
 
-static bool is_about(const struct history_event *item, enum event_type type,
-                     const struct history_event *proposal)
+/* ---- JSON ---- */
+
+/* An older node can tell only that nothing counts for a recipe that has ended. */
+static bool is_known(const struct recipe_validity *validity)
 {
-    return item->event.type == type &&
-           strcmp(item->event.subject, proposal->event.subject) == 0;
+    return validity->judged || validity->state != RECIPE_OPEN;
 }
 
-static const char *state_of(const struct listing *listing, const struct history_event *proposal)
+static bool counts(const struct recipe_validity *validity, size_t number)
 {
-    for (uint32_t i = 0; i < listing->history.count; i++)
-        if (is_about(&listing->history.events[i], EVENT_RECIPE_WITHDRAWN, proposal))
-            return "withdrawn";
-    return clock_wall_ms() >= proposal->event.recipe.expires_ms ? "expired" : "open";
+    return validity->judged && validity->approvals[number].lost[0] == '\0';
 }
 
-/* Is the event at this position its actor's newest approval of the recipe? */
-static bool is_approval(const struct listing *listing, uint32_t position,
-                        const struct history_event *proposal)
+static json_t *recipe_json(const struct listing *listing, const struct validity_item *item)
 {
-    const struct history_event *events = listing->history.events;
-
-    if (!is_about(&events[position], EVENT_RECIPE_APPROVED, proposal)) return false;
-    for (uint32_t i = position + 1; i < listing->history.count; i++)
-        if (is_about(&events[i], EVENT_RECIPE_APPROVED, proposal) &&
-            strcmp(events[i].event.actor, events[position].event.actor) == 0)
-            return false;
-    return true;
-}
-
-static json_t *recipe_json(const struct listing *listing, const struct history_event *proposal)
-{
-    const struct event *event = &proposal->event;
+    const struct event *event = &item->record.event;
+    const struct recipe_validity *validity = &item->recipe;
     json_t *approvals = json_array();
 
-    for (uint32_t i = 0; i < listing->history.count; i++) {
-        const struct history_event *item = &listing->history.events[i];
+    for (size_t i = 0; i < validity->approvals_count; i++) {
+        const struct recipe_approval *approval = &validity->approvals[i];
 
-        if (is_approval(listing, i, proposal))
-            (void)json_array_append_new(approvals,
-                                        json_pack("{s:s, s:o, s:o}", "by", item->event.actor,
-                                                  "index", out_json_number(item->index), "time",
-                                                  out_json_time(item->time_ms)));
+        (void)json_array_append_new(
+            approvals, json_pack("{s:s, s:o, s:o, s:o?, s:s*}", "by", approval->by, "index",
+                                 out_json_number(approval->index), "time",
+                                 out_json_time(approval->time_ms), "counts",
+                                 is_known(validity) ? json_boolean(counts(validity, i)) : NULL,
+                                 "lost", text_or_null(approval->lost)));
     }
-    return json_pack("{s:s, s:s, s:o, s:s, s:o, s:o}", "recipe", event->subject, "state",
-                     state_of(listing, proposal), "proposal",
-                     out_json_hex(event->hash.bytes, sizeof event->hash.bytes), "proposed_by",
-                     event->actor, "terms", history_payload(event, listing->arena), "approvals",
-                     approvals);
+    return json_pack(
+        "{s:s, s:s, s:o, s:s, s:o, s:o, s:o?, s:o?}", "recipe", event->subject, "state",
+        recipe_state_name(validity->state), "proposal",
+        out_json_hex(event->hash.bytes, sizeof event->hash.bytes), "proposed_by", event->actor,
+        "terms", history_payload(event, listing->arena), "approvals", approvals, "approved",
+        is_known(validity) ? json_boolean(validity->accepted && validity->missing == 0) : NULL,
+        "approvals_missing", validity->accepted ? out_json_number(validity->missing) : NULL);
 }
 
 /* ---- text ---- */
@@ -119,14 +106,30 @@ static void print_suite(struct cli *cli, const struct recipe_suite *suite)
         out_line(cli->output, "", "%s", threshold_text(&suite->thresholds.items[i], text));
 }
 
-static void print_recipe(const struct listing *listing, const struct history_event *proposal)
+enum { OBSTACLE_SIZE = 96 };
+
+/* Why an open recipe approves no version, or is not known to; otherwise "". */
+static const char *obstacle_of(const struct recipe_validity *validity, char to[OBSTACLE_SIZE])
+{
+    if (validity->state != RECIPE_OPEN || (validity->accepted && validity->missing == 0))
+        return "";
+    if (!validity->judged) return "; the node is too old to tell which approvals still count";
+    if (!validity->accepted) return "; no rule of the policy in force accepts it";
+    (void)snprintf(to, OBSTACLE_SIZE, "; it needs %u more approval%s", validity->missing,
+                   validity->missing == 1 ? "" : "s");
+    return to;
+}
+
+static void print_recipe(const struct listing *listing, const struct validity_item *item)
 {
     struct cli *cli = listing->cli;
-    const struct event *event = &proposal->event;
+    const struct event *event = &item->record.event;
     const struct recipe *recipe = &event->recipe;
-    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+    const struct recipe_validity *validity = &item->recipe;
+    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], obstacle[OBSTACLE_SIZE];
 
-    out_line(cli->output, "recipe", "%s, %s", event->subject, state_of(listing, proposal));
+    out_line(cli->output, "recipe", "%s, %s%s", event->subject,
+             recipe_state_name(validity->state), obstacle_of(validity, obstacle));
     out_line(cli->output, "proposal", "%s by %s", out_hex(event->hash.bytes, hex),
              event->actor);
     out_line(cli->output, "service", "%s", recipe->service);
@@ -143,35 +146,39 @@ static void print_recipe(const struct listing *listing, const struct history_eve
     print_texts(cli, "data", "any content as dataset/", &recipe->datasets);
     print_texts(cli, "", "if it is registered by ", &recipe->registrars);
     for (uint32_t i = 0; i < recipe->suites_count; i++) print_suite(cli, &recipe->suites[i]);
-    for (uint32_t i = 0; i < listing->history.count; i++)
-        if (is_approval(listing, i, proposal))
-            out_line(cli->output, "approved", "by %s at %s",
-                     listing->history.events[i].event.actor,
-                     out_time_ms(listing->history.events[i].time_ms, time));
+    for (size_t i = 0; i < validity->approvals_count; i++) {
+        const struct recipe_approval *approval = &validity->approvals[i];
+
+        out_line(cli->output, "approved", "by %s at %s%s%s", approval->by,
+                 out_time_ms(approval->time_ms, time),
+                 approval->lost[0] == '\0' ? "" : "; it does not count, because ",
+                 approval->lost);
+    }
 }
 
-static void print_row(const struct listing *listing, const struct history_event *proposal)
+/* The approvals of an open recipe are counted without those that are known to be lost. */
+static void print_row(const struct listing *listing, const struct validity_item *item)
 {
-    const struct event *event = &proposal->event;
-    char time[OUT_TIME_SIZE];
+    const struct event *event = &item->record.event;
+    const struct recipe_validity *validity = &item->recipe;
+    char time[OUT_TIME_SIZE], obstacle[OBSTACLE_SIZE];
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < listing->history.count; i++)
-        count += is_approval(listing, i, proposal) ? 1 : 0;
-    out_line(listing->cli->output, state_of(listing, proposal),
-             "%s for %s in %s until %s, %u approval%s", event->subject, event->recipe.service,
+    for (size_t i = 0; i < validity->approvals_count; i++)
+        count += validity->state != RECIPE_OPEN || validity->approvals[i].lost[0] == '\0';
+    out_line(listing->cli->output, recipe_state_name(validity->state),
+             "%s for %s in %s until %s, %u approval%s%s", event->subject, event->recipe.service,
              event->environment, out_time_ms(event->recipe.expires_ms, time), count,
-             count == 1 ? "" : "s");
+             count == 1 ? "" : "s", obstacle_of(validity, obstacle));
 }
 
 /* ---- commands ---- */
 
 static enum tally_err print_one(const struct listing *listing, const char *subject)
 {
-    const struct history_event *proposal =
-        history_newest(&listing->history, EVENT_RECIPE_PROPOSED);
+    const struct validity_item *proposal = listing->recipes.items;
 
-    if (proposal == NULL)
+    if (listing->recipes.count == 0)
         return cli_failf(listing->cli, TALLY_E_NOT_FOUND,
                          "%s was never proposed; 'tally recipe list' shows the recipes",
                          subject);
@@ -186,25 +193,22 @@ static enum tally_err print_all(const struct listing *listing)
     const bool as_json = cli_flag(listing->cli, "json");
     json_t *list = as_json ? json_array() : NULL;
 
-    for (uint32_t i = 0; i < listing->history.count; i++) {
-        const struct history_event *item = &listing->history.events[i];
+    for (uint32_t i = 0; i < listing->recipes.count; i++) {
+        const struct validity_item *item = &listing->recipes.items[i];
 
-        if (item->event.type != EVENT_RECIPE_PROPOSED) continue;
         if (as_json)
             (void)json_array_append_new(list, recipe_json(listing, item));
         else
             print_row(listing, item);
     }
     if (as_json) return out_json(listing->cli->output, json_pack("{s:o}", "recipes", list));
-    if (listing->history.count == 0)
+    if (listing->recipes.count == 0)
         cli_note(listing->cli, "there is no recipe; 'tally recipe propose' records one");
     return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
 {
-    static const enum event_type types[] = {EVENT_RECIPE_PROPOSED, EVENT_RECIPE_APPROVED,
-                                            EVENT_RECIPE_WITHDRAWN, 0};
     const bool one = cli_has(cli, "recipe");
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct listing listing = {.cli = cli};
@@ -219,8 +223,8 @@ static enum tally_err run(struct cli *cli)
     listing.cluster = cluster_of(client);
     err = arena_open(ARENA_SIZE_MAX, &listing.arena);
     if (err == TALLY_OK)
-        err = history_read_types(listing.cluster, one ? subject : NULL, types, listing.arena,
-                                 &listing.history, &diag);
+        err = validity_read(listing.cluster, EVENT_RECIPE_PROPOSED, one ? subject : NULL,
+                            clock_wall_ms(), listing.arena, &listing.recipes, &diag);
     if (err == TALLY_OK)
         err = one ? print_one(&listing, subject) : print_all(&listing);
     else
@@ -245,8 +249,8 @@ const struct cli_command command_recipe_show = {
     CLI_OPTIONS(options),
     .summary = "show the terms of a recipe, and who approved it",
     .description =
-        "The output is a node's unverified response. It lists every recorded approval. "
-        "Whether an approval still counts is decided each time the recipe is used.",
+        "The output is a node's unverified response. It lists each person's newest approval, "
+        "says why one no longer counts, and says how many more the policy requires.",
     .examples = "tally recipe show --recipe=customer-lora",
     CLI_EXITS(exits),
     .run = run,

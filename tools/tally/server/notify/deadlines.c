@@ -4,11 +4,12 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/buffer.h"
 #include "base/text/duration.h"
+#include "ledger/views/deadlines.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
-#include "status/deadlines.h"
 
 static const uint64_t kept_ms = UINT64_C(1000) * 60 * 60 * 24 * DEADLINES_KEPT_DAYS;
 
@@ -44,14 +45,8 @@ struct scan {
 enum tally_err deadlines_learn(struct deadlines *deadlines, const struct replay_item *item)
 {
     if (!report_allowed(item) || !deadline_is_set_by(item->event.type)) return TALLY_OK;
-    if (deadlines->count == deadlines->capacity) {
-        const size_t capacity = 2 * deadlines->capacity + 64;
-        struct deadline_record *grown = realloc(deadlines->records, capacity * sizeof *grown);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        deadlines->records = grown;
-        deadlines->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(deadlines->records, deadlines->capacity, deadlines->count + 1))
+        return TALLY_E_NO_MEMORY;
     struct buffer *leaf = buffer_copy(item->leaf);
 
     if (leaf == NULL) return TALLY_E_NO_MEMORY;

@@ -1,5 +1,5 @@
-/* deadlines - Builds the messages about deadlines (status/deadlines.h) that are near or have
- * just passed.
+/* deadlines - Builds the messages about deadlines (ledger/views/deadlines.h) that are near or
+ * have just passed.
  *
  * It keeps the records that can have a deadline, and reads from the replayed state whether each
  * still applies. A zeroed struct is empty. The errors are those of message.h. One thread. */

@@ -7,7 +7,7 @@
 #include "base/os/clock.h"
 #include "governance/state/terms.h"
 #include "ledger/effects/place.h"
-#include "status/deadlines.h"
+#include "ledger/views/deadlines.h"
 
 enum { PAGE = 1024 }; /* matches of an index that are read at a time */
 

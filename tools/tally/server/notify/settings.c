@@ -8,8 +8,8 @@
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "formats/event/event_types.h"
+#include "formats/record/validity.h"
 #include "governance/authority/person.h"
-#include "status/delegations.h"
 
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 

@@ -1,0 +1,107 @@
+/* Builds the response to the request `validity`.
+ *
+ * Each item comes from one consistent state, but a page is no snapshot. A page ends after a
+ * number of records, allowed or not, or once it has used a certain amount of memory, which
+ * bounds both its time and its size. */
+#include "ledger/views/validity.h"
+
+#include "base/count.h"
+#include "base/fail.h"
+#include "ledger/answers/check.h"
+#include "ledger/storage/entries.h"
+#include "ledger/views/deadlines.h"
+#include "ledger/views/delegations.h"
+#include "ledger/views/recipes.h"
+
+enum { PAGE_RECORDS = 256, PAGE_MEMORY = LIMIT_RESPONSE_SIZE / 2 };
+
+struct reading {
+    struct records records;
+    struct approval_check checker; /* it keeps the decoded policy between records */
+    uint64_t now_ms;
+    struct validity *item;
+};
+
+static enum tally_err judge_recipe(struct reading *reading, const struct entries *entries,
+                                   uint64_t now_ms)
+{
+    struct approval_check *checker = &reading->checker;
+    struct recipe_view view;
+    enum tally_err err = governance_get(entries, &checker->governance);
+
+    checker->govern.time_ms = now_ms;
+    if (err == TALLY_OK)
+        err = in_force_find(entries, &checker->governance, now_ms, &checker->govern.policy);
+    if (err == TALLY_OK) err = recipe_view(checker, entries, &reading->records.event, &view);
+    if (err == TALLY_OK) reading->item->recipe = view.validity;
+    return err;
+}
+
+static enum tally_err judge_record(const struct entries *entries, const struct applied *applied,
+                                   void *context)
+{
+    struct reading *reading = context;
+    const struct records *records = &reading->records;
+    const struct event *event = &records->event;
+    const uint64_t now_ms = max_u64(reading->now_ms, applied->time_ms);
+    struct validity *item = reading->item;
+    enum tally_err err =
+        deadline_of_record(entries, event, records->index, now_ms, &item->deadline);
+
+    if (err != TALLY_OK) return err;
+    if (!deadline_is_listed(&item->deadline, now_ms)) item->deadline.kind = DEADLINE_NONE;
+    if (event->type == EVENT_RECIPE_PROPOSED) return judge_recipe(reading, entries, now_ms);
+    if (event->type != EVENT_DELEGATION_GRANTED) return TALLY_OK;
+    err = delegation_view(entries, event->subject, records->index, now_ms, &item->delegation);
+    return err == TALLY_OK
+               ? delegation_view_history(entries, records, now_ms, &item->delegation)
+               : err;
+}
+
+static enum tally_err fill_page(struct reading *reading, struct arena *arena,
+                                struct validity_page *page)
+{
+    struct records *records = &reading->records;
+    struct validity *items = arena_zalloc(arena, PAGE_RECORDS, sizeof *items);
+    const size_t memory_max = arena_used(arena) + PAGE_MEMORY;
+    enum tally_err err = items == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    *page = (struct validity_page){.items = items};
+    for (uint32_t seen = 0; err == TALLY_OK && records_next(records, &err); seen++) {
+        if (seen == PAGE_RECORDS || arena_used(arena) > memory_max) {
+            page->next = records->index;
+            break;
+        }
+        if (!records->allowed) continue;
+        const struct bytes leaf = arena_copy(arena, records->leaf);
+
+        if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
+        reading->item = &items[page->items_count++];
+        reading->item->record = (struct tally_bytes){leaf.data, leaf.size};
+        err = consistent_read(records->store, arena, judge_record, reading, records->diag);
+    }
+    return err;
+}
+
+enum tally_err ledger_validity(struct store *store, struct arena *arena,
+                               const struct validity_query *query, uint64_t now_ms,
+                               struct validity_page *ret_page, struct tally_diag *diag)
+{
+    const struct entries entries = entries_stored(store, arena, diag);
+    struct reading reading = {.records = {query->subject == NULL ? "" : query->subject,
+                                          query->type, query->from, store, .diag = diag},
+                              .now_ms = now_ms};
+
+    if (!deadline_is_set_by((enum event_type)query->type))
+        return fail(diag, TALLY_E_INVALID,
+                    "events of type %u have no validity; ask for a type that sets a deadline",
+                    (unsigned)query->type);
+    enum tally_err err = arena_open(0, &reading.records.scratch);
+
+    if (err == TALLY_OK && query->type == EVENT_RECIPE_PROPOSED)
+        err = approval_check_open(&entries, 0, now_ms, NULL, &reading.checker);
+    if (err == TALLY_OK) err = fill_page(&reading, arena, ret_page);
+    approval_check_close(&reading.checker);
+    arena_close(reading.records.scratch);
+    return err;
+}
