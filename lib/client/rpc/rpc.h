@@ -1,8 +1,8 @@
 /* rpc - Encodes and decodes the requests and responses of the client protocol.
  *
  * The schema is proto/rpc.proto. Clients and nodes both use the plain structs in this header,
- * and never see the generated types. Sizes and counts are checked before memory is allocated
- * for them, and LIMIT_ARENA_* in base/limits.h caps the memory used for decoding.
+ * and never see the generated types. LIMIT_ARENA_* in base/limits.h caps the memory for a
+ * decoded message, and the structs take memory in proportion to that message.
  *
  * Decoded structs borrow from the arena. Encoding returns a buffer that the caller must
  * release. The functions are thread-safe. */
@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "formats/record/validity.h"
 
 enum {
     RPC_LOG_LIMIT_MAX = 1000,    /* records in one answer */
@@ -44,7 +45,9 @@ enum rpc_kind {
     RPC_CONFIGS,
     RPC_SERVING,
     RPC_EFFECTS, /* with the members of RPC_ASK */
+    RPC_VALIDITY,
 };
+enum { RPC_KIND_LAST = RPC_VALIDITY };
 
 /* A request to transfer leadership. An admin's key signs rpc_transfer_text(). */
 struct rpc_transfer {
@@ -83,6 +86,7 @@ struct rpc_request {
         struct tally_live_query live;       /* the same */
         struct tally_serving_query serving; /* the same */
         struct tally_approvals_query approvals;
+        struct validity_query validity;
         struct bytes event;      /* RPC_ASK: encoded; 1..LIMIT_EVENT_SIZE */
         uint64_t config_version; /* RPC_CONFIGS: return later versions than this */
     };
@@ -113,6 +117,7 @@ struct rpc_response {
         struct tally_approvals_result approvals;
         struct tally_ask_result ask;
         struct rpc_configs configs;
+        struct validity_page validity;
     };
     struct rpc_configs chain; /* with proof files: the links to add to each of them */
 };
@@ -157,10 +162,6 @@ TALLY_NODISCARD enum tally_err rpc_response_decode(struct bytes bytes, struct ar
  * at its deadline. */
 struct buffer *rpc_error_encode(enum tally_err code, const char *message,
                                 const char *leader_url);
-
-/* ---- kind ------------------------------------------------------------------------------ */
-
-/* The names of the kinds of requests. Thread-safe. */
 
 /* Return the name of the field of the message Request that has this number (an enum rpc_kind),
  * or "unknown". The text is static. */

@@ -6,11 +6,11 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/answers/approval_check.h"
-#include "ledger/answers/duties.h"
 #include "ledger/answers/judged_results.h"
 #include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
+#include "ledger/views/duties.h"
 
 enum {
     PAGE = 64,           /* requests in one answer */
@@ -169,9 +169,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
         err = add_request(asking, scan->versions[i], &scan->requests[i]);
     result->next = scan->next;
     if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
-    err = ledger_duties(asking->store, entries, asking->query->person, result);
-    return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->checker, result)
-                           : err;
+    return ledger_duties(asking->store, &asking->checker, result);
 }
 
 /* ---- one version ---- */
