@@ -9,7 +9,6 @@
 #include "log/cluster.h"
 #include "server/api/call.h"
 #include "server/api/write_draft.h"
-#include "server/api/write_schemas.h"
 #include "support/command/ledger_cluster.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

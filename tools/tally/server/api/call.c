@@ -12,7 +12,7 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
-#include "server/api/read_schemas.h"
+#include "server/api/schemas.h"
 
 /* ---- response -------------------------------------------------------------------------- */
 
@@ -141,23 +141,17 @@ struct http_response problem_refuse(void *context, unsigned status, const char *
     return problem_response(status, problem_error(status), text, NULL);
 }
 
-static const struct api_field fields[] = {
-    {"type", API_TEXT,
-     .text = "This is always about:blank. Programs distinguish problems by `error`."},
-    {"title", API_TEXT, .text = "The reason phrase of the HTTP status."},
-    {"status", API_NUMBER, .text = "The HTTP status.", .min = 400, .max = 599},
-    {"detail", API_TEXT, .text = "The cause, for people. Its wording may change."},
-    {"error", API_TEXT, .text = "The name of Tally's error code.", .example = "E_NOT_FOUND"},
-    {"code", API_NUMBER,
-     .text = "The number of that code, which is the exit status of `tally`."},
-    {"remedy", API_TEXT, .text = "What to do, unless `detail` says it.", .optional = true},
-    {"failed_rules", API_OBJECT, .text = "The rules that denied an event.", .optional = true,
-     .list = true, .schema = &rule_schema},
-    {"notes", API_TEXT, .text = "A command's notes and warnings for people.", .optional = true,
-     .list = true},
-};
-const struct api_schema problem_schema = {"Problem", "An error, in the format of RFC 9457.",
-                                          API_FIELDS(fields)};
+SHARED_SCHEMA(problem_schema, "Problem", "An error, in the format of RFC 9457.",
+              TEXT("type",
+                   "This is always about:blank. Programs distinguish problems by `error`."),
+              TEXT("title", "The reason phrase of the HTTP status."),
+              NUMBER("status", "The HTTP status.", .min = 400, .max = 599),
+              TEXT("detail", "The cause, for people. Its wording may change."),
+              TEXT("error", "The name of Tally's error code.", .example = "E_NOT_FOUND"),
+              NUMBER("code", "The number of that code, which is the exit status of `tally`."),
+              TEXT("remedy", "What to do, unless `detail` says it.", MAYBE),
+              LIST("failed_rules", &rule_schema, "The rules that denied an event.", MAYBE),
+              TEXT("notes", "A command's notes and warnings for people.", MAYBE, .list = true));
 
 /* ---- call ------------------------------------------------------------------------------ */
 

@@ -1,13 +1,187 @@
+/* The description is generated from the route table and its schemas, so it cannot differ from
+ * what the dispatcher enforces. The exception is the options of each command. Their schemas
+ * come from its workflow row and only describe, because the workflow checks them. */
 #include "server/api/openapi.h"
 
+#include <ctype.h>
 #include <jansson.h>
 #include <string.h>
 
 #include "base/alloc.h"
 #include "base/count.h"
-#include "server/api/call.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "server/api/routes.h"
-#include "server/api/write_schemas.h"
+#include "server/api/write_request.h"
+
+/* ---- commands -------------------------------------------------------------------------- */
+
+enum { COMMAND_IDENTIFIER_SIZE = 2 * WRITE_NAME_SIZE };
+
+/* Writes the command's name in camel case between two words, as in "recordModelCreate", and
+ * returns `to`. */
+static const char *command_identifier(const char *prefix, const struct workflow *row,
+                                      const char *suffix, char to[COMMAND_IDENTIFIER_SIZE])
+{
+    struct text text = text_begin(to, COMMAND_IDENTIFIER_SIZE);
+
+    text_put(&text, "%s", prefix);
+    for (const char *c = row->name; *c != '\0'; c++)
+        if (*c != ' ')
+            text_put(&text, "%c",
+                     c == row->name || c[-1] == ' ' ? toupper((unsigned char)*c) : *c);
+    text_put(&text, "%s", suffix);
+    return to;
+}
+
+static json_t *describe_words(const struct workflow *row, const struct event_field *field)
+{
+    char words[WORKFLOW_WORDS_SIZE], word[WORKFLOW_WORDS_SIZE];
+    const char *rest = workflow_words(event_payload(row->type), field, words);
+    json_t *list = json_array();
+
+    while (text_part(&rest, word, sizeof word))
+        (void)json_array_append_new(list, json_string(word + strspn(word, " ")));
+    if (workflow_is_none(row, field, "none") && !workflow_word_in(words, "none"))
+        (void)json_array_append_new(list, json_string("none"));
+    return json_pack("{s:s, s:o}", "type", "string", "enum", list);
+}
+
+/* The gateway accepts a string or an integer for each of these options. If `exact` is set, the
+ * schema has only the type that suits the option. */
+static json_t *describe_plain(const struct workflow *row, const struct workflow_option *option,
+                              bool exact)
+{
+    const struct event_field *field = option->field;
+
+    if (exact && option->max > 0)
+        return json_pack("{s:s, s:s, s:I, s:o*}", "type", "integer", "format", "int64",
+                         "minimum", (json_int_t)option->min, "maximum",
+                         option->max >= INT64_MAX ? NULL
+                                                  : json_integer((json_int_t)option->max));
+    if (exact && field != NULL && field->form == FORM_ENUM &&
+        !event_field_is_list(event_payload(row->type), field))
+        return describe_words(row, field);
+    json_t *text = json_pack("{s:s, s:i}", "type", "string", "minLength", 1);
+
+    return exact ? text : json_pack("{s:[o, {s:s}]}", "anyOf", text, "type", "integer");
+}
+
+static json_t *describe_value(const struct workflow *row, const struct workflow_option *option,
+                              bool exact)
+{
+    const struct event_field *field = option->field;
+    const enum remote_form form = remote_form(row, option);
+
+    if (option->flag) return json_pack("{s:s}", "type", "boolean");
+    if (form == REMOTE_PLAIN) return describe_plain(row, option, exact);
+    const char *pattern = "^[0-9a-f]{64}$";
+
+    if (form == REMOTE_KEY)
+        pattern = "^[0-9a-f,]+$";
+    else if (field != NULL && event_field_is_list(event_payload(row->type), field))
+        pattern = "^([0-9a-f]{64}(,[0-9a-f]{64})*|none)$";
+    else if (field != NULL && workflow_is_none(row, field, "none"))
+        pattern = "^([0-9a-f]{64}|none)$";
+    return json_pack("{s:s, s:s}", "type", "string", "pattern", pattern);
+}
+
+static json_t *describe_option(const struct workflow *row, const struct workflow_option *option,
+                               bool exact)
+{
+    const struct event_field *field = option->field;
+    const enum remote_form form = remote_form(row, option);
+    const char *what = field != NULL ? field->text : option->text;
+    char line[2 * WORKFLOW_WORDS_SIZE], words[WORKFLOW_WORDS_SIZE];
+    struct text text = text_begin(line, sizeof line);
+    json_t *schema = describe_value(row, option, exact);
+
+    text_put(&text, "%s: %s.", option->name, what == NULL ? "the subject of the event" : what);
+    if (field != NULL && field->form == FORM_ENUM && json_object_get(schema, "enum") == NULL)
+        text_put(&text, " Values: %s.", workflow_words(event_payload(row->type), field, words));
+    if (field != NULL && event_field_is_list(event_payload(row->type), field))
+        text_put(&text, " Separate several values with commas.");
+    if (form == REMOTE_DOCUMENT) text_put(&text, " Give the SHA-256 of an uploaded document.");
+    if (form == REMOTE_REPORT) text_put(&text, " The gateway reads it if it was uploaded.");
+    (void)json_object_set_new(schema, "description", json_string(line));
+    return schema;
+}
+
+/* Adds the schema of a command's options to `components`, and returns a reference. */
+static json_t *describe_own_options(const struct workflow *row, bool exact, json_t *components)
+{
+    json_t *properties = json_object(), *required = json_array();
+    char name[WRITE_NAME_SIZE], component[COMMAND_IDENTIFIER_SIZE];
+    struct workflow_option option;
+
+    for (size_t n = 0; workflow_option_at(row, n, &option); n++) {
+        if (remote_form(row, &option) == REMOTE_REFUSED) continue;
+        (void)json_object_set_new(properties, option.name,
+                                  describe_option(row, &option, exact));
+        if (option.required) (void)json_array_append_new(required, json_string(option.name));
+    }
+    (void)json_object_set_new(
+        components, command_identifier("", row, exact ? "Arguments" : "Options", component),
+        json_pack("{s:s, s:s, s:s++, s:o, s:o, s:b}", "type", "object", "x-tally-command",
+                  write_command_name(row, name), "description",
+                  "The options of the command to ", write_command_summary(row), ".",
+                  "properties", properties, "required", required, "additionalProperties", 0));
+    return schema_reference(component);
+}
+
+static json_t *describe_options(json_t *components)
+{
+    json_t *choices = json_array();
+    const struct workflow *row;
+
+    for (size_t n = 0; (row = write_command_at(n)) != NULL; n++)
+        (void)json_array_append_new(choices, describe_own_options(row, false, components));
+    return json_pack("{s:o}", "anyOf", choices);
+}
+
+/* The options of any command, in every form that the gateway accepts. */
+const struct api_schema options_schema = {
+    "Options",
+    "The options of the command, which must match the schema with that x-tally-command. No "
+    "option names a file.",
+    .build = describe_options};
+
+static json_t *narrow_request(const struct workflow *row, json_t *request, json_t *components)
+{
+    json_t *properties = json_object_get(request, "properties");
+    json_t *options = describe_own_options(row, true, components);
+    const json_t *own =
+        json_object_get(components, strrchr(out_text_or_null(options, "$ref"), '/') + 1);
+
+    (void)json_object_set_new(properties, "options", options);
+    if (event_type_info(row->type)->artifact == NULL)
+        (void)json_object_del(properties, "artifact");
+    else if (json_object_get(json_object_get(own, "properties"), "hosted") == NULL)
+        (void)json_array_append_new(json_object_get(request, "required"),
+                                    json_string("artifact"));
+    (void)json_object_set_new(request, "description",
+                              json_sprintf("A request to %s.", write_command_summary(row)));
+    return request;
+}
+
+/* Narrows `general`, a request with the members `options` and `artifact`, to one command. Adds
+ * the result to `components`, under the command's name followed by `suffix`, and returns a new
+ * reference object. */
+static json_t *describe_request(const struct workflow *row, const struct api_schema *general,
+                                const char *suffix, json_t *components)
+{
+    char name[COMMAND_IDENTIFIER_SIZE];
+
+    json_decref(schema_describe(general, true, components));
+    if (json_object_get(components, command_identifier("", row, suffix, name)) == NULL)
+        (void)json_object_set_new(
+            components, name,
+            narrow_request(row, json_deep_copy(json_object_get(components, general->name)),
+                           components));
+    return schema_reference(name);
+}
+
+/* ---- routes ---------------------------------------------------------------------------- */
 
 static const struct route_error common_errors[] = {
     {400, .text = "The request is malformed or invalid."},
@@ -113,8 +287,7 @@ static json_t *describe_route(const struct route *route, json_t *schemas)
 static json_t *describe_command(const struct route *route, const struct workflow *row,
                                 const json_t *responses, json_t *schemas)
 {
-    json_t *request =
-        command_request_describe(row, route->request, route->per_command.noun, schemas);
+    json_t *request = describe_request(row, route->request, route->per_command.noun, schemas);
     char id[COMMAND_IDENTIFIER_SIZE];
 
     return json_pack(

@@ -1,10 +1,10 @@
-#include "server/api/record_schemas.h"
-
+/* The schema of a record as formats/record/record_json.h writes it. The parts that are events
+ * are generated from their definitions. */
 #include <jansson.h>
 
 #include "base/alloc.h"
 #include "formats/event/json/event_describe.h"
-#include "server/api/schema_rows.h"
+#include "server/api/schemas.h"
 
 /* Returns the JSON Schema of an event type, as `tally schema` prints it. */
 static json_t *schema_of(enum event_type type)
@@ -82,14 +82,11 @@ static const struct api_schema event = {
     "Event", "An event. It has one payload, unless it was denied and truncated.",
     .build = build_event};
 
-static const struct api_field decision_fields[] = {
-    TEXT("verdict", "Whether the event was allowed."),
-    NUMBER("failed_rules", "The numbers of the rules that denied it.", .list = true, MAYBE),
-    NUMBER("policy_version", "The version of the policy that decided.", MAYBE),
-    HASH("policy_digest", "The digest of that policy.", MAYBE),
-};
-static const struct api_schema decision = {"Decision", "The ledger's decision about an event.",
-                                           API_FIELDS(decision_fields)};
+SCHEMA(decision, "Decision", "The ledger's decision about an event.",
+       TEXT("verdict", "Whether the event was allowed."),
+       NUMBER("failed_rules", "The numbers of the rules that denied it.", .list = true, MAYBE),
+       NUMBER("policy_version", "The version of the policy that decided.", MAYBE),
+       HASH("policy_digest", "The digest of that policy.", MAYBE));
 
 SCHEMA(passkey, "PasskeyFlags", "The flags of a passkey's assertion.",
        FLAG("user_verified", "The authenticator verified its user."),
@@ -104,16 +101,13 @@ SCHEMA(signer, "RecordedSigner", "A signature of the batch that contained an eve
        TEXT("client_data", "For a passkey, the browser's data in the same form.", MAYBE),
        PART("passkey", &passkey, "For a passkey, the flags in its data.", MAYBE));
 
-static const struct api_field recorded_fields[] = {
-    PART("event", &event, "The event."),
-    HASH("event_hash", "The hash of the event."),
-    TEXT("type", "The type of the event, such as version.registered.", MAYBE),
-    LIST("signers", &signer, "The keys that signed it, with their meanings.", MAYBE),
-    PART("decision", &decision, "The decision."),
-    TEXT("failed_rule_names", "The names of the rules that denied it.", .list = true, MAYBE),
-};
-static const struct api_schema recorded = {"RecordedEvent", "An event with its decision.",
-                                           API_FIELDS(recorded_fields)};
+SCHEMA(recorded, "RecordedEvent", "An event with its decision.",
+       PART("event", &event, "The event."), HASH("event_hash", "The hash of the event."),
+       TEXT("type", "The type of the event, such as version.registered.", MAYBE),
+       LIST("signers", &signer, "The keys that signed it, with their meanings.", MAYBE),
+       PART("decision", &decision, "The decision."),
+       TEXT("failed_rule_names", "The names of the rules that denied it.", .list = true,
+            MAYBE));
 
 SCHEMA(state, "StateRoot", "A summary of the ledger's state.",
        NUMBER("covers", "The number of records before this one."),
@@ -128,17 +122,15 @@ SCHEMA(void_block, "VoidBlock", "A committed block or event that failed verifica
        NUMBER("leader", "The member id of the leader that proposed it.", MAYBE),
        TEXT("head", "The first 64 bytes of the data, in hexadecimal digits.", MAYBE));
 
-static const struct api_field record_fields[] = {
-    NUMBER("index", "The position in the log."),
-    NUMBER("time_ms", "The ledger time, in milliseconds since 1970."),
-    HASH("leaf_hash", "The hash of the record in the Merkle tree."),
-    PART("event", &recorded, "The body of an event record.", MAYBE),
-    PART("state", &state, "The body of the record that ends a checkpoint.", MAYBE),
-    PART("config", &cluster_config, "The body of a change of configuration.", MAYBE),
-    PART("term", &term, "The body of the record that begins a leader's term.", MAYBE),
-    PART("tick", &tick, "The body of a record that only advances the time.", MAYBE),
-    PART("void", &void_block, "The body of a record that replaces an invalid block.", MAYBE),
-};
-const struct api_schema record_schema = {
-    "Record", "The output of `tally get --index --json`. It has exactly one body.",
-    API_FIELDS(record_fields)};
+SHARED_SCHEMA(record_schema, "Record",
+              "The output of `tally get --index --json`. It has exactly one body.",
+              NUMBER("index", "The position in the log."),
+              NUMBER("time_ms", "The ledger time, in milliseconds since 1970."),
+              HASH("leaf_hash", "The hash of the record in the Merkle tree."),
+              PART("event", &recorded, "The body of an event record.", MAYBE),
+              PART("state", &state, "The body of the record that ends a checkpoint.", MAYBE),
+              PART("config", &cluster_config, "The body of a change of configuration.", MAYBE),
+              PART("term", &term, "The body of the record that begins a leader's term.", MAYBE),
+              PART("tick", &tick, "The body of a record that only advances the time.", MAYBE),
+              PART("void", &void_block, "The body of a record that replaces an invalid block.",
+                   MAYBE));

@@ -5,9 +5,9 @@
 #include "client/gate/gate.h"
 #include "log/cluster.h"
 #include "server/api/member_words.h"
-#include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "status/answer.h"
 
 enum { BODY_MAX = 8 * 1024 };
@@ -128,30 +128,26 @@ static enum tally_err post_check(struct call *call)
 }
 
 static const struct api_field question_fields[] = {
-    {"environment", API_TEXT, .text = "The environment in which the artifact is to run.",
-     .optional = true, .example = "production"},
-    {"endpoint", API_TEXT, .text = "The endpoint that is to serve the artifact.",
-     .optional = true},
-    {"root", API_HASH, .text = "The manifest root of the artifact.", .optional = true},
-    {"hosted", API_TEXT,
-     .text = "The identifier of a model that runs at a provider, as PROVIDER:ID. `root` is "
-             "then that of its prompts and settings, if the version has any.",
-     .optional = true},
-    {"any_prompt", API_FLAG,
-     .text = "Accept the model of `hosted` with any approved prompts and settings, without "
-             "comparing them.",
-     .optional = true},
-    {"version", API_TEXT,
-     .text = "Accept only an approval as this MODEL/VERSION. Without `root`, its registered "
-             "artifact is checked.",
-     .optional = true},
-    {"model", API_TEXT, .text = "Accept only an approval as a version of this model.",
-     .optional = true},
-    {"base", API_HASH,
-     .text = "The manifest root of the base model, which must be the approved one.",
-     .optional = true},
-    {"strict", API_FLAG, .text = "Answer no if there is any warning.", .optional = true},
-    {"proof", API_FLAG, .text = "Also return a status proof.", .optional = true},
+    TEXT("environment", "The environment in which the artifact is to run.", MAYBE,
+         .example = "production"),
+    TEXT("endpoint", "The endpoint that is to serve the artifact.", MAYBE),
+    HASH("root", "The manifest root of the artifact.", MAYBE),
+    TEXT("hosted",
+         "The identifier of a model that runs at a provider, as PROVIDER:ID. `root` is "
+         "then that of its prompts and settings, if the version has any.",
+         MAYBE),
+    FLAG("any_prompt",
+         "Accept the model of `hosted` with any approved prompts and settings, without "
+         "comparing them.",
+         MAYBE),
+    TEXT("version",
+         "Accept only an approval as this MODEL/VERSION. Without `root`, its registered "
+         "artifact is checked.",
+         MAYBE),
+    TEXT("model", "Accept only an approval as a version of this model.", MAYBE),
+    HASH("base", "The manifest root of the base model, which must be the approved one.", MAYBE),
+    FLAG("strict", "Answer no if there is any warning.", MAYBE),
+    FLAG("proof", "Also return a status proof.", MAYBE),
 };
 static const struct api_schema question = {
     "Question",
@@ -162,18 +158,14 @@ static const struct api_schema question = {
         "{\"examples\": [{\"environment\": \"production\", \"version\": \"assistant/1\"},"
         " {\"endpoint\": \"chat\", \"version\": \"scorer/1\", \"proof\": true}]}"};
 
-static const struct api_field result_fields[] = {
-    {"allowed", API_FLAG, .text = "This is true with status 200, and false with status 422."},
-    {"verified", API_FLAG,
-     .text = "The gateway verified the answer against its trust file. If it did not, "
-             "`answer.unverified` says why."},
-    {"reason", API_TEXT, .text = "The name of the reason."},
-    {"answer", API_OBJECT, .text = "The complete answer.", .schema = &answer_schema},
-    {"proof", API_TEXT, .text = "The status proof, for `tally verify --environment`.",
-     .optional = true},
-};
-static const struct api_schema result = {"CheckResult", "Whether an artifact may run.",
-                                         API_FIELDS(result_fields)};
+SCHEMA(result, "CheckResult", "Whether an artifact may run.",
+       FLAG("allowed", "This is true with status 200, and false with status 422."),
+       FLAG("verified",
+            "The gateway verified the answer against its trust file. If it did not, "
+            "`answer.unverified` says why."),
+       TEXT("reason", "The name of the reason."),
+       PART("answer", &answer_schema, "The complete answer."),
+       TEXT("proof", "The status proof, for `tally verify --environment`.", MAYBE));
 
 static const struct route_error errors[] = {
     {404, .text = "The environment, endpoint or version is not registered."},

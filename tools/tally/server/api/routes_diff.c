@@ -1,9 +1,8 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
 #include "diff/diff.h"
-#include "server/api/dossier_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
-#include "server/api/schema_rows.h"
+#include "server/api/schemas.h"
 
 #define CHANGE TEXT("change", "This is added, changed or removed.")
 #define UNKNOWN                                                                                \
@@ -20,7 +19,7 @@ SCHEMA(run, "DiffRun", "Consecutive lines of a hunk.",
 SCHEMA(hunk, "DiffHunk", "A changed part of a text, with the lines around it.",
        NUMBER("from_line", "Its first line in the old text, counted from 1."),
        NUMBER("to_line", "Its first line in the new text."),
-       {"coarse", API_FLAG, .text = "Some of its old and new lines may be equal.", MAYBE},
+       FLAG("coarse", "Some of its old and new lines may be equal.", MAYBE),
        LIST("runs", &run, "Its lines."));
 SCHEMA(key, "DiffKey", "A value that differs.", TEXT("key", "Its path, such as a.b[0]."),
        CHANGE, TEXT("from", "The old value as JSON.", MAYBE),

@@ -9,6 +9,7 @@
 #include "output/out.h"
 #include "server/api/erased.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "server/api/uploads.h"
 
 enum { COPIED_SIZE_MAX = 256 * 1024 };
@@ -143,7 +144,7 @@ static enum tally_err get_document(struct call *call)
 }
 
 static const struct api_field hash_parameters[] = {
-    {"hash", API_HASH, .text = "The SHA-256 or the commitment that an event records."},
+    HASH("hash", "The SHA-256 or the commitment that an event records."),
 };
 static const struct route_error download_errors[] = {
     {404, .text = "The store does not have the document, or the server has no store."},
@@ -243,19 +244,13 @@ static enum tally_err post_document(struct call *call)
 }
 
 static const struct api_field upload_parameters[] = {
-    {"salted", API_FLAG,
-     .text = "Name the document by a commitment with a new salt, which hides its content.",
-     .optional = true},
+    FLAG("salted",
+         "Name the document by a commitment with a new salt, which hides its content.", MAYBE),
 };
-static const struct api_field stored_fields[] = {
-    {"hash", API_HASH, .text = "The SHA-256 of the content, or its commitment."},
-    {"salted", API_FLAG, .text = "The hash is a commitment."},
-    {"size", API_NUMBER, .text = "The size in bytes."},
-    {"salt", API_HASH, .text = "The salt, which is as secret as the content.",
-     .optional = true},
-};
-static const struct api_schema stored = {"Document", "A stored document.",
-                                         API_FIELDS(stored_fields)};
+SCHEMA(stored, "Document", "A stored document.",
+       HASH("hash", "The SHA-256 of the content, or its commitment."),
+       FLAG("salted", "The hash is a commitment."), NUMBER("size", "The size in bytes."),
+       HASH("salt", "The salt, which is as secret as the content.", MAYBE));
 static const struct route_error upload_errors[] = {
     {404, .text = "The server has no document store."},
     {410, .text = "The ledger has erased this document."},
@@ -339,12 +334,8 @@ static enum tally_err post_purge(struct call *call)
                    call_json(call, json_pack("{s:b}", "deleted", deleted)));
 }
 
-static const struct api_field purged_fields[] = {
-    {"deleted", API_FLAG,
-     .text = "This request deleted the document. If not, it was gone already."},
-};
-static const struct api_schema purged = {"Purge", "The store no longer has the document.",
-                                         API_FIELDS(purged_fields)};
+SCHEMA(purged, "Purge", "The store no longer has the document.",
+       FLAG("deleted", "This request deleted the document. If not, it was gone already."));
 static const struct route_error purge_errors[] = {
     {404, .text = "The server has no document store."},
     {409, .text = "The ledger has not erased the document, or another event still names it."},

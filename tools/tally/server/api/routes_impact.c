@@ -7,16 +7,7 @@
 #include "report/impact.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
-#include "server/api/read_schemas.h"
-
-#define TEXT(name, ...)   {name, API_TEXT, .text = __VA_ARGS__}
-#define NUMBER(name, ...) {name, API_NUMBER, .text = __VA_ARGS__}
-#define FLAG(name, ...)   {name, API_FLAG, .text = __VA_ARGS__}
-#define LIST(name, of, ...)                                                                    \
-    {name, API_OBJECT, .schema = (of), .list = true, .text = __VA_ARGS__}
-#define SCHEMA(id, name, text, ...)                                                            \
-    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
-    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+#include "server/api/schemas.h"
 
 SCHEMA(edge, "ImpactEdge", "A step from a subject to something that it uses.",
        TEXT("from", "The user."), TEXT("to", "What it uses."),
@@ -38,7 +29,7 @@ SCHEMA(place, "ImpactPlace", "A place at which a version is serving.",
        TEXT("how", "This is live, rollout, observed or alias."));
 SCHEMA(user, "ImpactUser", "A version that uses the subject.", TEXT("version", "The version."),
        TEXT("model", "Its model."), NUMBER("index", "The record that registered it."),
-       {"manifest_root", API_HASH, .text = "The root of its artifact."},
+       HASH("manifest_root", "The root of its artifact."),
        TEXT("link", "This is declared, by_maker (a maker of the weights named the input "
                     "elsewhere, before this registration) or by_others."),
        TEXT("use", "The path as a sentence."),
@@ -47,10 +38,10 @@ SCHEMA(user, "ImpactUser", "A version that uses the subject.", TEXT("version", "
        LIST("answers", &environment_answer_schema,
             "One for each environment in which it is serving or was ever approved."));
 SCHEMA(impact_schema, "Impact", "The versions that use a subject.", LIST_FIELDS(&user),
-       TEXT("subject", "The subject."), {"time", API_TIME, .text = "The time of the answers."},
+       TEXT("subject", "The subject."), TIME("time", "The time of the answers."),
        NUMBER("total", "The number of items on all pages."),
        NUMBER("serving_total", "How many of those are serving."),
-       {"graph", API_OBJECT, .schema = &graph_schema, .text = "The lineage graph."});
+       PART("graph", &graph_schema, "The lineage graph."));
 
 /* Moves the cursor of a first page to the parameter `at`. */
 static enum tally_err take_moment(struct call *call, struct mirror_reader *reader,

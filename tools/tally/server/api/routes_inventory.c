@@ -7,22 +7,11 @@
 #include "report/moment.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
+#include "server/api/schemas.h"
 
 enum { USES_MAX = 100 }; /* of an item in a page */
 
 /* ---- schemas ---- */
-
-#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
-#define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
-#define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
-#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
-#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
-#define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
-#define OR_NULL             .nullable = true
-#define MAYBE               .optional = true
-#define SCHEMA(id, name, text, ...)                                                            \
-    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
-    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
 
 #define INDEX  NUMBER("index", "The index of its record.")
 #define MISSED TEXT("missed_threshold", "The threshold that it missed, or an empty string.")

@@ -13,8 +13,8 @@
 #include "server/api/api.h"
 #include "server/api/call.h"
 #include "server/api/reads.h"
-#include "server/api/record_schemas.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 
 /* ---- page ------------------------------------------------------------------------------ */
 
@@ -122,7 +122,7 @@ static enum tally_err page_records(struct call *call, const struct tally_bytes *
 
 enum { PAGE_DEFAULT = 100, PAGE_MAX = 500, WAIT_S_MAX = 25 };
 
-#define INDEX {"index", API_NUMBER, .text = "The index of the record.", .example = "1"}
+#define INDEX NUMBER("index", "The index of the record.", .example = "1")
 static const struct route_error no_record[] = {{404, .text = "The record does not exist."},
                                                {0}};
 
@@ -200,36 +200,32 @@ static enum tally_err get_records(struct call *call)
 }
 
 static const struct api_field records_parameters[] = {
-    {"from", API_NUMBER, .text = "The first index to consider. The default is 0.",
-     .optional = true},
-    {"subject", API_TEXT, .text = "List only events about this subject and those below it.",
-     .optional = true, .example = "model"},
-    {"type", API_TEXT, .text = "List only events of this type.", .optional = true,
-     .example = "version.registered"},
-    {"limit", API_NUMBER, .text = "The maximum number of records. The default is 100.",
-     .optional = true, .min = 1, .max = PAGE_MAX},
-    {"wait", API_NUMBER, .text = "Wait up to this many seconds for a first record.",
-     .optional = true, .max = WAIT_S_MAX},
-    {"cursor", API_TEXT,
-     .text = "Continue after the page with this `cursor`, instead of `from`.", .optional = true,
-     .example = "1-0-0"},
+    NUMBER("from", "The first index to consider. The default is 0.", MAYBE),
+    TEXT("subject", "List only events about this subject and those below it.", MAYBE,
+         .example = "model"),
+    TEXT("type", "List only events of this type.", MAYBE, .example = "version.registered"),
+    NUMBER("limit", "The maximum number of records. The default is 100.", MAYBE, .min = 1,
+           .max = PAGE_MAX),
+    NUMBER("wait", "Wait up to this many seconds for a first record.", MAYBE,
+           .max = WAIT_S_MAX),
+    TEXT("cursor", "Continue after the page with this `cursor`, instead of `from`.", MAYBE,
+         .example = "1-0-0"),
 };
-static const struct api_field records_fields[] = {
-    {"records", API_OBJECT, .text = "The records, in order. Denied events are included.",
-     .list = true, .schema = &record_schema},
-    {"next", API_NUMBER, .text = "The `from` of the request that continues this one."},
-    {"cursor", API_TEXT, .optional = true,
-     .text = "The `cursor` of the request that continues this one. Unlike `next`, it stays "
-             "valid across a disaster recovery. Only older servers omit it."},
-    {"first_recovery", API_NUMBER, .optional = true,
-     .text = "The index of the log's first disaster recovery, if it has one. A larger `from` "
-             "that was stored before a recovery may skip records."},
-    {"lost_from", API_NUMBER, .optional = true,
-     .text = "Present if a recovery has replaced the log that the caller followed. Discard "
-             "the earlier records from this index on; the page continues there."},
-};
-static const struct api_schema records = {"Records", "One page of the log.",
-                                          API_FIELDS(records_fields)};
+SCHEMA(records, "Records", "One page of the log.",
+       LIST("records", &record_schema, "The records, in order. Denied events are included."),
+       NUMBER("next", "The `from` of the request that continues this one."),
+       TEXT("cursor",
+            "The `cursor` of the request that continues this one. Unlike `next`, it stays "
+            "valid across a disaster recovery. Only older servers omit it.",
+            MAYBE),
+       NUMBER("first_recovery",
+              "The index of the log's first disaster recovery, if it has one. A larger `from` "
+              "that was stored before a recovery may skip records.",
+              MAYBE),
+       NUMBER("lost_from",
+              "Present if a recovery has replaced the log that the caller followed. Discard "
+              "the earlier records from this index on; the page continues there.",
+              MAYBE));
 const struct route route_records = {
     "GET",
     "/v1/records",
@@ -335,13 +331,13 @@ static enum tally_err get_receipt(struct call *call)
 
 static const struct api_field receipt_parameters[] = {
     INDEX,
-    {"cosignatures", API_NUMBER,
-     .text = "Wait until this many members have cosigned. The default is a majority.",
-     .optional = true, .max = LIMIT_MEMBERS},
-    {"witnessed", API_FLAG,
-     .text = "Include the cosignatures of the outside witnesses that the server's trust file "
-             "requires, or fail if the log does not have them yet.",
-     .optional = true},
+    NUMBER("cosignatures",
+           "Wait until this many members have cosigned. The default is a majority.", MAYBE,
+           .max = LIMIT_MEMBERS),
+    FLAG("witnessed",
+         "Include the cosignatures of the outside witnesses that the server's trust file "
+         "requires, or fail if the log does not have them yet.",
+         MAYBE),
 };
 const struct route route_receipt = {
     "GET",

@@ -10,8 +10,8 @@
 #include "output/out.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "server/api/write_request.h"
-#include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 #include "server/signatures/signature_requests.h"
 #include "status/denial.h"
@@ -250,19 +250,16 @@ static enum tally_err post_request(struct call *call)
 
 /* A request has only the last two members. */
 static const struct api_field entry_fields[] = {
-    {"event_hash", API_HASH, .text = "The hash of the event."},
-    {"type", API_TEXT, .text = "The type of the event.", .example = "version.revoked"},
-    {"subject", API_TEXT, .text = "The subject of the event."},
-    {"actor", API_TEXT, .text = "The principal that asks for the signatures."},
-    {"signed_by", API_TEXT, .text = "The principals that have signed.", .list = true},
-    {"waiting_for", API_TEXT, .text = "The principals that have not signed.", .list = true},
-    {"expires_ms", API_NUMBER,
-     .text = "When the server forgets the event, in milliseconds since 1970."},
-    {"expires", API_TIME, .text = "The same time as text."},
-    {"pending", API_BASE64,
-     .text = "The .pending file, with the event and the signatures that it has."},
-    {"comment", API_OBJECT, .text = "The comment that the event commits to.", .optional = true,
-     .schema = &attached_schema},
+    HASH("event_hash", "The hash of the event."),
+    TEXT("type", "The type of the event.", .example = "version.revoked"),
+    TEXT("subject", "The subject of the event."),
+    TEXT("actor", "The principal that asks for the signatures."),
+    TEXT("signed_by", "The principals that have signed.", .list = true),
+    TEXT("waiting_for", "The principals that have not signed.", .list = true),
+    NUMBER("expires_ms", "When the server forgets the event, in milliseconds since 1970."),
+    TIME("expires", "The same time as text."),
+    BASE64("pending", "The .pending file, with the event and the signatures that it has."),
+    PART("comment", &attached_schema, "The comment that the event commits to.", MAYBE),
 };
 static const struct api_schema entry_schema = {
     "SignatureRequest",
@@ -272,12 +269,8 @@ static const struct api_schema new_entry_schema = {
     "NewSignatureRequest", "An event that its actor has signed, and that needs other signers.",
     .fields = entry_fields + COUNT(entry_fields) - 2, .fields_count = 2};
 
-static const struct api_field list_fields[] = {
-    {"items", API_OBJECT, .text = "The events, oldest first.", .list = true,
-     .schema = &entry_schema},
-};
-static const struct api_schema list_schema = {
-    "SignatureRequestList", "The events that wait for a signature.", API_FIELDS(list_fields)};
+SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signature.",
+       LIST("items", &entry_schema, "The events, oldest first."));
 
 static const struct route_error post_errors[] = {
     {404, .text = "The route is off."},

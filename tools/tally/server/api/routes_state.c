@@ -5,14 +5,14 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/review.h"
-#include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "status/overview.h"
 
 #define ENVIRONMENT                                                                            \
-    {"environment", API_TEXT, .text = "List only the environment with this name.",             \
-     .optional = true, .example = "production"}
+    TEXT("environment", "List only the environment with this name.", MAYBE,                    \
+         .example = "production")
 
 /* ---- health and ledger ---- */
 
@@ -21,10 +21,7 @@ static enum tally_err get_health(struct call *call)
     return call_json(call, json_pack("{s:b}", "running", true));
 }
 
-static const struct api_field health_fields[] = {
-    {"running", API_FLAG, .text = "This is always true."}};
-static const struct api_schema health = {"Health", "The server is running.",
-                                         API_FIELDS(health_fields)};
+SCHEMA(health, "Health", "The server is running.", FLAG("running", "This is always true."));
 const struct route route_health = {
     "GET",
     "/v1/health",
@@ -53,15 +50,12 @@ static enum tally_err get_ledger(struct call *call)
     return err;
 }
 
-static const struct api_field ledger_fields[] = {
-    {"ledger", API_TEXT, .text = "The name of the ledger."},
-    {"ledger_id", API_HASH,
-     .text = "Its id. A client that signs takes the id from its own trust file instead."},
-    {"feature_level", API_NUMBER, .text = "The feature level in force."},
-    {"records", API_NUMBER, .text = "The number of records that the responding node has."},
-};
-static const struct api_schema ledger = {"Ledger", "The identity and size of the ledger.",
-                                         API_FIELDS(ledger_fields)};
+SCHEMA(ledger, "Ledger", "The identity and size of the ledger.",
+       TEXT("ledger", "The name of the ledger."),
+       HASH("ledger_id",
+            "Its id. A client that signs takes the id from its own trust file instead."),
+       NUMBER("feature_level", "The feature level in force."),
+       NUMBER("records", "The number of records that the responding node has."));
 const struct route route_ledger = {
     "GET",
     "/v1/ledger",
@@ -97,7 +91,7 @@ static enum tally_err get_overview(struct call *call)
 
 static const struct api_field overview_parameters[] = {
     ENVIRONMENT,
-    {"strict", API_FLAG, .text = "An entry with a warning may not run.", .optional = true},
+    FLAG("strict", "An entry with a warning may not run.", MAYBE),
 };
 static const struct route_error overview_errors[] = {
     {404, .text = "The environment is not registered."}, {0}};
@@ -155,14 +149,11 @@ static enum tally_err get_pending(struct call *call)
 }
 
 static const struct api_field pending_parameters[] = {
-    {"principal", API_TEXT, .text = "List the items that wait for this principal.",
-     .optional = true, .example = "alice"},
-    {"version", API_TEXT,
-     .text = "List only the requests for this version, given as MODEL/VERSION.",
-     .optional = true},
+    TEXT("principal", "List the items that wait for this principal.", MAYBE,
+         .example = "alice"),
+    TEXT("version", "List only the requests for this version, given as MODEL/VERSION.", MAYBE),
     ENVIRONMENT,
-    {"all", API_FLAG, .text = "Also list requests that do not wait for the principal.",
-     .optional = true},
+    FLAG("all", "Also list requests that do not wait for the principal.", MAYBE),
 };
 const struct route route_pending = {
     "GET",
@@ -202,8 +193,15 @@ static enum tally_err get_subject(struct call *call)
     return err == TALLY_OK ? reads_subject(call, subject) : err;
 }
 
+SCHEMA(subject_schema, "Subject", "The output of `tally get --subject --json`.",
+       TEXT("subject", "The subject."), HASH("event_hash", "The event that registered it."),
+       HASH("head", "The last event that changed its state."),
+       NUMBER("index", "The record of that event."),
+       NUMBER("events", "The number of events about it."),
+       HASH("manifest_root", "The manifest root of its artifact.", MAYBE));
+
 static const struct api_field subject_parameters[] = {
-    {"name", API_TEXT, .text = "The subject.", .example = "environment/production"},
+    TEXT("name", "The subject.", .example = "environment/production"),
 };
 const struct route route_subject = {
     "GET",

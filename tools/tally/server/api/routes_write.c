@@ -8,9 +8,9 @@
 #include "server/api/call.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "server/api/write_draft.h"
 #include "server/api/write_effects.h"
-#include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 #include "status/denial.h"
 
@@ -319,6 +319,80 @@ static enum tally_err post_command(struct call *call)
     return err;
 }
 
+/* ---- responses ------------------------------------------------------------------------- */
+
+#define NOTES   TEXT("notes", "Notes and warnings for people.", .list = true)
+#define VERDICT TEXT("verdict", "This is allow or deny.")
+#define RULES   LIST("failed_rules", &rule_schema, "The rules that deny the event.")
+#define UNWITNESSED                                                                            \
+    FLAG("unwitnessed",                                                                        \
+         "The receipt still lacks the outside witnesses that the trust file requires. "        \
+         "Get it later from `/v1/receipts/{index}?witnessed=true`.",                           \
+         MAYBE)
+#define EFFECTS(...)                                                                           \
+    PART("effects", &effects_schema,                                                           \
+         "What the event changes for the artifacts that are serving.", __VA_ARGS__)
+#define EXPECTED PART("expected", &expected_schema, "The result of a dry run.")
+#define RECEIPT  "The text of a .tlog-proof file, which the gateway has verified."
+
+SCHEMA(salt_schema, "Salt", "The salt of a commitment.",
+       TEXT("kind", "The kind of the event's commitment."), HASH("hash", "The commitment."),
+       HASH("salt", "Its salt, which is as secret as the content."));
+
+/* An outcome has all of these members but the last two. */
+static const struct api_field result_fields[] = {
+    NUMBER("index", "The index of the event's record."),
+    NUMBER("time_ms", "The time of the record, in milliseconds since 1970."),
+    TIME("time", "The same time as text."),
+    VERDICT,
+    RULES,
+    HASH("event_hash", "The hash of the recorded event."),
+    TEXT("receipt", RECEIPT),
+    UNWITNESSED,
+    EFFECTS(.optional = false),
+    NOTES,
+    LIST("salts", &salt_schema, "The salts of a stop's documents, if they were not stored.",
+         MAYBE),
+};
+static const struct api_schema command_result_schema = {
+    "CommandResult", "The record of a command.", API_FIELDS(result_fields)};
+static const struct api_schema outcome_schema = {"Outcome", "The record of one event.",
+                                                 .fields = result_fields,
+                                                 .fields_count = COUNT(result_fields) - 2};
+
+SCHEMA(batch_result_schema, "BatchResult", "The records of a batch.",
+       LIST("outcomes", &outcome_schema, "The records, in the order of the events."), NOTES);
+
+SCHEMA(denial_schema, "Denial", "Further members of a denial.",
+       FLAG("recorded", "The ledger has recorded the denial."),
+       NUMBER("index", "The index of a command's recorded denial.", MAYBE),
+       TIME("time", "The time of that record.", MAYBE),
+       NUMBER("time_ms", "The same in milliseconds since 1970.", MAYBE),
+       HASH("event_hash", "The hash of its event.", MAYBE),
+       TEXT("verdict", "Its verdict, which is deny.", MAYBE), TEXT("receipt", RECEIPT, MAYBE),
+       UNWITNESSED, LIST("outcomes", &outcome_schema, "The records of a batch.", MAYBE),
+       TEXT("why", "The facts behind the denial, if they are known.", MAYBE),
+       EFFECTS(.optional = true));
+
+SCHEMA(expected_schema, "ExpectedDecision",
+       "The decision that the event would get now. It is not a promise.",
+       TEXT("verdict",
+            "This is allow or deny, or unknown for the draft of a stop whose dry run failed."),
+       RULES, FLAG("precondition", "Only preconditions fail, which the caller can fix."),
+       TEXT("why", "The facts behind the decision, or an empty string."),
+       EFFECTS(.optional = false),
+       TEXT("remarks", "How an allowed event misses its purpose, for people.", .list = true));
+
+SCHEMA(command_dry_run_schema, "CommandDryRun", "The dry run of a command.", EXPECTED, NOTES);
+
+SCHEMA(batch_dry_run_schema, "BatchDryRun", "The dry run of a batch.",
+       LIST("expected", &expected_schema, "The results, in the order of the events."));
+
+SCHEMA(draft_result_schema, "Draft", "An unsigned event.",
+       BASE64("event", "The encoded event. Decode and check it before you sign."), EXPECTED,
+       LIST("salts", &salt_schema, "The salts of the commitments that the gateway added."),
+       NOTES);
+
 /* ---- routes -------------------------------------------------------------------------- */
 
 static const struct route_error draft_errors[] = {
@@ -340,8 +414,7 @@ static const struct route_error record_errors[] = {
     {0},
 };
 static const struct api_field command_parameters[] = {
-    {"name", API_TEXT, .text = "The command, with a hyphen for a space.",
-     .example = "model-create"},
+    TEXT("name", "The command, with a hyphen for a space.", .example = "model-create"),
 };
 
 const struct route route_draft = {

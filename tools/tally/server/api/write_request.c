@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
@@ -16,9 +17,9 @@
 #include "crypto/secret.h"
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
-#include "server/api/write_schemas.h"
+#include "server/api/schemas.h"
 
-enum { NUMBER_SIZE = 24 };
+enum { NUMBER_SIZE = 24, WRITE_BATCH_EVENTS_MAX = 64 };
 
 static enum tally_err refuse(const char *text, struct tally_diag *diag)
 {
@@ -34,6 +35,99 @@ static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, s
     return bytes_of(to,
                     size <= capacity && bytes_unhex(text, strlen(text), to, size) ? size : 0);
 }
+
+/* ---- schemas --------------------------------------------------------------------------- */
+
+SCHEMA(file_schema, "ArtifactFile", "One file of an artifact.",
+       TEXT("path", "The path below the folder, with / as the separator."),
+       NUMBER("size", "The size in bytes."), HASH("sha256", "The SHA-256 of the content."));
+
+SCHEMA(weights_schema, "WeightDigests",
+       "At most 64 distinct digests, by which findings follow repackaged weights.",
+       HASH("primary", "The digests of the weights that a loader would use.", .list = true,
+            .min = 1, .max = WEIGHTS_DIGESTS_MAX),
+       HASH("secondary", "The digests of other weights in the folder.", MAYBE, .list = true,
+            .max = WEIGHTS_DIGESTS_MAX - 1));
+
+SCHEMA(artifact_schema, "Artifact",
+       "The folder that a command registers. It needs `files` or `manifest_root`.",
+       LIST("files", &file_schema, "The files, in any order.", MAYBE, .min = 1),
+       HASH("manifest_root", "The root, which must agree with `files`.", MAYBE),
+       PART("weights", &weights_schema,
+            "The weight digests of a version or a base, as `tally adapter root --json` prints "
+            "them.",
+            MAYBE),
+       HASH("behaviour",
+            "The behaviour digest of a version or a base, as `tally adapter root --json` "
+            "prints it. It needs `weights`.",
+            MAYBE),
+       FLAG("pickle", "A file of the version can run code when it is loaded.", MAYBE));
+
+#define EVENT_ID(...)                                                                          \
+    TEXT("event_id", "A UUID of version 7, with or without hyphens.",                          \
+         .example = "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37", __VA_ARGS__)
+#define OPTIONS PART("options", &options_schema, "The command's options.")
+#define ARTIFACT                                                                               \
+    PART("artifact", &artifact_schema, "The folder, if the command registers one.", MAYBE)
+#define PUBLIC_KEY                                                                             \
+    TEXT("public_key",                                                                         \
+         "The key in hex: 32 bytes of Ed25519, 01 and a P-256 point, or a passkey as it "      \
+         "was enrolled.")
+#define SKIP_EFFECTS FLAG("skip_effects", "Leave the effects unknown, which is faster.", MAYBE)
+
+SHARED_SCHEMA(command_request_schema, "CommandRequest",
+              "An event for the sidecar to sign and record.", EVENT_ID(.optional = false),
+              OPTIONS, ARTIFACT,
+              FLAG("record_denial", "Record a denial even if only a precondition fails.",
+                   MAYBE),
+              SKIP_EFFECTS);
+
+SCHEMA(signer_schema, "DraftSigner", "A key that must sign the event.", PUBLIC_KEY,
+       TEXT("meaning", "The meaning of its signature, if it is not the default.", MAYBE,
+            .example = "approve"));
+
+/* If the path names the command, the body has all of these members but the first. */
+static const struct api_field draft_fields[] = {
+    TEXT("command", "The command, with a hyphen for a space.", .example = "model-create"),
+    OPTIONS,
+    ARTIFACT,
+    TEXT("actor", "The id of the principal that acts.", .example = "ci"),
+    LIST("signers", &signer_schema, "The keys that must sign. The first is the actor's.",
+         .min = 1, .max = LIMIT_EVENT_SIGNERS),
+    EVENT_ID(.optional = true),
+};
+const struct api_schema draft_request_schema = {
+    "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
+const struct api_schema named_draft_request_schema = {
+    "NamedDraftRequest", "An event for the gateway to build. The path names the command.",
+    .fields = draft_fields + 1, .fields_count = COUNT(draft_fields) - 1};
+
+SHARED_SCHEMA(dry_run_request_schema, "DryRunRequest", "An event to evaluate.",
+              BASE64("event", "The encoded event."), SKIP_EFFECTS);
+
+SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_KEY,
+       TEXT("signature",
+            "The signature in hex: 64 bytes, DER for ECDSA, or 256 bytes for RS256."),
+       BASE64("authenticator_data", "For a passkey: the authenticator data of its assertion.",
+              MAYBE),
+       BASE64("client_data",
+              "For a passkey: the client data JSON of its assertion, whose challenge is the "
+              "SHA-256 of the message to sign.",
+              MAYBE));
+
+SHARED_SCHEMA(attached_schema, "BatchDocument", "A document that an event commits to.",
+              HASH("salt", "The salt of the commitment."),
+              BASE64("content", "The content of the document."));
+
+SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
+              BASE64("events", "Encoded events that require the same signers.", .list = true,
+                     .min = 1, .max = WRITE_BATCH_EVENTS_MAX),
+              LIST("signatures", &signature_schema, "One signature by each required signer.",
+                   .min = 1, .max = LIMIT_EVENT_SIGNERS),
+              LIST("documents", &attached_schema,
+                   "Documents to store once their event is allowed.", MAYBE,
+                   .max = WRITE_BATCH_EVENTS_MAX),
+              SKIP_EFFECTS);
 
 /* ---- commands ------------------------------------------------------------------------ */
 

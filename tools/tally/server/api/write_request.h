@@ -1,6 +1,6 @@
 /* write_request - Decodes the bodies of the routes that record events.
  *
- * Each body must already be valid for its schema (write_schemas.h). Results borrow from the
+ * Each body must already be valid for its schema. Results borrow from the
  * body and the arena. No function reads a file or uses the network. Thread-safe.
  *
  * Errors: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those that a function lists. */
@@ -9,8 +9,13 @@
 
 #include "client/build/remote.h"
 #include "client/documents/document.h"
+#include "server/api/schema.h"
 
 enum { WRITE_NAME_SIZE = 48 };
+
+extern const struct api_schema command_request_schema, draft_request_schema,
+    named_draft_request_schema, dry_run_request_schema, batch_request_schema, attached_schema;
+extern const struct api_schema options_schema; /* generated in openapi.c */
 
 /* Returns the n-th command that the gateway offers, or NULL after the last one. */
 const struct workflow *write_command_at(size_t n);

@@ -6,8 +6,8 @@
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/policy/policy_words.h"
-#include "server/api/read_schemas.h"
 #include "server/api/resources/resource.h"
+#include "server/api/schemas.h"
 
 /* ---- models ---- */
 

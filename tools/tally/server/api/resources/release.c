@@ -5,8 +5,8 @@
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/approval_check.h"
 #include "ledger/answers/check.h"
-#include "server/api/read_schemas.h"
 #include "server/api/resources/resource.h"
+#include "server/api/schemas.h"
 
 /* ---- requests ---- */
 

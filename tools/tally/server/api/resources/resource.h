@@ -10,6 +10,7 @@
 #include "base/text/out_values.h"
 #include "ledger/answers/approval_check.h"
 #include "server/api/list_cursor.h"
+#include "server/api/schemas.h"
 
 /* The state that one request reads. */
 struct view {
@@ -92,17 +93,9 @@ TALLY_NODISCARD enum tally_err resource_append(struct json_t *list, struct json_
 
 /* ---- for the tables ---- */
 
-#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
-#define HASH(name, ...)     {name, API_HASH, .text = __VA_ARGS__}
-#define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
-#define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
-#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
-#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
-#define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
-#define FILTER(name, ...)   TEXT(name, __VA_ARGS__, .optional = true)
-#define OR_NULL             .nullable = true
+#define FILTER(name, ...) TEXT(name, __VA_ARGS__, .optional = true)
 
-#define NAME_FILTER         FILTER("name", "List only items whose `name` contains this text.")
+#define NAME_FILTER       FILTER("name", "List only items whose `name` contains this text.")
 #define ITEM_FIELDS                                                                            \
     TEXT("subject", "The subject of the record that created it."),                             \
         TEXT("name", "Its name in the route that gets it."),                                   \

@@ -1,6 +1,10 @@
-/* schema_rows - Abbreviations for the tables of schema.h. Include it only in source files. */
-#ifndef API_SCHEMA_ROWS_H
-#define API_SCHEMA_ROWS_H
+/* schemas - The abbreviations for the tables of schema.h, and the schemas that several files
+ * share.
+ *
+ * A schema stands beside the code that builds or decodes its JSON. The builders that the API
+ * shares with commands are in lower layers, so their schemas have one file for each subject. */
+#ifndef API_SCHEMAS_H
+#define API_SCHEMAS_H
 
 #include "server/api/schema.h"
 
@@ -9,9 +13,11 @@
 #define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
 #define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
 #define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
+#define BASE64(name, ...)   {name, API_BASE64, .text = __VA_ARGS__}
 #define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
 #define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
 #define MAYBE               .optional = true
+#define OR_NULL             .nullable = true
 
 /* Defines the schema `id` with these fields. Only SHARED_SCHEMA has external linkage. */
 #define SCHEMA(id, name, text, ...)                                                            \
@@ -20,5 +26,14 @@
 #define SHARED_SCHEMA(id, name, text, ...)                                                     \
     static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
     const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+
+/* status_schemas.c */
+extern const struct api_schema answer_schema, brief_answer_schema, environment_answer_schema,
+    check_warning_schema, task_schema, live_schema, status_schema, effects_schema, rule_schema;
+/* review_schemas.c, and routes_diff.c for the last one */
+extern const struct api_schema pending_schema, document_view_schema, facts_schema,
+    version_in_use_schema, diff_inputs_schema, diff_training_schema, diff_schema;
+/* record_schemas.c */
+extern const struct api_schema record_schema, adapter_config_schema;
 
 #endif

@@ -1,7 +1,6 @@
-#include "server/api/dossier_schemas.h"
-
-#include "server/api/record_schemas.h"
-#include "server/api/schema_rows.h"
+/* The schemas of the JSON that tools/tally/review builds: the facts about a version, how two
+ * versions differ in them, and the open requests. */
+#include "server/api/schemas.h"
 
 #define ACT_FIELDS                                                                             \
     TEXT("by", "The actor of its event."), TIME("time", "The time of its record."),            \
@@ -144,3 +143,98 @@ SHARED_SCHEMA(diff_training_schema, "DiffTraining", "How the training runs diffe
               TEXT("missing", "What is lacking to repeat the new run.", .list = true),
               LIST("reproduced", &reproduction, "The runs that reproduce the new one."),
               TEXT("limits", "Why that list may be incomplete.", .list = true, MAYBE));
+
+/* ---- pending ---- */
+
+static const struct api_field vote_fields[] = {
+    TEXT("by", "The approver."),
+    TIME("time", "The time of the approval."),
+    HASH("event", "The hash of its event."),
+    TEXT("lost", "Why it no longer counts.", MAYBE),
+};
+static const struct api_schema vote = {"Approval", "One person's approval.",
+                                       API_FIELDS(vote_fields)};
+
+static const struct api_field comment_fields[] = {
+    HASH("event", "The hash of its event."),
+    NUMBER("index", "The number of its record."),
+    TEXT("by", "The writer."),
+    TIME("time", "The time of its record."),
+    TEXT("file", "The path of the file that it is about.", MAYBE),
+    HASH("answers", "For an answer, the hash of its question.", MAYBE),
+    FLAG("answered", "For a question, whether another person has answered it.", MAYBE),
+    PART("comment", &document_view_schema, "The text, if the server has a document store.",
+         MAYBE),
+};
+static const struct api_schema comment = {"Comment", "A question or an answer about a request.",
+                                          API_FIELDS(comment_fields)};
+
+SCHEMA(other_comment, "OtherComment", "A comment on the version, outside the discussion.",
+       HASH("event", "The hash of its event."), TEXT("type", "The type of that event."),
+       TEXT("by", "The writer."), TIME("time", "The time of its record."),
+       PART("comment", &document_view_schema, "The text."));
+SCHEMA(change, "RequestChange", "The change request that an approval request names.",
+       TEXT("subject", "Its subject."), TEXT("model", "The model that it is about.", MAYBE),
+       TEXT("kind", "The kind of change.", MAYBE), TEXT("by", "The requester."),
+       TIME("time", "The time of its record."),
+       PART("rationale", &document_view_schema, "Its rationale.", MAYBE));
+SCHEMA(metric, "RequestMetric", "A metric, with the policy's threshold for it.",
+       TEXT("category", "The category of the evaluation."),
+       TEXT("suite", "The name of the suite."), TEXT("name", "The name of the metric."),
+       TEXT("group", "The measured group.", MAYBE),
+       TEXT("value", "The value, as a decimal number.", MAYBE),
+       TEXT("value_in_use", "The value of the version in use.", MAYBE),
+       TEXT("threshold", "The threshold, for people.", MAYBE),
+       TEXT("limit", "The number that the value is compared with.", MAYBE),
+       TEXT("outcome", "The result of that comparison.", MAYBE));
+
+static const struct api_field request_fields[] = {
+    HASH("request", "The hash of the request's event."),
+    TEXT("version", "The subject of the version."),
+    TEXT("environment", "The name of the environment."),
+    TEXT("by", "The requester."),
+    TIME("time", "The time of the request."),
+    TIME("expires", "When the request expires.", MAYBE),
+    LIST("approvals", &vote, "The approvals so far."),
+    TEXT("options", "The options that name this request in `tally approve`."),
+    NUMBER("approvals_missing", "The number of approvals that the policy still requires.",
+           MAYBE),
+    TEXT("policy_asks", "The requirements of the policy.", .list = true, MAYBE),
+    TEXT("policy_lacks", "For each requirement, the unmet part or an empty string.",
+         .list = true, MAYBE),
+    LIST("warnings", &check_warning_schema, "The warnings for approvers.", MAYBE),
+    TEXT("tier", "The risk tier that selects the policy's requirements.", MAYBE),
+    FLAG("ready", "No approval is missing.", MAYBE),
+    FLAG("renewal", "The version was approved there before.", MAYBE),
+    TEXT("not_for_you", "Why the request does not wait for the principal.", MAYBE),
+    LIST("discussion", &comment, "The questions and answers, oldest first.", MAYBE),
+    NUMBER("unanswered", "The number of questions without an answer.", MAYBE),
+    FLAG("to_answer", "A question waits for the principal's answer.", MAYBE),
+    PART("facts", &facts_schema, "The artifact, its inputs and its results.", MAYBE),
+    PART("active", &version_in_use_schema, "The version in use, and the differences from it.",
+         MAYBE),
+    PART("diff", &diff_schema, "How the version differs from the one in use.", MAYBE),
+    LIST("metrics", &metric, "The metrics and their thresholds.", MAYBE),
+    NUMBER("metrics_omitted", "The number of metrics that are not listed.", MAYBE),
+    TEXT("version_in_use", "The version that relative thresholds compare with.", MAYBE),
+    PART("reason", &document_view_schema, "The requester's reason.", MAYBE),
+    LIST("documents", &document_view_schema, "The request's other documents.", MAYBE),
+    PART("model_card", &document_view_schema, "The version's model card.", MAYBE),
+    LIST("comments", &other_comment, "The other comments on the version.", MAYBE),
+    PART("change", &change, "The change request that caused it.", MAYBE),
+    TEXT("why", "Why a stuck request cannot be completed.", MAYBE),
+    FLAG("again", "A new request could replace the stuck one.", MAYBE),
+};
+static const struct api_schema request = {"ApprovalRequest", "A request for approval.",
+                                          API_FIELDS(request_fields)};
+
+static const struct api_field pending_fields[] = {
+    LIST("requests", &request, "The open requests, oldest first."),
+    LIST("stuck", &request, "The requests that can no longer be completed."),
+    LIST("others", &task_schema, "The other tasks."),
+    NUMBER("hidden", "The number of requests that do not wait for the principal."),
+    {"names", API_TEXTS,
+     .text = "People's names by principal, if the server has a document store.", MAYBE},
+};
+const struct api_schema pending_schema = {"Pending", "The output of `tally pending --json`.",
+                                          API_FIELDS(pending_fields)};
