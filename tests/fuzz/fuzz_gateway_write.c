@@ -34,7 +34,6 @@ static enum tally_err try_draft(json_t *body, struct arena *arena, struct tally_
     ASSERT(err != TALLY_OK || (draft.event.type == request.row->type &&
                                memcmp(draft.event.id, request.id, sizeof request.id) == 0));
     write_draft_end(&draft);
-    json_decref(draft.notes);
     return err;
 }
 

@@ -1,3 +1,9 @@
+/* The files that can change are checked on each request, and a change of their content starts
+ * a new generation. A pooled client belongs to one generation, so a request that begins after a
+ * change never uses the old certificate while the new one is usable.
+ *
+ * `lock` guards the files and the pool, and is never held during a call to a node. The log
+ * watch has a lock of its own, and borrows a client like a request. */
 #include "server/api/api.h"
 
 #include <stdlib.h>
@@ -5,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
@@ -83,7 +90,7 @@ static bool wait_for_request(struct log_watch *watch, uint32_t pause_ms)
 
 /* No record is missed, because the server also repeats a request that is being handled while it
  * is woken. */
-static void *run(void *context)
+static void *watch_log(void *context)
 {
     struct log_watch *watch = context;
     uint64_t size = 0;
@@ -105,7 +112,7 @@ enum tally_err log_watch_extend(struct log_watch *watch, uint32_t wait_ms,
 
     (void)pthread_mutex_lock(&watch->lock);
     const int error =
-        watch->until_ms == 0 ? pthread_create(&watch->thread, NULL, run, watch) : 0;
+        watch->until_ms == 0 ? pthread_create(&watch->thread, NULL, watch_log, watch) : 0;
 
     if (error == 0 && until_ms > watch->until_ms) watch->until_ms = until_ms;
     (void)pthread_cond_signal(&watch->changed);
@@ -137,12 +144,11 @@ static void log_watch_close(struct log_watch *watch)
     free(watch);
 }
 
-/* ---- api ------------------------------------------------------------------------------- */
+/* ---- files that change ----------------------------------------------------------------- */
 
 enum { TLS_FILE_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* ---- files that change; the caller of the static functions holds the lock ---- */
-
+/* The caller of the next three functions holds the lock. */
 static void note_content(struct api *api, struct api_file *file, struct bytes content)
 {
     struct tally_hash digest;
@@ -283,6 +289,7 @@ void api_return_client(struct api *api, struct tally_client *client)
         api->clients[at] = api->clients[api->idle_count];
         api->clients[api->idle_count++] = client;
     }
+    ASSERT(api->idle_count <= api->clients_count);
     (void)pthread_mutex_unlock(&api->lock);
     if (!kept) cluster_calls->close(client);
 }

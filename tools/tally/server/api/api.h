@@ -1,5 +1,5 @@
 /* api - The state that all requests of one HTTP API share: connections to the nodes, the trust
- * file and the document store. 'tally gateway' and 'tally console' each have one.
+ * file, the document store and the log watch. A server has one.
  *
  * The trust file, the nodes' certificates and the reader certificate may change. A request that
  * begins after a change uses the new files. While new certificates are unusable, as between the
@@ -91,16 +91,9 @@ bool api_has_trust(struct api *api);
 enum tally_err api_generation(struct api *api, uint64_t *ret_generation,
                               struct tally_diag *diag);
 
-/* ---- log watch ------------------------------------------------------------------------- */
-
-/* A thread that waits at a node for new records, on behalf of all requests that
- * are parked for long polling. It wakes them when the log grows, and is idle while none waits.
- * Thread-safe. */
-
-struct log_watch;
-
-/* Keeps the watch active for at least `wait_ms`, and starts its thread if necessary. Errors:
- * TALLY_E_IO (it cannot be started). */
+/* The log watch is a thread that waits at a node for new records, on behalf of all requests
+ * that are parked for long polling, and wakes them when the log grows. This function keeps it
+ * active for at least `wait_ms`. Errors: TALLY_E_IO (the thread cannot be started). */
 TALLY_NODISCARD enum tally_err log_watch_extend(struct log_watch *watch, uint32_t wait_ms,
                                                 struct tally_diag *diag);
 

@@ -1,3 +1,8 @@
+/* A call fails closed: unless its handler returns TALLY_OK and has set a response, the caller
+ * gets a problem, whatever was written before. problem_status() is the only mapping from errors
+ * to statuses. A status below 500 blames the request, so an unknown error has status 502.
+ *
+ * The detail of status 500 is only logged, because it can name the server's files. */
 #include "server/api/call.h"
 
 #include <jansson.h>
@@ -14,11 +19,11 @@
 #include "client/build/workflow.h"
 #include "server/api/schemas.h"
 
-/* ---- response -------------------------------------------------------------------------- */
+/* ---- problems -------------------------------------------------------------------------- */
 
-static const struct {
+static const struct status_row {
     unsigned status;
-    enum tally_err err;
+    enum tally_err err; /* of a refusal that has only this status */
     const char *title;
 } statuses[] = {
     {400, TALLY_E_MALFORMED, "Bad Request"},
@@ -43,18 +48,11 @@ static const struct {
     {507, TALLY_E_IO, "Insufficient Storage"},
 };
 
-static const char *problem_title(unsigned status)
+static struct status_row status_row(unsigned status)
 {
     for (size_t i = 0; i < COUNT(statuses); i++)
-        if (statuses[i].status == status) return statuses[i].title;
-    return "Error";
-}
-
-static enum tally_err problem_error(unsigned status)
-{
-    for (size_t i = 0; i < COUNT(statuses); i++)
-        if (statuses[i].status == status) return statuses[i].err;
-    return TALLY_E_INVALID;
+        if (statuses[i].status == status) return statuses[i];
+    return (struct status_row){status, TALLY_E_INVALID, "Error"};
 }
 
 unsigned problem_status(enum tally_err err)
@@ -124,8 +122,8 @@ struct http_response problem_response(unsigned status, enum tally_err err, const
     (void)snprintf(text, sizeof text, "%s", detail[0] == '\0' ? tally_err_text(err) : detail);
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     json_t *problem = json_pack("{s:s, s:s, s:i, s:s, s:s, s:i}", "type", "about:blank",
-                                "title", problem_title(status), "status", (int)status, "detail",
-                                text, "error", tally_err_name(err), "code", (int)err);
+                                "title", status_row(status).title, "status", (int)status,
+                                "detail", text, "error", tally_err_name(err), "code", (int)err);
     (void)json_object_update_missing(problem, members);
     json_decref(members);
     struct http_response response = json_response(status, problem);
@@ -138,7 +136,7 @@ struct http_response problem_response(unsigned status, enum tally_err err, const
 struct http_response problem_refuse(void *context, unsigned status, const char *text)
 {
     (void)context;
-    return problem_response(status, problem_error(status), text, NULL);
+    return problem_response(status, status_row(status).err, text, NULL);
 }
 
 SHARED_SCHEMA(problem_schema, "Problem", "An error, in the format of RFC 9457.",
@@ -180,8 +178,19 @@ void call_begin(struct call *call, struct api *api, const struct caller *caller,
     ALLOCATED(arena_open(ARENA_SIZE_MAX, &call->arena) == TALLY_OK);
 }
 
+/* Returns false if a write to the call's stream has failed. */
+static bool close_stream(struct call *call)
+{
+    if (call->stream == NULL) return true;
+    const bool complete = ferror(call->stream) == 0, closed = fclose(call->stream) == 0;
+
+    call->stream = NULL;
+    return complete && closed;
+}
+
 struct http_response call_end(struct call *call, enum tally_err err)
 {
+    if (!close_stream(call) && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
     /* A handler that set no response has failed too: nothing may look like a success. */
     if (err != TALLY_OK || (call->response.status == 0 && call->response.park_ms == 0))
         (void)call_problem(call, 0, err, NULL);
@@ -196,6 +205,7 @@ struct call *call_defer(struct call *call)
 {
     struct call *deferred = alloc_or_stop(sizeof *deferred);
 
+    ASSERT(call->stream == NULL); /* it would write to the call's old address */
     api_return_client(call->api, call->client);
     *deferred = *call;
     deferred->client = NULL;
@@ -283,6 +293,7 @@ enum tally_err call_environment(struct call *call, const char **ret_name)
 
 static enum tally_err set_response(struct call *call, struct http_response response)
 {
+    (void)close_stream(call);
     http_response_free(&call->response);
     call->response = response;
     return TALLY_OK;
@@ -298,6 +309,14 @@ enum tally_err call_bytes(struct call *call, const char *type, struct bytes cont
     return set_response(call, http_response_copy(200, type, content));
 }
 
+FILE *call_stream(struct call *call, const char *type)
+{
+    (void)set_response(call, (struct http_response){.status = 200, .type = type});
+    call->stream = open_memstream(&call->response.body, &call->response.size);
+    ALLOCATED(call->stream != NULL);
+    return call->stream;
+}
+
 enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
 {
     char text[sizeof call->diag.text];
@@ -309,6 +328,17 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
     return fail(&call->diag, err, "%s", text);
 }
 
+enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(call->diag.text, sizeof call->diag.text, format, arguments);
+    va_end(arguments);
+    call->error_status = status;
+    return status_row(status).err;
+}
+
 enum tally_err call_problem(struct call *call, unsigned status, enum tally_err err,
                             json_t *members)
 {
@@ -317,7 +347,6 @@ enum tally_err call_problem(struct call *call, unsigned status, enum tally_err e
     if (status == 500 || status == 502)
         output_note(call->api->output, "a request of %s failed with %s: %s", call->caller.name,
                     tally_err_name(err), call->diag.text);
-    /* These messages name the server's files. */
     const char *detail =
         status == 500 ? "the server failed; its log has the cause" : call->diag.text;
     return set_response(call, problem_response(status, err, detail, members));

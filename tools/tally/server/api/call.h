@@ -31,7 +31,8 @@ struct call {
     struct output output;
     struct http_response response; /* its status is 0 until one is set; or http_park() */
     struct tally_hash ledger_id;   /* set by writer_begin() */
-    struct tally_client *client;   /* private; see call_client() */
+    struct tally_client *client;   /* NULL until call_client(), unless the route `asks_nodes` */
+    FILE *stream;                  /* private; see call_stream() */
 };
 
 /* Initialises a call, which must not be moved. The process stops if memory runs out. */
@@ -45,8 +46,7 @@ struct http_response call_end(struct call *call, enum tally_err err);
 struct call *call_defer(struct call *call);
 void call_answer(struct call *deferred, enum tally_err err);
 
-/* Returns a client that the call keeps until its end. Errors:
- * TALLY_E_IO. */
+/* Returns a client that the call keeps until its end. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err call_client(struct call *call, struct tally_client **ret_client);
 
 /* These read a parameter or, failing that, a member of the body. */
@@ -68,9 +68,16 @@ TALLY_NODISCARD enum tally_err call_environment(struct call *call, const char **
 TALLY_NODISCARD enum tally_err call_json(struct call *call, struct json_t *object);
 /* Sets a response with status 200 and a copy of `content`. Returns TALLY_OK. */
 enum tally_err call_bytes(struct call *call, const char *type, struct bytes content);
+/* Sets a response with status 200, and returns the stream that receives its body. The call
+ * closes the stream, and fails if a write has failed. It must not be deferred. */
+FILE *call_stream(struct call *call, const char *type);
 
 /* Sets `diag`, and returns `err`. */
 enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Likewise for an error that has this status, whatever its usual one is. Returns the error that
+ * belongs to the status. No argument may point into `diag`. */
+enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Sets a problem with the text of `diag`, and returns TALLY_OK. A `status` of 0 selects the
  * usual one for `err`. `members` (NULL: none) is an object with further members, and is
@@ -78,10 +85,7 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
 enum tally_err call_problem(struct call *call, unsigned status, enum tally_err err,
                             struct json_t *members);
 
-/* ---- response -------------------------------------------------------------------------- */
-
-/* Builds the JSON responses of the HTTP API, and its RFC 9457 problems.
- * Thread-safe. */
+/* ---- problems; these functions are thread-safe ----------------------------------------- */
 
 #define PROBLEM_TYPE "application/problem+json"
 

@@ -15,8 +15,8 @@ enum { ROOT_AT = NUMBERS_SIZE + QUERY_SIZE, CURSOR_SIZE = ROOT_AT + ROOT_SIZE };
 const struct route_error list_errors[] = {LIST_ERROR, {0}};
 
 /* Writes the part before the root hash. */
-static void encode(const struct call *call, const struct list_cursor *cursor,
-                   uint8_t to[CURSOR_SIZE])
+static void encode_position(const struct call *call, const struct list_cursor *cursor,
+                            uint8_t to[CURSOR_SIZE])
 {
     const struct route *route = call->route;
     struct bytes_writer writer = bytes_writer(to, CURSOR_SIZE);
@@ -84,7 +84,7 @@ enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,
     ret_cursor->size = bytes_get_u64(&numbers);
     ret_cursor->time_ms = bytes_get_u64(&numbers);
     ret_cursor->position = bytes_get_u64(&numbers);
-    encode(call, ret_cursor, expected);
+    encode_position(call, ret_cursor, expected);
     if (!is_hex || ret_cursor->size == 0 || memcmp(given, expected, ROOT_AT) != 0)
         return call_fail(call, TALLY_E_INVALID,
                          "'cursor' must be the 'next' of an earlier page of this list, with "
@@ -108,7 +108,7 @@ enum tally_err list_respond(struct call *call, struct mirror_reader *reader,
     struct tally_hash root = {{0}};
     enum tally_err err = next == 0 ? TALLY_OK : root_at(call, reader, cursor->size, &root);
 
-    encode(call, &following, encoded);
+    encode_position(call, &following, encoded);
     memcpy(encoded + ROOT_AT, root.bytes, ROOT_SIZE);
     if (err == TALLY_OK &&
         (json_object_set_new(page, "next",

@@ -1,3 +1,7 @@
+/* A request passes these checks in order, and no handler runs unless all of them pass: the path,
+ * the method, the caller's access, the parameters, the type and size of the body, and its
+ * schema. A route therefore cannot forget one. The checks before the body need only the head
+ * and do not block, so the listener also applies them before it reads a body. */
 #include "server/api/routes.h"
 
 #include <jansson.h>
@@ -54,12 +58,6 @@ bool routes_own(const char *path)
     return text_begins(path, "/v1/");
 }
 
-static bool refuse(struct call *call, unsigned status, enum tally_err err)
-{
-    (void)call_problem(call, status, err, NULL);
-    return false;
-}
-
 static bool has_path(const struct route *route, const char *path)
 {
     const size_t fixed = strcspn(route->path, "{");
@@ -70,8 +68,9 @@ static bool has_path(const struct route *route, const char *path)
 }
 
 /* Sets call->route, or else lists the methods that the path supports. */
-static void find(struct call *call, const struct http_request *request, struct text *others)
+static void find_route(struct call *call, struct text *others)
 {
+    const struct http_request *request = call->request;
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
 
     for (size_t i = 0; i < COUNT(routes) && call->route == NULL; i++) {
@@ -83,7 +82,8 @@ static void find(struct call *call, const struct http_request *request, struct t
     }
 }
 
-static enum tally_err take(struct call *call, const struct api_field *field, const char *text)
+static enum tally_err take_parameter(struct call *call, const struct api_field *field,
+                                     const char *text)
 {
     json_t *value = NULL;
 
@@ -97,13 +97,14 @@ static enum tally_err take(struct call *call, const struct api_field *field, con
 }
 
 /* The parameter of the path, if there is one, comes first in the table. */
-static enum tally_err take_parameters(struct call *call, const struct http_request *request)
+static enum tally_err take_parameters(struct call *call)
 {
+    const struct http_request *request = call->request;
     const struct route *route = call->route;
     const size_t fixed = strcspn(route->path, "{");
     enum tally_err err = route->path[fixed] == '\0'
                              ? TALLY_OK
-                             : take(call, route->parameters, request->path + fixed);
+                             : take_parameter(call, route->parameters, request->path + fixed);
 
     for (size_t i = 0; i < request->query.count && err == TALLY_OK; i++) {
         const struct http_field *given = &request->query.items[i];
@@ -113,7 +114,7 @@ static enum tally_err take_parameters(struct call *call, const struct http_reque
                strcmp(route->parameters[k].name, given->name) != 0)
             k++;
         err = k < route->parameters_count
-                  ? take(call, &route->parameters[k], given->value)
+                  ? take_parameter(call, &route->parameters[k], given->value)
                   : call_fail(call, TALLY_E_INVALID, "%s has no parameter '%.60s'", route->path,
                               given->name);
     }
@@ -127,23 +128,20 @@ static enum tally_err take_parameters(struct call *call, const struct http_reque
 
 /* A browser cannot send either type to another origin without asking, and the server never
  * agrees. */
-static bool admit_body(struct call *call, const char *type, size_t *ret_body_max)
+static enum tally_err admit_body(struct call *call, size_t *ret_body_max)
 {
     const struct route *route = call->route;
+    const char *type = http_header(call->request, "Content-Type");
     const char *wanted =
         route->request != NULL ? "application/json" : "application/octet-stream";
 
     *ret_body_max = 0;
-    if (route->request == NULL && route->admit_content == NULL) return true;
+    if (route->request == NULL && route->admit_content == NULL) return TALLY_OK;
     if (type == NULL || strcspn(type, "; \t") != strlen(wanted) ||
         strncasecmp(type, wanted, strlen(wanted)) != 0)
-        return refuse(
-            call, 415,
-            call_fail(call, TALLY_E_INVALID, "send the body with 'Content-Type: %s'", wanted));
+        return call_refuse(call, 415, "send the body with 'Content-Type: %s'", wanted);
     *ret_body_max = route->request_max == 0 ? ROUTE_BODY_MAX : route->request_max;
-    if (route->admit_content == NULL) return true;
-    const enum tally_err err = route->admit_content(call, ret_body_max);
-    return err == TALLY_OK ? call->response.status == 0 : refuse(call, 0, err);
+    return route->admit_content == NULL ? TALLY_OK : route->admit_content(call, ret_body_max);
 }
 
 static bool is_by_key(const struct call *call)
@@ -151,51 +149,57 @@ static bool is_by_key(const struct call *call)
     return call->route->takes_keys && key_callers_offered(call->api, call->request);
 }
 
+static enum tally_err admit_caller(struct call *call)
+{
+    const struct route *route = call->route;
+    struct caller *caller = &call->caller;
+
+    if (is_by_key(call)) {
+        const enum tally_err err = key_callers_admit(call);
+
+        if (err != TALLY_OK) return err;
+        *caller = (struct caller){.access = ACCESS_FULL, .name = "an unconfirmed key"};
+    }
+    if (caller->access >= route->access) return TALLY_OK;
+    if (caller->access == ACCESS_NONE || caller->anonymous)
+        return call_refuse(call, 401,
+                           "the request has no valid credentials; send 'Authorization: Bearer "
+                           "TOKEN' with a current token from 'tally gateway token', or a "
+                           "listed client certificate");
+    return call_refuse(call, 403, "%s has the access level %s, but %s needs %s", caller->name,
+                       access_name(caller->access), route->path, access_name(route->access));
+}
+
+/* `methods` are those that the path supports. */
+static void refuse_path(struct call *call, const char *methods)
+{
+    const enum tally_err err =
+        methods[0] == '\0'
+            ? call_refuse(call, 404,
+                          "the API has no such path; /v1/openapi.json lists its paths")
+            : call_refuse(call, 405, "this path needs the method %s", methods);
+
+    (void)call_problem(call, 0, err, NULL);
+    if (methods[0] != '\0') http_response_header(&call->response, "Allow", methods);
+}
+
 /* Returns true and the limit of the body, or false after setting a problem. */
-static bool admit(struct call *call, const struct http_request *request, size_t *ret_body_max)
+static bool admit(struct call *call, size_t *ret_body_max)
 {
     char methods[32] = "";
     struct text others = text_begin(methods, sizeof methods);
 
-    find(call, request, &others);
-    const struct route *route = call->route;
-
-    if (methods[0] == '\0')
-        return refuse(call, 404,
-                      call_fail(call, TALLY_E_NOT_FOUND,
-                                "the API has no such path; /v1/openapi.json lists its paths"));
-    if (route == NULL) {
-        (void)refuse(
-            call, 405,
-            call_fail(call, TALLY_E_INVALID, "this path needs the method %s", methods));
-        http_response_header(&call->response, "Allow", methods);
+    find_route(call, &others);
+    if (call->route == NULL) {
+        refuse_path(call, methods);
         return false;
     }
-    if (is_by_key(call)) {
-        const enum tally_err err = key_callers_admit(call);
+    enum tally_err err = admit_caller(call);
 
-        if (err != TALLY_OK) return refuse(call, 0, err);
-        call->caller = (struct caller){.access = ACCESS_FULL, .name = "an unconfirmed key"};
-    }
-    if (call->caller.access < route->access &&
-        (call->caller.access == ACCESS_NONE || call->caller.anonymous))
-        return refuse(
-            call, 401,
-            call_fail(
-                call, TALLY_E_ACCESS,
-                "the request has no valid credentials; send 'Authorization: Bearer TOKEN' with "
-                "a "
-                "current token from 'tally gateway token', or a listed client certificate"));
-    if (call->caller.access < route->access)
-        return refuse(call, 403,
-                      call_fail(call, TALLY_E_ACCESS,
-                                "%s has the access level %s, but %s needs %s",
-                                call->caller.name, access_name(call->caller.access),
-                                route->path, access_name(route->access)));
-    const enum tally_err err = take_parameters(call, request);
-    return err == TALLY_OK
-               ? admit_body(call, http_header(request, "Content-Type"), ret_body_max)
-               : refuse(call, 0, err);
+    if (err == TALLY_OK) err = take_parameters(call);
+    if (err == TALLY_OK) err = admit_body(call, ret_body_max);
+    if (err != TALLY_OK) (void)call_problem(call, 0, err, NULL);
+    return err == TALLY_OK;
 }
 
 bool routes_screen(struct api *api, const struct caller *caller,
@@ -205,7 +209,7 @@ bool routes_screen(struct api *api, const struct caller *caller,
     struct call call;
 
     call_begin(&call, api, caller, head);
-    const bool admitted = admit(&call, head, &body_max);
+    const bool admitted = admit(&call, &body_max);
     if (admitted) call.response.status = 100; /* a call without a status has failed */
     *ret_response = call_end(&call, TALLY_OK);
     return !admitted;
@@ -219,7 +223,7 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
     struct call call;
 
     call_begin(&call, api, caller, request);
-    if (!admit(&call, request, &body_max)) return call_end(&call, TALLY_OK);
+    if (!admit(&call, &body_max)) return call_end(&call, TALLY_OK);
     if (is_by_key(&call)) err = key_callers_confirm(&call);
     if (err == TALLY_OK && request->body.size > body_max)
         err = call_fail(&call, TALLY_E_TOO_LARGE,
@@ -227,5 +231,6 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
                         request->body.size, call.route->path, body_max);
     if (err == TALLY_OK && call.route->request != NULL)
         err = schema_parse_body(call.route->request, request->body, &call.body, &call.diag);
+    if (err == TALLY_OK && call.route->asks_nodes) err = call_client(&call, &call.client);
     return call_end(&call, err == TALLY_OK ? call.route->handle(&call) : err);
 }

@@ -28,6 +28,7 @@ struct route {
     bool writes;     /* a read-only console does not have it */
     bool takes_keys; /* an enrolled key gives access; see key_callers.h */
     bool dry_run;    /* its handler must neither record nor store anything */
+    bool asks_nodes; /* call->client is set before its handler runs */
     bool slashes;    /* the parameter of its path may contain slashes */
     const struct api_field *parameters;
     size_t parameters_count;
@@ -46,6 +47,15 @@ struct route {
     enum tally_err (*handle)(struct call *call);
 };
 #define ROUTE_PARAMETERS(array) .parameters = (array), .parameters_count = COUNT(array)
+#define ROUTE_ERRORS(...)       .errors = ((const struct route_error[]){__VA_ARGS__, {0}})
+
+/* Define a route that needs full access. The arguments after `handler` are the members from
+ * `path` to `text`, and then any others by name. */
+#define READ_ROUTE(name, handler, ...)                                                         \
+    const struct route name = {"GET", __VA_ARGS__, .access = ACCESS_FULL, .handle = (handler)}
+#define WRITE_ROUTE(name, handler, ...)                                                        \
+    const struct route name = {"POST", __VA_ARGS__, .access = ACCESS_FULL, .writes = true,     \
+                               .handle = (handler)}
 
 extern const struct route route_health, route_openapi, route_ledger, route_status, route_live,
     route_diff, route_pending, route_subject, route_records, route_record, route_receipt,

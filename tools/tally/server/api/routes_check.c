@@ -167,23 +167,18 @@ SCHEMA(result, "CheckResult", "Whether an artifact may run.",
        PART("answer", &answer_schema, "The complete answer."),
        TEXT("proof", "The status proof, for `tally verify --environment`.", MAYBE));
 
-static const struct route_error errors[] = {
-    {404, .text = "The environment, endpoint or version is not registered."},
-    {422, "The answer is no.", &result},
-    {0},
-};
 const struct route route_check = {
     "POST",
     "/v1/check",
     "check",
     "Check whether an artifact may run",
     "Status 200 means yes, and 422 means no. After any other status the artifact should not "
-    "run either. "
-    "The read is linearizable, so the answer reflects every acknowledged event.",
+    "run either. The read is linearizable, so the answer reflects every acknowledged event.",
     .access = ACCESS_GATE,
     .request = &question,
     .request_max = BODY_MAX,
     .response = &result,
-    .errors = errors,
+    ROUTE_ERRORS({404, .text = "The environment, endpoint or version is not registered."},
+                 {422, "The answer is no.", &result}),
     .handle = post_check,
 };

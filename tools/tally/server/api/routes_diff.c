@@ -91,7 +91,6 @@ enum tally_err reads_diff(struct call *call)
 {
     const struct documents *store = call->api->documents;
     const char *from = NULL, *to = NULL;
-    struct tally_client *client = NULL;
     struct json_t *diff = NULL;
     enum tally_err err = call_subject(call, "from", SUBJECT_VERSION, &from);
 
@@ -99,9 +98,9 @@ enum tally_err reads_diff(struct call *call)
     if (err == TALLY_OK && to == NULL)
         return call_fail(call, TALLY_E_INVALID,
                          "the request names no version; add to=MODEL/VERSION");
-    if (err == TALLY_OK) err = call_client(call, &client);
     if (err == TALLY_OK)
-        err = diff_read_versions(client, from, to, store, store == NULL, &diff, &call->diag);
+        err = diff_read_versions(call->client, from, to, store, store == NULL, &diff,
+                                 &call->diag);
     return err == TALLY_OK ? call_json(call, diff) : err;
 }
 
@@ -109,16 +108,8 @@ static const struct api_field parameters[] = {
     TEXT("from", "The old version, given as MODEL/VERSION.", MAYBE),
     TEXT("to", "The new version.", .example = "scorer/1"),
 };
-const struct route route_diff = {
-    "GET",
-    "/v1/diff",
-    "getDiff",
-    "Compare two versions",
-    "Paths, keys and texts are exact, and may contain control characters and markup. If the "
-    "server has no document store, each part that needs one is unknown.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(parameters),
-    .response = &diff_schema,
-    .errors = (const struct route_error[]){{404, .text = "A version is not registered."}, {0}},
-    .handle = reads_diff,
-};
+READ_ROUTE(route_diff, reads_diff, "/v1/diff", "getDiff", "Compare two versions",
+           "Paths, keys and texts are exact, and may contain control characters and markup. If "
+           "the server has no document store, each part that needs one is unknown.",
+           .asks_nodes = true, ROUTE_PARAMETERS(parameters), .response = &diff_schema,
+           ROUTE_ERRORS({404, .text = "A version is not registered."}));

@@ -27,13 +27,19 @@ static enum tally_err stating(struct call *call, const char *state, enum tally_e
     return err;
 }
 
+/* Sets the problem `err`, which states something about the document. */
+static enum tally_err refuse_stating(struct call *call, const char *state, enum tally_err err)
+{
+    return stating(call, state, call_problem(call, 0, err, NULL));
+}
+
 static enum tally_err no_document(struct call *call)
 {
-    const enum tally_err err =
-        call_fail(call, TALLY_E_NOT_FOUND,
-                  "the store does not have this document; it was never stored, or was erased");
-
-    return stating(call, "missing", call_problem(call, 0, err, NULL));
+    return refuse_stating(
+        call, "missing",
+        call_refuse(
+            call, 404,
+            "the store does not have this document; it was never stored, or was erased"));
 }
 
 /* Sets a problem if the document is erased. The ledger must confirm that it is not. */
@@ -44,8 +50,9 @@ static enum tally_err refuse_erased(struct call *call, const struct document_id 
     enum tally_err err = erased_find(call, id, &erased);
 
     if (err != TALLY_OK || !erased) return err;
-    err = call_fail(call, TALLY_E_NOT_FOUND, "the ledger has erased this document%s", remedy);
-    return stating(call, "erased", call_problem(call, 410, err, NULL));
+    return refuse_stating(
+        call, "erased",
+        call_refuse(call, 410, "the ledger has erased this document%s", remedy));
 }
 
 /* Finds the form in which the store has the document of the path. A plain document can have the
@@ -122,8 +129,7 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     }
     document_free(&document);
     if (large) (void)pthread_mutex_unlock(&one_large);
-    if (err == TALLY_E_CORRUPT)
-        return stating(call, "damaged", call_problem(call, 0, err, NULL));
+    if (err == TALLY_E_CORRUPT) return refuse_stating(call, "damaged", err);
     return err == TALLY_E_NOT_FOUND ? no_document(call) : stating(call, "present", err);
 }
 
@@ -135,10 +141,7 @@ static enum tally_err get_document(struct call *call)
     if (err != TALLY_OK) return err;
     if (!find_stored(call, &id)) return no_document(call);
     if (id.salted && call->caller.access < ACCESS_FULL)
-        return call_problem(
-            call, 403,
-            call_fail(call, TALLY_E_ACCESS, "a salted document needs the access level full"),
-            NULL);
+        return call_refuse(call, 403, "a salted document needs the access level full");
     err = refuse_erased(call, &id, "");
     return err != TALLY_OK || call->response.status != 0 ? err : attach(call, &id);
 }
@@ -146,24 +149,20 @@ static enum tally_err get_document(struct call *call)
 static const struct api_field hash_parameters[] = {
     HASH("hash", "The SHA-256 or the commitment that an event records."),
 };
-static const struct route_error download_errors[] = {
-    {404, .text = "The store does not have the document, or the server has no store."},
-    {410, .text = "The store still had the document, but the ledger has erased it."},
-    {0},
-};
 const struct route route_document = {
     "GET",
     "/v1/documents/{hash}",
     "getDocument",
     "Download a document",
     "The server verifies the content against its hash. A salted document needs the access "
-    "level `full`, and "
-    "its salt is in the header Tally-Salt.",
+    "level `full`, and its salt is in the header Tally-Salt.",
     .access = ACCESS_GATE,
     .takes_keys = true,
     ROUTE_PARAMETERS(hash_parameters),
     .response_type = "application/octet-stream",
-    .errors = download_errors,
+    ROUTE_ERRORS(
+        {404, .text = "The store does not have the document, or the server has no store."},
+        {410, .text = "The store still had the document, but the ledger has erased it."}),
     .handle = get_document,
 };
 
@@ -174,16 +173,15 @@ static enum tally_err admit_upload(struct call *call, size_t *ret_size_max)
     if (call->api->documents == NULL) return no_store(call);
     *ret_size_max = uploads_document_max(call->api->uploads);
     if (*ret_size_max > 0) return TALLY_OK;
-    return call_problem(call, 403,
-                        call_fail(call, TALLY_E_ACCESS,
-                                  "uploads are switched off; start the gateway with "
-                                  "--upload-quota=MIB, or set upload_quota_mib"),
-                        NULL);
+    return call_refuse(call, 403,
+                       "uploads are switched off; start the gateway with "
+                       "--upload-quota=MIB, or set upload_quota_mib");
 }
 
 /* `is_new`: the server has just chosen the salt, so the ledger cannot have erased the document.
  * The response follows the last fsync. */
-static enum tally_err keep(struct call *call, const struct document *document, bool is_new)
+static enum tally_err store_upload(struct call *call, const struct document *document,
+                                   bool is_new)
 {
     const struct document_id *id = &document->id;
     enum tally_err err = require_store(call);
@@ -224,7 +222,7 @@ static enum tally_err put_document(struct call *call)
         err = call_fail(call, TALLY_E_MISMATCH,
                         "the body does not match the hash; a commitment needs its salt in the "
                         "header " DOCUMENTS_SALT_HEADER);
-    if (err == TALLY_OK) err = keep(call, &document, false);
+    if (err == TALLY_OK) err = store_upload(call, &document, false);
     document_free(&document);
     return call->response.status == 200 ? stating(call, "present", err) : err;
 }
@@ -238,7 +236,7 @@ static enum tally_err post_document(struct call *call)
     enum tally_err err = document_of(
         call->request->body, call_flag(call, "salted") ? salt : NULL, &document, &call->diag);
     secret_wipe(salt, sizeof salt);
-    if (err == TALLY_OK) err = keep(call, &document, document.id.salted);
+    if (err == TALLY_OK) err = store_upload(call, &document, document.id.salted);
     document_free(&document);
     return err;
 }
@@ -258,38 +256,16 @@ static const struct route_error upload_errors[] = {
     {507, .text = "The disk is nearly full."},
     {0},
 };
-const struct route route_upload = {
-    "POST",
-    "/v1/documents",
-    "uploadDocument",
-    "Upload a document",
-    "The upload records nothing. Name the hash in an event afterwards. Repeating an upload "
-    "without a salt is safe.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .takes_keys = true,
-    ROUTE_PARAMETERS(upload_parameters),
-    .admit_content = admit_upload,
-    .response = &stored,
-    .errors = upload_errors,
-    .handle = post_document,
-};
-const struct route route_upload_dry_run = {
-    "POST",
-    "/v1/dry-runs/documents",
-    "evaluateDocument",
-    "Check an upload without storing it",
-    "The dry run neither uses nor checks the caller's quota and the free disk space.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .takes_keys = true,
-    .dry_run = true,
-    ROUTE_PARAMETERS(upload_parameters),
-    .admit_content = admit_upload,
-    .response = &stored,
-    .errors = upload_errors,
-    .handle = post_document,
-};
+WRITE_ROUTE(route_upload, post_document, "/v1/documents", "uploadDocument", "Upload a document",
+            "The upload records nothing. Name the hash in an event afterwards. Repeating an "
+            "upload without a salt is safe.",
+            .takes_keys = true, ROUTE_PARAMETERS(upload_parameters),
+            .admit_content = admit_upload, .response = &stored, .errors = upload_errors);
+WRITE_ROUTE(route_upload_dry_run, post_document, "/v1/dry-runs/documents", "evaluateDocument",
+            "Check an upload without storing it",
+            "The dry run neither uses nor checks the caller's quota and the free disk space.",
+            .takes_keys = true, .dry_run = true, ROUTE_PARAMETERS(upload_parameters),
+            .admit_content = admit_upload, .response = &stored, .errors = upload_errors);
 const struct route route_put_document = {
     "PUT",
     "/v1/documents/{hash}",
@@ -297,8 +273,7 @@ const struct route route_put_document = {
     "Upload a document under its hash",
     "For a commitment, send the salt as 64 hex digits in the header Tally-Salt. The server "
     "verifies the hash, and responds once the document is on its disk. Repeating the request "
-    "is "
-    "safe.",
+    "is safe.",
     .access = ACCESS_FULL,
     .writes = true,
     .takes_keys = true,
@@ -321,11 +296,8 @@ static enum tally_err post_purge(struct call *call)
     while (err == TALLY_OK && find_stored(call, &id)) {
         err = erased_check(call, &id, &erased);
         if (err == TALLY_OK && !erased)
-            return stating(
-                call, "present",
-                call_problem(call, 0,
-                             call_fail(call, TALLY_E_CONFLICT, "the ledger has not erased it"),
-                             NULL));
+            return refuse_stating(call, "present",
+                                  call_refuse(call, 409, "the ledger has not erased it"));
         if (err == TALLY_OK)
             err = documents_remove(call->api->documents, &id, &deleted, &call->diag);
     }
@@ -336,23 +308,12 @@ static enum tally_err post_purge(struct call *call)
 
 SCHEMA(purged, "Purge", "The store no longer has the document.",
        FLAG("deleted", "This request deleted the document. If not, it was gone already."));
-static const struct route_error purge_errors[] = {
-    {404, .text = "The server has no document store."},
-    {409, .text = "The ledger has not erased the document, or another event still names it."},
-    {0},
-};
-const struct route route_purge = {
-    "POST",
-    "/v1/purges/{hash}",
-    "purgeDocument",
-    "Delete an erased document",
+WRITE_ROUTE(
+    route_purge, post_purge, "/v1/purges/{hash}", "purgeDocument", "Delete an erased document",
     "The server deletes the document and its salt only if its verified copy of the log shows "
     "that it is erased for every event that names it. Repeating the request is safe.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .takes_keys = true,
-    ROUTE_PARAMETERS(hash_parameters),
-    .response = &purged,
-    .errors = purge_errors,
-    .handle = post_purge,
-};
+    .takes_keys = true, ROUTE_PARAMETERS(hash_parameters), .response = &purged,
+    ROUTE_ERRORS(
+        {404, .text = "The server has no document store."},
+        {409,
+         .text = "The ledger has not erased the document, or another event still names it."}));

@@ -1,4 +1,8 @@
-/* The routes that read records and their receipts. */
+/* The routes that read records and their receipts.
+ *
+ * They pass on a node's unverified responses, as JSON that is encoded here. An invalid record
+ * is the node's fault, and gives TALLY_E_PROOF. A request that waits for records is parked
+ * without a worker, and its handler runs again when the log watch (api.h) wakes it. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <tally/receipt.h>
@@ -10,32 +14,17 @@
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "log/cluster.h"
-#include "server/api/api.h"
-#include "server/api/call.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 
-/* ---- page ------------------------------------------------------------------------------ */
-
-/* Turns records from a node into JSON responses. One thread for each call.
- * Errors: TALLY_E_PROOF (the node sent an invalid record), TALLY_E_NO_MEMORY. */
+/* ---- pages ----------------------------------------------------------------------------- */
 
 enum { PAGE_SIZE_MAX = 2 * 1024 * 1024, ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 
-static enum tally_err invalid(enum tally_err err)
+static enum tally_err blame_node(enum tally_err err)
 {
     return err == TALLY_E_NO_MEMORY ? err : TALLY_E_PROOF;
-}
-
-/* Sets the response to one record. */
-static enum tally_err page_record(struct call *call, struct tally_bytes record)
-{
-    struct bytes json;
-    const enum tally_err err = record_json_encode(bytes_of(record.data, record.size), false,
-                                                  rule_name, call->arena, &json, &call->diag);
-
-    return err == TALLY_OK ? call_bytes(call, "application/json", json) : invalid(err);
 }
 
 /* Parses the `cursor` of a page. Returns false if it is invalid. */
@@ -65,24 +54,27 @@ static void print_position(FILE *file, struct tally_log_cursor cursor, uint64_t 
     if (lost_from != 0) (void)fprintf(file, ",\"lost_from\":%" PRIu64, lost_from);
 }
 
-static enum tally_err print(FILE *file, const struct tally_bytes *records, size_t count,
-                            struct tally_log_cursor cursor, uint64_t lost_from,
-                            struct arena *arena, struct tally_diag *diag)
+/* Sets the response to a page of records, which ends early once it has about 2 MiB. `cursor` is
+ * the position after all of them. `lost_from` is where a recovery moved it back to, or 0. */
+static enum tally_err print_page(struct call *call, const struct tally_log_result *page,
+                                 struct tally_log_cursor cursor, uint64_t lost_from)
 {
+    struct arena *arena = call->arena; /* which holds nothing else on this route */
+    FILE *file = call_stream(call, "application/json");
     size_t size = 0;
 
     (void)fputs("{\"records\":[", file);
-    for (size_t i = 0; i < count; i++) {
-        const struct bytes bytes = bytes_of(records[i].data, records[i].size);
+    for (size_t i = 0; i < page->records_count; i++) {
+        const struct bytes bytes = bytes_of(page->records[i].data, page->records[i].size);
         struct record record;
         struct bytes json;
 
         arena_reset(arena, ARENA_SIZE_MAX);
         const enum tally_err err =
             size < PAGE_SIZE_MAX
-                ? record_json_encode(bytes, false, rule_name, arena, &json, diag)
-                : record_decode(bytes, arena, &record, diag);
-        if (err != TALLY_OK) return invalid(err);
+                ? record_json_encode(bytes, false, rule_name, arena, &json, &call->diag)
+                : record_decode(bytes, arena, &record, &call->diag);
+        if (err != TALLY_OK) return blame_node(err);
         if (size >= PAGE_SIZE_MAX) {
             cursor.next = record.index;
             break;
@@ -93,32 +85,10 @@ static enum tally_err print(FILE *file, const struct tally_bytes *records, size_
     (void)fputc(']', file);
     print_position(file, cursor, lost_from);
     (void)fputs("}\n", file);
-    return ferror(file) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }
 
-/* Sets the response to a page of records, which ends early once it has about 2 MiB. `cursor` is
- * the position after all of them. `lost_from` is where a recovery moved it back to, or 0. */
-static enum tally_err page_records(struct call *call, const struct tally_bytes *records,
-                                   size_t count, struct tally_log_cursor cursor,
-                                   uint64_t lost_from)
-{
-    struct arena *arena = NULL;
-    char *text = NULL;
-    size_t size = 0;
-    FILE *file = open_memstream(&text, &size);
-
-    if (file == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
-    if (err == TALLY_OK)
-        err = print(file, records, count, cursor, lost_from, arena, &call->diag);
-    if (fclose(file) != 0) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = call_bytes(call, "application/json", bytes_of(text, size));
-    arena_close(arena);
-    free(text);
-    return err;
-}
-
-/* ---- routes records -------------------------------------------------------------------- */
+/* ---- records --------------------------------------------------------------------------- */
 
 enum { PAGE_DEFAULT = 100, PAGE_MAX = 500, WAIT_S_MAX = 25 };
 
@@ -135,19 +105,17 @@ static enum tally_err park(struct call *call, uint32_t wait_ms)
 
 /* A position in a lost log gets a page and not an error, because a client that has only an
  * index would repeat a failed request until the recovered log has grown past it. */
-static enum tally_err list(struct call *call, struct tally_log_query query,
-                           struct tally_log_cursor cursor)
+static enum tally_err list_records(struct call *call, struct tally_log_query query,
+                                   struct tally_log_cursor cursor)
 {
     const uint32_t wait_ms =
         call->request->expired ? 0 : (uint32_t)call_number(call, "wait", 0) * 1000;
     const struct tally_log_result *result = NULL;
-    struct tally_client *client = NULL;
     uint64_t lost_from = 0;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err;
 
-    if (err != TALLY_OK) return err;
-    while ((err = cursor_read(cluster_of(client), &query, &cursor, &result, &call->diag)) ==
-           TALLY_E_LOST)
+    while ((err = cursor_read(cluster_of(call->client), &query, &cursor, &result,
+                              &call->diag)) == TALLY_E_LOST)
         lost_from = cursor.next;
     if (err != TALLY_OK) return err;
     const bool at_end =
@@ -159,7 +127,7 @@ static enum tally_err list(struct call *call, struct tally_log_query query,
     else if (at_end && wait_ms > 0)
         err = park(call, wait_ms);
     else
-        err = page_records(call, result->records, result->records_count, cursor, lost_from);
+        err = print_page(call, result, cursor, lost_from);
     cluster_calls->free_result(result);
     return err;
 }
@@ -196,7 +164,7 @@ static enum tally_err get_records(struct call *call)
     if (text != NULL && (query.from != 0 || !page_cursor_parse(text, &cursor)))
         return call_fail(call, TALLY_E_INVALID,
                          "'cursor' must be that of an earlier page, and replaces 'from'");
-    return list(call, query, cursor);
+    return list_records(call, query, cursor);
 }
 
 static const struct api_field records_parameters[] = {
@@ -226,59 +194,44 @@ SCHEMA(records, "Records", "One page of the log.",
               "Present if a recovery has replaced the log that the caller followed. Discard "
               "the earlier records from this index on; the page continues there.",
               MAYBE));
-const struct route route_records = {
-    "GET",
-    "/v1/records",
-    "listRecords",
-    "List records, or wait for new ones",
-    "To follow the log, repeat the request with `wait`, and with the `cursor` of the previous "
-    "page. A page can "
-    "be short or empty although more records follow. The end is reached when the position no "
-    "longer changes.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(records_parameters),
-    .response = &records,
-    .handle = get_records,
-};
+READ_ROUTE(route_records, get_records, "/v1/records", "listRecords",
+           "List records, or wait for new ones",
+           "To follow the log, repeat the request with `wait`, and with the `cursor` of the "
+           "previous page. A page can be short or empty although more records follow. The end "
+           "is reached when the position no longer changes.",
+           .asks_nodes = true, ROUTE_PARAMETERS(records_parameters), .response = &records);
 
 enum tally_err reads_record(struct call *call)
 {
-    struct tally_hash event;
     const struct tally_get_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    struct tally_hash event;
+    struct bytes json;
+    enum tally_err err =
+        call_hash(call, "event", &event)
+            ? tally_client_get_event(call->client, event.bytes, &result, &call->diag)
+            : tally_client_get(call->client, call_number(call, "index", 0), &result,
+                               &call->diag);
 
-    if (err == TALLY_OK)
-        err =
-            call_hash(call, "event", &event)
-                ? tally_client_get_event(client, event.bytes, &result, &call->diag)
-                : tally_client_get(client, call_number(call, "index", 0), &result, &call->diag);
     if (err != TALLY_OK) return err;
-    err = page_record(call, result->record);
+    err = record_json_encode(bytes_of(result->record.data, result->record.size), false,
+                             rule_name, call->arena, &json, &call->diag);
     tally_client_result_free(result);
-    return err;
+    return err == TALLY_OK ? call_bytes(call, "application/json", json) : blame_node(err);
 }
 
 static const struct api_field record_parameters[] = {INDEX};
-const struct route route_record = {
-    "GET",
-    "/v1/records/{index}",
-    "getRecord",
-    "Get one record",
-    "The record is an unverified response. Its receipt proves it.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(record_parameters),
-    .response = &record_schema,
-    .errors = no_record,
-    .handle = reads_record,
-};
+READ_ROUTE(route_record, reads_record, "/v1/records/{index}", "getRecord", "Get one record",
+           "The record is an unverified response. Its receipt proves it.", .asks_nodes = true,
+           ROUTE_PARAMETERS(record_parameters), .response = &record_schema,
+           .errors = no_record);
+
+/* ---- receipts -------------------------------------------------------------------------- */
 
 /* Waiting for more cosignatures than there are members would look like a temporary failure. */
-static enum tally_err check_members(struct call *call, struct tally_client *client,
-                                    uint32_t wanted)
+static enum tally_err check_members(struct call *call, uint32_t wanted)
 {
     const struct tally_status_result *status = NULL;
-    const enum tally_err err = cluster_calls->status(client, &status, &call->diag);
+    const enum tally_err err = cluster_calls->status(call->client, &status, &call->diag);
 
     if (err != TALLY_OK) return err;
     const size_t count = status->members_count;
@@ -314,12 +267,11 @@ static enum tally_err get_receipt(struct call *call)
         .cosignatures_min = (uint32_t)call_number(call, "cosignatures", 0),
         .wait_ms = call->api->settings.cluster.timeout_ms / 2};
     const struct tally_prove_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err =
+        query.cosignatures_min > 1 ? check_members(call, query.cosignatures_min) : TALLY_OK;
 
-    if (err == TALLY_OK && query.cosignatures_min > 1)
-        err = check_members(call, client, query.cosignatures_min);
-    if (err == TALLY_OK) err = tally_client_prove_many(client, &query, &result, &call->diag);
+    if (err == TALLY_OK)
+        err = tally_client_prove_many(call->client, &query, &result, &call->diag);
     if (err != TALLY_OK) return err;
     struct bytes receipt = bytes_of(result->proof.data, result->proof.size);
 
@@ -339,16 +291,9 @@ static const struct api_field receipt_parameters[] = {
          "requires, or fail if the log does not have them yet.",
          MAYBE),
 };
-const struct route route_receipt = {
-    "GET",
-    "/v1/receipts/{index}",
-    "getReceipt",
-    "Get the receipt of a record",
-    "The result is a .tlog-proof file. Verify it against your own trust file, for example with "
-    "`tally verify`.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(receipt_parameters),
-    .response_type = "text/plain; charset=utf-8",
-    .errors = no_record,
-    .handle = get_receipt,
-};
+READ_ROUTE(route_receipt, get_receipt, "/v1/receipts/{index}", "getReceipt",
+           "Get the receipt of a record",
+           "The result is a .tlog-proof file. Verify it against your own trust file, for "
+           "example with `tally verify`.",
+           .asks_nodes = true, ROUTE_PARAMETERS(receipt_parameters),
+           .response_type = "text/plain; charset=utf-8", .errors = no_record);

@@ -272,33 +272,17 @@ static const struct api_schema new_entry_schema = {
 SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signature.",
        LIST("items", &entry_schema, "The events, oldest first."));
 
-static const struct route_error post_errors[] = {
-    {404, .text = "The route is off."},
-    {409, .text = "The event is already recorded, or its id was used for another event."},
-    {422, .text = "The rules would deny the event even with all of its signatures."},
-    {0},
-};
-
-const struct route route_signature_requests = {
-    "GET",
-    "/v1/signature-requests",
-    "listSignatureRequests",
+READ_ROUTE(
+    route_signature_requests, get_requests, "/v1/signature-requests", "listSignatureRequests",
     "List the events that wait for a signature",
     "The list has only events that the ledger would allow now if they had their signatures.",
-    .access = ACCESS_FULL,
-    .response = &list_schema,
-    .handle = get_requests,
-};
-const struct route route_request_signatures = {
-    "POST",
-    "/v1/signature-requests",
-    "requestSignatures",
+    .response = &list_schema);
+WRITE_ROUTE(
+    route_request_signatures, post_request, "/v1/signature-requests", "requestSignatures",
     "Keep a partly signed event for its other signers",
     "The event appears on their overviews in the console. Nothing is recorded.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .request = &new_entry_schema,
-    .response = &entry_schema,
-    .errors = post_errors,
-    .handle = post_request,
-};
+    .request = &new_entry_schema, .response = &entry_schema,
+    ROUTE_ERRORS(
+        {404, .text = "The route is off."},
+        {409, .text = "The event is already recorded, or its id was used for another event."},
+        {422, .text = "The rules would deny the event even with all of its signatures."}));

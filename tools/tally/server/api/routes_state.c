@@ -36,10 +36,8 @@ const struct route route_health = {
 static enum tally_err get_ledger(struct call *call)
 {
     const struct tally_status_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = cluster_calls->status(call->client, &result, &call->diag);
 
-    if (err == TALLY_OK) err = cluster_calls->status(client, &result, &call->diag);
     if (err != TALLY_OK) return err;
     err =
         call_json(call, json_pack("{s:s, s:o, s:o, s:o}", "ledger", result->ledger, "ledger_id",
@@ -63,6 +61,7 @@ const struct route route_ledger = {
     "Get the name and size of the ledger",
     "Any node may respond. To follow only new records, use `records` as the first `from`.",
     .access = ACCESS_GATE,
+    .asks_nodes = true,
     .response = &ledger,
     .handle = get_ledger,
 };
@@ -72,15 +71,13 @@ const struct route route_ledger = {
 enum tally_err reads_status(struct call *call, bool strict)
 {
     struct tally_serving_query query = {.strict = strict};
-    struct tally_client *client = NULL;
     json_t *overview = NULL;
     enum tally_err err = call_environment(call, &query.environment);
 
-    if (err == TALLY_OK) err = call_client(call, &client);
     if (err != TALLY_OK) return err;
     err = call->route == &route_live
-              ? overview_read_serving(&call->output, client, query, &overview)
-              : overview_read(&call->output, client, query, "", &overview);
+              ? overview_read_serving(&call->output, call->client, query, &overview)
+              : overview_read(&call->output, call->client, query, "", &overview);
     return err == TALLY_OK ? call_json(call, overview) : err;
 }
 
@@ -95,30 +92,15 @@ static const struct api_field overview_parameters[] = {
 };
 static const struct route_error overview_errors[] = {
     {404, .text = "The environment is not registered."}, {0}};
-const struct route route_status = {
-    "GET",
-    "/v1/status",
-    "getStatus",
-    "List what is serving and what needs attention",
-    "The status is 200 even if an entry may not run, so read `may_run`.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(overview_parameters),
-    .response = &status_schema,
-    .errors = overview_errors,
-    .handle = get_overview,
-};
-const struct route route_live = {
-    "GET",
-    "/v1/live",
-    "getLive",
-    "List what is serving",
-    "The result has only the first two members of /v1/status, and needs fewer queries.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(overview_parameters),
-    .response = &live_schema,
-    .errors = overview_errors,
-    .handle = get_overview,
-};
+READ_ROUTE(route_status, get_overview, "/v1/status", "getStatus",
+           "List what is serving and what needs attention",
+           "The status is 200 even if an entry may not run, so read `may_run`.",
+           .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters),
+           .response = &status_schema, .errors = overview_errors);
+READ_ROUTE(route_live, get_overview, "/v1/live", "getLive", "List what is serving",
+           "The result has only the first two members of /v1/status, and needs fewer queries.",
+           .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters), .response = &live_schema,
+           .errors = overview_errors);
 
 /* ---- pending ---- */
 
@@ -129,13 +111,11 @@ enum tally_err reads_pending(struct call *call, bool all, const char *environmen
                                  .all = all,
                                  .with_documents = store != NULL,
                                  .documents = store == NULL ? NULL : store->path};
-    struct tally_client *client = NULL;
     json_t *review = NULL;
     enum tally_err err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
 
     if (err == TALLY_OK) err = call_subject(call, "version", SUBJECT_VERSION, &query.version);
-    if (err == TALLY_OK) err = call_client(call, &client);
-    if (err == TALLY_OK) err = review_read(client, &query, &review, &call->diag);
+    if (err == TALLY_OK) err = review_read(call->client, &query, &review, &call->diag);
     return err == TALLY_OK ? call_json(call, review) : err;
 }
 
@@ -155,30 +135,21 @@ static const struct api_field pending_parameters[] = {
     ENVIRONMENT,
     FLAG("all", "Also list requests that do not wait for the principal.", MAYBE),
 };
-const struct route route_pending = {
-    "GET",
-    "/v1/pending",
-    "getPending",
-    "List the open approval requests and tasks",
-    "If the server has a document store, the result includes reasons, comments, model cards "
-    "and names.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(pending_parameters),
-    .response = &pending_schema,
-    .errors =
-        (const struct route_error[]){{404, .text = "The version is not registered."}, {0}},
-    .handle = get_pending,
-};
+READ_ROUTE(route_pending, get_pending, "/v1/pending", "getPending",
+           "List the open approval requests and tasks",
+           "If the server has a document store, the result includes reasons, comments, model "
+           "cards and names.",
+           .asks_nodes = true, ROUTE_PARAMETERS(pending_parameters),
+           .response = &pending_schema,
+           ROUTE_ERRORS({404, .text = "The version is not registered."}));
 
 /* ---- subjects ---- */
 
 enum tally_err reads_subject(struct call *call, const char *subject)
 {
     const struct tally_subject_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = cluster_calls->subject(call->client, subject, &result, &call->diag);
 
-    if (err == TALLY_OK) err = cluster_calls->subject(client, subject, &result, &call->diag);
     if (err != TALLY_OK) return err;
     err = call_json(call, out_json_subject(subject, result));
     cluster_calls->free_result(result);
@@ -203,16 +174,9 @@ SCHEMA(subject_schema, "Subject", "The output of `tally get --subject --json`.",
 static const struct api_field subject_parameters[] = {
     TEXT("name", "The subject.", .example = "environment/production"),
 };
-const struct route route_subject = {
-    "GET",
-    "/v1/subjects",
-    "getSubject",
-    "Get the state of a subject",
-    "The result names the event that registered the subject, and its latest change.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(subject_parameters),
-    .response = &subject_schema,
-    .errors =
-        (const struct route_error[]){{404, .text = "The subject is not registered."}, {0}},
-    .handle = get_subject,
-};
+READ_ROUTE(route_subject, get_subject, "/v1/subjects", "getSubject",
+           "Get the state of a subject",
+           "The result names the event that registered the subject, and its latest change.",
+           .asks_nodes = true, ROUTE_PARAMETERS(subject_parameters),
+           .response = &subject_schema,
+           ROUTE_ERRORS({404, .text = "The subject is not registered."}));

@@ -5,12 +5,10 @@
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
-#include "server/api/call.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 #include "server/api/write_draft.h"
-#include "server/api/write_effects.h"
 #include "server/api/writer.h"
 #include "status/denial.h"
 
@@ -25,8 +23,8 @@ static struct write_draft draft_for(struct call *call)
                                 .skip_effects = call_flag(call, "skip_effects")};
 }
 
-static enum tally_err make(struct call *call, const struct write_request *request,
-                           struct write_draft *draft)
+static enum tally_err make_event(struct call *call, const struct write_request *request,
+                                 struct write_draft *draft)
 {
     struct tally_client *client = NULL;
     const enum tally_err err = call_client(call, &client);
@@ -37,8 +35,8 @@ static enum tally_err make(struct call *call, const struct write_request *reques
 
 /* Sets the problem for an event that was not sent. Its outcome is known even after a timeout,
  * so the status is never 504. */
-static enum tally_err refuse(struct call *call, enum tally_err err,
-                             const struct write_draft *draft)
+static enum tally_err refuse_unsent(struct call *call, enum tally_err err,
+                                    const struct write_draft *draft)
 {
     return call_problem(call, problem_status(err) == 504 ? 503 : 0, err,
                         json_pack("{s:O}", "notes", draft->notes));
@@ -112,18 +110,18 @@ static enum tally_err post_draft(struct call *call)
     if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
 
-    err = make(call, &request, &draft);
+    err = make_event(call, &request, &draft);
     if (err == TALLY_OK) err = write_draft_consult(&draft);
     if (err == TALLY_OK)
         err = write_draft_store(&draft, call->caller.browser || call->route->dry_run);
-    err = err == TALLY_OK ? call_json(call, describe_draft(&draft)) : refuse(call, err, &draft);
+    err = err == TALLY_OK ? call_json(call, describe_draft(&draft))
+                          : refuse_unsent(call, err, &draft);
     write_draft_end(&draft);
-    json_decref(draft.notes);
     return err;
 }
 
 /* Returns the expected decision of an encoded event, or NULL after setting a problem. */
-static json_t *expect(struct call *call, const struct event *event, bool follows)
+static json_t *expect_decision(struct call *call, const struct event *event, bool follows)
 {
     struct write_draft draft = draft_for(call);
     struct tally_client *client = NULL;
@@ -134,9 +132,9 @@ static json_t *expect(struct call *call, const struct event *event, bool follows
     draft.event = *event;
     if (err == TALLY_OK) err = write_draft_ask(&draft);
     if (err == TALLY_OK) expected = describe_expected(&draft, follows);
-    if (expected == NULL) (void)refuse(call, err == TALLY_OK ? TALLY_E_NO_MEMORY : err, &draft);
+    if (expected == NULL)
+        (void)refuse_unsent(call, err == TALLY_OK ? TALLY_E_NO_MEMORY : err, &draft);
     write_draft_end(&draft);
-    json_decref(draft.notes);
     return expected;
 }
 
@@ -148,7 +146,7 @@ static enum tally_err post_dry_run(struct call *call)
     if (err == TALLY_OK)
         err = write_request_event(call->body, call->arena, &event, &call->diag);
     if (err != TALLY_OK) return err;
-    json_t *expected = expect(call, &event, false);
+    json_t *expected = expect_decision(call, &event, false);
 
     return expected == NULL ? TALLY_OK : call_json(call, expected);
 }
@@ -164,7 +162,7 @@ static enum tally_err evaluate_batch(struct call *call, struct bytes encoded)
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < batch.events_count; i++) {
-        json_t *expected = expect(call, &batch.events[i], i > 0);
+        json_t *expected = expect_decision(call, &batch.events[i], i > 0);
 
         if (json_array_append_new(list, expected) == 0) continue;
         json_decref(list);
@@ -190,11 +188,11 @@ static enum tally_err post_batch(struct call *call)
  * the command line, the documents of an event that would be denied are not stored, and a dry
  * run that a node cannot perform leaves the decision to the append. An event that is
  * recorded in any case, and brings no documents, does not depend on a dry run. */
-static enum tally_err prepare(struct call *call, const struct write_request *request,
-                              struct write_draft *draft, struct sidecar_entry *entry)
+static enum tally_err prepare_event(struct call *call, const struct write_request *request,
+                                    struct write_draft *draft, struct sidecar_entry *entry)
 {
     const bool always = call_flag(call, "record_denial");
-    enum tally_err err = make(call, request, draft);
+    enum tally_err err = make_event(call, request, draft);
 
     if (err != TALLY_OK) return err;
     if (!always || draft->event.commitments_count > 0) err = write_draft_consult(draft);
@@ -225,7 +223,7 @@ static enum tally_err find_event(struct call *call, const struct write_request *
     enum tally_err err = sidecar_state_get(writer->state, entry, call->arena, &call->diag);
 
     if (err == TALLY_E_NOT_FOUND && !call->route->dry_run) {
-        err = prepare(call, request, draft, entry);
+        err = prepare_event(call, request, draft, entry);
         /* The failure may be the effect of the same request on another connection. */
         if (err != TALLY_OK &&
             sidecar_state_get(writer->state, entry, call->arena, NULL) == TALLY_OK)
@@ -277,9 +275,8 @@ static enum tally_err post_command_dry_run(struct call *call)
         err == TALLY_OK
             ? call_json(call, json_pack("{s:o, s:O}", "expected",
                                         describe_expected(&draft, false), "notes", draft.notes))
-            : refuse(call, err, &draft);
+            : refuse_unsent(call, err, &draft);
     write_draft_end(&draft);
-    json_decref(draft.notes);
     return err;
 }
 
@@ -303,14 +300,13 @@ static enum tally_err post_command(struct call *call)
         (void)json_object_set_new(members, "failed_rules", failed_rules(&draft));
         err = writer_deny(call, false, json_incref(members));
     } else if (found != TALLY_OK) {
-        err = refuse(call, found, &draft);
+        err = refuse_unsent(call, found, &draft);
     }
     json_t *effects = found == TALLY_OK && draft.asked
                           ? write_effects_if_allowed(draft.dry_run, false)
                           : NULL;
 
     write_draft_end(&draft); /* before the call is deferred */
-    json_decref(draft.notes);
     if (found == TALLY_OK)
         err = writer_send_event(call, entry.event, effects, members);
     else
@@ -417,136 +413,54 @@ static const struct api_field command_parameters[] = {
     TEXT("name", "The command, with a hyphen for a space.", .example = "model-create"),
 };
 
-const struct route route_draft = {
-    "POST",
-    "/v1/drafts",
-    "createDraft",
-    "Build an unsigned event",
-    "The gateway builds the event of a command and evaluates it in a dry run. Decode the event "
-    "and compare every field with your intent before you sign it.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .request = &draft_request_schema,
-    .response = &draft_result_schema,
-    .errors = draft_errors,
-    .handle = post_draft,
-};
-const struct route route_named_draft = {
-    "POST",
-    "/v1/drafts/{name}",
-    "createNamedDraft",
-    "Build an unsigned event",
-    "This is `/v1/drafts` with the command in the path.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    ROUTE_PARAMETERS(command_parameters),
-    .request = &named_draft_request_schema,
-    .per_command = {"draft", "Draft"},
-    .response = &draft_result_schema,
-    .errors = draft_errors,
-    .handle = post_draft,
-};
-const struct route route_dry_run = {
-    "POST",
-    "/v1/dry-runs",
-    "evaluateEvent",
-    "Evaluate an encoded event without recording it",
-    "The dry run assumes that all required signers have signed. A co-signer can use it before "
-    "signing an event that another person has built.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .request = &dry_run_request_schema,
-    .response = &expected_schema,
-    .errors = dry_run_errors,
-    .handle = post_dry_run,
-};
-const struct route route_batch = {
-    "POST",
-    "/v1/batches",
-    "recordBatch",
-    "Record events that the caller has signed",
-    "Sending the same batch again returns the same records.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .request = &batch_request_schema,
-    .response = &batch_result_schema,
-    .errors = record_errors,
-    .handle = post_batch,
-};
-const struct route route_command = {
-    "POST",
-    "/v1/commands/{name}",
-    "recordCommand",
-    "Build, sign and record an event",
-    "Only a sidecar has this route. Sending the same request again within a day returns the "
-    "same record.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    ROUTE_PARAMETERS(command_parameters),
-    .request = &command_request_schema,
-    .per_command = {"record", "Command"},
-    .response = &command_result_schema,
-    .errors = record_errors,
-    .handle = post_command,
-};
-const struct route route_draft_dry_run = {
-    "POST",
-    "/v1/dry-runs/drafts",
-    "evaluateDraft",
-    "Build an unsigned event without storing its documents",
-    "The response is that of `/v1/drafts`.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .dry_run = true,
-    .request = &draft_request_schema,
-    .response = &draft_result_schema,
-    .errors = draft_errors,
-    .handle = post_draft,
-};
-const struct route route_named_draft_dry_run = {
-    "POST",
-    "/v1/dry-runs/drafts/{name}",
-    "evaluateNamedDraft",
-    "Build an unsigned event without storing its documents",
-    "This is `/v1/dry-runs/drafts` with the command in the path.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .dry_run = true,
-    ROUTE_PARAMETERS(command_parameters),
-    .request = &named_draft_request_schema,
-    .per_command = {"tryDraft", "Draft"},
-    .response = &draft_result_schema,
-    .errors = draft_errors,
-    .handle = post_draft,
-};
-const struct route route_batch_dry_run = {
-    "POST",
-    "/v1/dry-runs/batches",
-    "evaluateBatch",
-    "Evaluate a signed batch without recording it",
-    "Each event is evaluated as if it were the only one of the batch.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .dry_run = true,
-    .request = &batch_request_schema,
-    .response = &batch_dry_run_schema,
-    .errors = dry_run_errors,
-    .handle = post_batch,
-};
-const struct route route_command_dry_run = {
-    "POST",
-    "/v1/dry-runs/commands/{name}",
-    "evaluateCommand",
-    "Evaluate a command without recording its event",
-    "Only a sidecar has this route. It signs and stores nothing, and leaves the event id "
-    "unused.",
-    .access = ACCESS_FULL,
-    .writes = true,
-    .dry_run = true,
-    ROUTE_PARAMETERS(command_parameters),
-    .request = &command_request_schema,
-    .per_command = {"try", "Command"},
-    .response = &command_dry_run_schema,
-    .errors = draft_errors,
-    .handle = post_command_dry_run,
-};
+WRITE_ROUTE(route_draft, post_draft, "/v1/drafts", "createDraft", "Build an unsigned event",
+            "The gateway builds the event of a command and evaluates it in a dry run. Decode "
+            "the event and compare every field with your intent before you sign it.",
+            .request = &draft_request_schema, .response = &draft_result_schema,
+            .errors = draft_errors);
+WRITE_ROUTE(route_named_draft, post_draft, "/v1/drafts/{name}", "createNamedDraft",
+            "Build an unsigned event", "This is `/v1/drafts` with the command in the path.",
+            ROUTE_PARAMETERS(command_parameters), .request = &named_draft_request_schema,
+            .per_command = {"draft", "Draft"}, .response = &draft_result_schema,
+            .errors = draft_errors);
+WRITE_ROUTE(route_dry_run, post_dry_run, "/v1/dry-runs", "evaluateEvent",
+            "Evaluate an encoded event without recording it",
+            "The dry run assumes that all required signers have signed. A co-signer can use it "
+            "before signing an event that another person has built.",
+            .request = &dry_run_request_schema, .response = &expected_schema,
+            .errors = dry_run_errors);
+WRITE_ROUTE(route_batch, post_batch, "/v1/batches", "recordBatch",
+            "Record events that the caller has signed",
+            "Sending the same batch again returns the same records.",
+            .request = &batch_request_schema, .response = &batch_result_schema,
+            .errors = record_errors);
+WRITE_ROUTE(route_command, post_command, "/v1/commands/{name}", "recordCommand",
+            "Build, sign and record an event",
+            "Only a sidecar has this route. Sending the same request again within a day "
+            "returns the same record.",
+            ROUTE_PARAMETERS(command_parameters), .request = &command_request_schema,
+            .per_command = {"record", "Command"}, .response = &command_result_schema,
+            .errors = record_errors);
+WRITE_ROUTE(route_draft_dry_run, post_draft, "/v1/dry-runs/drafts", "evaluateDraft",
+            "Build an unsigned event without storing its documents",
+            "The response is that of `/v1/drafts`.", .dry_run = true,
+            .request = &draft_request_schema, .response = &draft_result_schema,
+            .errors = draft_errors);
+WRITE_ROUTE(route_named_draft_dry_run, post_draft, "/v1/dry-runs/drafts/{name}",
+            "evaluateNamedDraft", "Build an unsigned event without storing its documents",
+            "This is `/v1/dry-runs/drafts` with the command in the path.", .dry_run = true,
+            ROUTE_PARAMETERS(command_parameters), .request = &named_draft_request_schema,
+            .per_command = {"tryDraft", "Draft"}, .response = &draft_result_schema,
+            .errors = draft_errors);
+WRITE_ROUTE(route_batch_dry_run, post_batch, "/v1/dry-runs/batches", "evaluateBatch",
+            "Evaluate a signed batch without recording it",
+            "Each event is evaluated as if it were the only one of the batch.", .dry_run = true,
+            .request = &batch_request_schema, .response = &batch_dry_run_schema,
+            .errors = dry_run_errors);
+WRITE_ROUTE(route_command_dry_run, post_command_dry_run, "/v1/dry-runs/commands/{name}",
+            "evaluateCommand", "Evaluate a command without recording its event",
+            "Only a sidecar has this route. It signs and stores nothing, and leaves the event "
+            "id unused.",
+            .dry_run = true, ROUTE_PARAMETERS(command_parameters),
+            .request = &command_request_schema, .per_command = {"try", "Command"},
+            .response = &command_dry_run_schema, .errors = draft_errors);

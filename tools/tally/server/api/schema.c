@@ -16,7 +16,7 @@ static uint64_t max_of(const struct api_field *field)
     return field->max == 0 ? INT64_MAX : field->max;
 }
 
-static enum tally_err refuse(const struct api_field *field, struct tally_diag *diag)
+static enum tally_err refuse_value(const struct api_field *field, struct tally_diag *diag)
 {
     static const char *const forms[] = {[API_TEXT] = "a string that is not empty",
                                         [API_FLAG] = "true or false",
@@ -76,7 +76,7 @@ static enum tally_err check_object(const struct api_schema *schema, json_t *obje
 static enum tally_err check_value(const struct api_field *field, json_t *value,
                                   struct tally_diag *diag)
 {
-    if (!has_type(field, value)) return refuse(field, diag);
+    if (!has_type(field, value)) return refuse_value(field, diag);
     return field->schema == NULL ? TALLY_OK : check_object(field->schema, value, diag);
 }
 
@@ -188,7 +188,7 @@ enum tally_err schema_parse_parameter(const struct api_field *field, struct byte
         return TALLY_OK;
     }
     json_decref(value);
-    return refuse(field, diag);
+    return refuse_value(field, diag);
 }
 
 /* ---- describing ---- */

@@ -198,8 +198,8 @@ static struct segment *segment_for(struct sidecar_state *state, size_t size)
     return next != NULL && (fsync(state->folder) == 0 || file_unsupported(errno)) ? next : NULL;
 }
 
-static enum tally_err get(struct sidecar_state *state, struct sidecar_entry *entry,
-                          struct arena *arena, struct tally_diag *diag)
+static enum tally_err read_entry(struct sidecar_state *state, struct sidecar_entry *entry,
+                                 struct arena *arena, struct tally_diag *diag)
 {
     const uint32_t first = first_slot(state, entry->id);
 
@@ -218,8 +218,8 @@ static enum tally_err get(struct sidecar_state *state, struct sidecar_entry *ent
     return TALLY_E_NOT_FOUND;
 }
 
-static enum tally_err append(struct sidecar_state *state, const uint8_t *id, struct bytes frame,
-                             struct tally_diag *diag)
+static enum tally_err append_frame(struct sidecar_state *state, const uint8_t *id,
+                                   struct bytes frame, struct tally_diag *diag)
 {
     struct segment *segment = segment_for(state, frame.size);
 
@@ -242,7 +242,7 @@ enum tally_err sidecar_state_get(struct sidecar_state *state, struct sidecar_ent
                                  struct arena *arena, struct tally_diag *diag)
 {
     pthread_mutex_lock(&state->lock);
-    const enum tally_err err = get(state, entry, arena, diag);
+    const enum tally_err err = read_entry(state, entry, arena, diag);
     pthread_mutex_unlock(&state->lock);
     return err;
 }
@@ -254,8 +254,8 @@ enum tally_err sidecar_state_put(struct sidecar_state *state, struct sidecar_ent
 
     if (frame.data == NULL) return TALLY_E_NO_MEMORY;
     pthread_mutex_lock(&state->lock);
-    enum tally_err err = get(state, entry, arena, diag);
-    if (err == TALLY_E_NOT_FOUND) err = append(state, entry->id, frame, diag);
+    enum tally_err err = read_entry(state, entry, arena, diag);
+    if (err == TALLY_E_NOT_FOUND) err = append_frame(state, entry->id, frame, diag);
     pthread_mutex_unlock(&state->lock);
     return err;
 }
@@ -337,8 +337,8 @@ static void *sync_thread(void *context)
 /* ---- opening ------------------------------------------------------------------------- */
 
 /* A killed process may have left frames that are complete but not durable. */
-static enum tally_err load(struct sidecar_state *state, uint64_t number,
-                           struct tally_diag *diag)
+static enum tally_err load_segment(struct sidecar_state *state, uint64_t number,
+                                   struct tally_diag *diag)
 {
     struct segment *segment = add_segment(state, number, 0);
     struct sidecar_entry entry;
@@ -383,7 +383,7 @@ static enum tally_err load_all(struct sidecar_state *state, const char *folder,
         if (err == TALLY_OK &&
             decimal_parse(digits, strcspn(digits, "."), INT64_MAX, &number) &&
             strcmp(name, name_of(number, expected)) == 0)
-            err = load(state, number, diag);
+            err = load_segment(state, number, diag);
         free(names[i]);
     }
     free(names);

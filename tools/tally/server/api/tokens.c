@@ -203,8 +203,8 @@ static enum tally_err cannot_write(const char *path, struct tally_diag *diag)
     return error == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
 }
 
-static enum tally_err append(int fd, const char *path, const char *name, const char *line,
-                             struct tally_diag *diag)
+static enum tally_err append_line(int fd, const char *path, const char *name, const char *line,
+                                  struct tally_diag *diag)
 {
     struct list list = {0};
     enum tally_err err =
@@ -247,7 +247,7 @@ enum tally_err tokens_add(const char *path, const char *name, enum access access
                    expires_ms == 0 ? "" : out_time_s(expires_ms / 1000, time));
     const int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0) return cannot_write(path, diag);
-    const enum tally_err err = append(fd, path, name, line, diag);
+    const enum tally_err err = append_line(fd, path, name, line, diag);
     (void)close(fd);
     return err;
 }

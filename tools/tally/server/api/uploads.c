@@ -147,8 +147,7 @@ static enum tally_err check_disk(struct call *call, uint64_t cost)
         disk_available(call->api->documents->path, &available, &call->diag);
 
     if (err != TALLY_OK || available >= cost + FREE_BYTES_MIN) return err;
-    call->error_status = 507;
-    return call_fail(call, TALLY_E_IO, "the disk of the document store is nearly full");
+    return call_refuse(call, 507, "the disk of the document store is nearly full");
 }
 
 enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count)
@@ -157,11 +156,11 @@ enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count)
     const enum tally_err err = check_disk(call, cost);
 
     if (err != TALLY_OK || count_bytes(call, count ? CHECK_AND_COUNT : CHECK, cost)) return err;
-    call->error_status = 429;
-    return call_fail(call, TALLY_E_BUSY,
-                     "the document would exceed the daily upload quota of %s; try again later, "
-                     "or raise --upload-quota or upload_quota_mib",
-                     call->caller.name);
+    return call_refuse(
+        call, 429,
+        "the document would exceed the daily upload quota of %s; try again later, "
+        "or raise --upload-quota or upload_quota_mib",
+        call->caller.name);
 }
 
 enum tally_err uploads_put(struct call *call, const struct document *document,

@@ -3,20 +3,25 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <tally/effects.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
+#include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "client/build/workflow_documents.h"
 #include "formats/event/draft.h"
+#include "log/cluster.h"
 #include "server/api/call.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
 #include "server/api/uploads.h"
 #include "server/api/writer.h"
+#include "status/effects.h"
 
-static void say(void *context, enum tally_err err, const char *text)
+static void take_message(void *context, enum tally_err err, const char *text)
 {
     struct write_draft *draft = context;
     char line[1024];
@@ -29,7 +34,7 @@ static void say(void *context, enum tally_err err, const char *text)
 }
 
 /* A store can still hold a document that the ledger has erased. */
-static enum tally_err vet(void *context, const struct document_id *id)
+static enum tally_err hide_erased(void *context, const struct document_id *id)
 {
     struct write_draft *draft = context;
     bool erased = false;
@@ -38,7 +43,8 @@ static enum tally_err vet(void *context, const struct document_id *id)
     return err == TALLY_OK && erased ? TALLY_E_NOT_FOUND : err;
 }
 
-static enum tally_err encode(struct write_draft *draft, const struct write_request *request)
+static enum tally_err encode_event(struct write_draft *draft,
+                                   const struct write_request *request)
 {
     const struct draft_fill fill = {.ledger_id = draft->ledger_id,
                                     .signers = request->signers,
@@ -60,10 +66,11 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 {
     struct workflow_run *run = &draft->run;
 
-    draft->remote = (struct command_remote){draft->store, request->artifact, vet, draft};
+    draft->remote =
+        (struct command_remote){draft->store, request->artifact, hide_erased, draft};
     draft->context = (struct command_context){.options = request->options,
                                               .options_count = request->options_count,
-                                              .say = say,
+                                              .say = take_message,
                                               .context = draft,
                                               .remote = &draft->remote};
     *run = (struct workflow_run){.context = &draft->context,
@@ -82,7 +89,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
         context_note(
             run->context,
             "the gateway deletes no documents; run 'tally documents purge' on each store");
-    return encode(draft, request);
+    return encode_event(draft, request);
 }
 
 enum tally_err write_draft_ask(struct write_draft *draft)
@@ -94,8 +101,8 @@ enum tally_err write_draft_ask(struct write_draft *draft)
     for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++) {
         json_t *remark = member_words_remark(draft->dry_run->remarks[i]);
 
-        say(draft, TALLY_OK,
-            remark == NULL ? draft->dry_run->remarks[i] : json_string_value(remark));
+        take_message(draft, TALLY_OK,
+                     remark == NULL ? draft->dry_run->remarks[i] : json_string_value(remark));
         json_decref(remark);
     }
     return err;
@@ -133,7 +140,7 @@ static enum tally_err check_store(struct write_draft *draft)
                 kind);
 }
 
-static enum tally_err store(struct write_draft *draft)
+static enum tally_err store_staged(struct write_draft *draft)
 {
     const struct document *document;
     const char *kind = NULL;
@@ -150,7 +157,7 @@ enum tally_err write_draft_store(struct write_draft *draft, bool later)
 {
     if (draft->dry_run != NULL && !draft->dry_run->outcome.allowed) return TALLY_OK;
     const enum tally_err err =
-        later || draft->store == NULL ? check_store(draft) : store(draft);
+        later || draft->store == NULL ? check_store(draft) : store_staged(draft);
 
     if (err == TALLY_OK || !event_is_stop(&draft->event)) return err;
     draft->unstored = true;
@@ -177,4 +184,52 @@ void write_draft_end(struct write_draft *draft)
 {
     if (draft->dry_run != NULL) draft->cluster.calls->free_result(draft->dry_run);
     workflow_end(&draft->run);
+    json_decref(draft->notes);
+}
+
+/* ---- effects --------------------------------------------------------------------------- */
+
+enum { BATCH_MS = 2000 }; /* no further dry run of a batch starts after this time */
+
+json_t *write_effects_expected(const struct tally_ask_result *dry_run, bool follows)
+{
+    json_t *effects =
+        effects_json(dry_run == NULL || dry_run->outcome.repeated ? NULL : dry_run->effects);
+
+    ALLOCATED(effects != NULL);
+    if (follows) ALLOCATED(json_object_set_new(effects, "complete", json_false()) == 0);
+    return effects;
+}
+
+json_t *write_effects_if_allowed(const struct tally_ask_result *dry_run, bool follows)
+{
+    return write_effects_expected(dry_run != NULL && dry_run->outcome.allowed ? dry_run : NULL,
+                                  follows);
+}
+
+json_t *write_effects_none(void)
+{
+    json_t *effects = effects_json(&(struct tally_effects){.complete = true});
+
+    ALLOCATED(effects != NULL);
+    return effects;
+}
+
+json_t *write_effects_find(struct call *call, const struct event *events, uint32_t count)
+{
+    const uint64_t deadline_ms = clock_monotonic_ms() + BATCH_MS;
+    struct tally_client *client = NULL;
+    bool asks = !call_flag(call, "skip_effects") && call_client(call, &client) == TALLY_OK;
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct tally_ask_result *dry_run = NULL;
+
+        asks = asks && (i == 0 || clock_monotonic_ms() < deadline_ms) &&
+               cluster_foresee(cluster_of(client), events[i].bytes, true, &dry_run, NULL) ==
+                   TALLY_OK;
+        ALLOCATED(json_array_append_new(list, write_effects_if_allowed(dry_run, i > 0)) == 0);
+        tally_client_result_free(dry_run);
+    }
+    return list;
 }

@@ -19,12 +19,7 @@
 #include "formats/record/record.h"
 #include "server/api/schemas.h"
 
-enum { NUMBER_SIZE = 24, WRITE_BATCH_EVENTS_MAX = 64 };
-
-static enum tally_err refuse(const char *text, struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_INVALID, "%s", text);
-}
+enum { WRITE_BATCH_EVENTS_MAX = 64 };
 
 /* Returns no bytes unless the member is hex that fits into `to`. */
 static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, size_t capacity)
@@ -195,11 +190,8 @@ static enum tally_err take_options(json_t *object, struct arena *arena,
 
         if (json_is_false(value)) continue;
         if (json_is_integer(value)) {
-            char *number = arena_alloc(arena, NUMBER_SIZE);
-
-            if (number == NULL) return TALLY_E_NO_MEMORY;
-            (void)snprintf(number, NUMBER_SIZE, "%lld", (long long)json_integer_value(value));
-            text = number;
+            text = arena_printf(arena, "%lld", (long long)json_integer_value(value));
+            if (text == NULL) return TALLY_E_NO_MEMORY;
         } else if (!json_is_true(value) && json_string_length(value) == 0) {
             return fail(diag, TALLY_E_INVALID,
                         "the option '%.60s' must be a string that is not empty, an integer "
@@ -233,9 +225,9 @@ static enum tally_err take_id(const char *text, uint8_t ret_id[EVENT_ID_BYTES],
     if (digits > 0 && bytes_unhex(hex, digits, ret_id, EVENT_ID_BYTES) && ret_id[6] >> 4 == 7 &&
         ret_id[8] >> 6 == 2)
         return TALLY_OK;
-    return refuse(
-        "'event_id' must be a UUID of version 7, such as 019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37",
-        diag);
+    return fail(
+        diag, TALLY_E_INVALID,
+        "'event_id' must be a UUID of version 7, such as 019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37");
 }
 
 /* ---- artifacts ----------------------------------------------------------------------- */
@@ -269,8 +261,8 @@ static enum tally_err take_digests(const json_t *list, struct weight_digests *we
         for (uint32_t k = 0; k < weights->count; k++)
             valid = valid && !hash_equal(&weights->digests[k], &digest);
         if (!valid)
-            return refuse("'weights' must list at most 64 distinct digests that are not zero",
-                          diag);
+            return fail(diag, TALLY_E_INVALID,
+                        "'weights' must list at most 64 distinct digests that are not zero");
         weights->digests[weights->count++] = digest;
     }
     return TALLY_OK;
@@ -288,7 +280,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
     if (artifact == NULL) return TALLY_E_NO_MEMORY;
     const bool has_root = out_hash_in(object, "manifest_root", &root);
     if (files == NULL && !has_root)
-        return refuse("'artifact' needs 'files' or 'manifest_root'", diag);
+        return fail(diag, TALLY_E_INVALID, "'artifact' needs 'files' or 'manifest_root'");
     enum tally_err err =
         files == NULL ? TALLY_OK : take_files(files, arena, &artifact->manifest, diag);
     if (err != TALLY_OK) return err;
@@ -299,9 +291,9 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                     out_hex(artifact->manifest.root.bytes, hex));
     if (out_hash_in(object, "behaviour", &artifact->weights.behaviour) &&
         (weights == NULL || hash_is_zero(&artifact->weights.behaviour)))
-        return refuse("'behaviour' must not be zero, and needs 'weights'; "
-                      "'tally adapter root --json' prints both",
-                      diag);
+        return fail(diag, TALLY_E_INVALID,
+                    "'behaviour' must not be zero, and needs 'weights'; "
+                    "'tally adapter root --json' prints both");
     artifact->pickle = out_true_in(object, "pickle");
     request->artifact = artifact;
     err = take_digests(json_object_get(weights, "primary"), &artifact->weights, diag);
@@ -320,9 +312,9 @@ static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
         (uint16_t)hex_in(object, "public_key", ret_key->data, sizeof ret_key->data).size;
     return pubkey_type(pubkey_bytes(ret_key)) != PUBKEY_UNKNOWN
                ? TALLY_OK
-               : refuse("'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
-                        "an uncompressed P-256 point, or a passkey with its origin",
-                        diag);
+               : fail(diag, TALLY_E_INVALID,
+                      "'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
+                      "an uncompressed P-256 point, or a passkey with its origin");
 }
 
 static enum tally_err take_signers(const json_t *body, struct arena *arena,
@@ -336,7 +328,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
 
     if (signers == NULL || keys == NULL) return TALLY_E_NO_MEMORY;
     if (!event_segment_valid(actor))
-        return refuse("'actor' must be the id of a principal", diag);
+        return fail(diag, TALLY_E_INVALID, "'actor' must be the id of a principal");
     for (size_t i = 0; i < count; i++) {
         const char *meaning = out_text_or_null(json_array_get(list, i), "meaning");
         struct pubkey key;
@@ -344,9 +336,9 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
 
         if (err != TALLY_OK) return err;
         if (meaning != NULL && event_meaning_named(meaning) == 0)
-            return refuse(
-                "'meaning' must be author, review, approve, responsibility, witness or execute",
-                diag);
+            return fail(diag, TALLY_E_INVALID,
+                        "'meaning' must be author, review, approve, responsibility, witness or "
+                        "execute");
         pubkey_wrap(pubkey_bytes(&key), &keys[i]);
         signers[i] = (struct tally_signer){
             .name = actor, .public_key = keys[i].bytes, .meaning = meaning};
@@ -458,12 +450,11 @@ static enum tally_err take_assertion(const json_t *object, struct bytes signatur
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err == TALLY_OK && (signer->assertion != NULL) == pubkey_is_passkey(signer->public_key))
         return TALLY_OK;
-    return refuse(
-        pubkey_is_passkey(signer->public_key)
-            ? "a passkey's signature needs 'authenticator_data' of 37 to 128 bytes and "
-              "'client_data' of 1 to 512 bytes"
-            : "only a passkey's signature has 'authenticator_data' and 'client_data'",
-        diag);
+    return fail(diag, TALLY_E_INVALID, "%s",
+                pubkey_is_passkey(signer->public_key)
+                    ? "a passkey's signature needs 'authenticator_data' of 37 to 128 bytes and "
+                      "'client_data' of 1 to 512 bytes"
+                    : "only a passkey's signature has 'authenticator_data' and 'client_data'");
 }
 
 /* The meaning of a signature is the one that the event requires of its key. */
@@ -482,9 +473,9 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
     if (size == RS256_BYTES
             ? given.size != size
             : pubkey_signature_import(pubkey_bytes(&key), given, buffer) != TALLY_OK)
-        return refuse("'signature' must be lower-case hex: 64 bytes, DER for ECDSA, or 256 "
-                      "bytes for RS256",
-                      diag);
+        return fail(diag, TALLY_E_INVALID,
+                    "'signature' must be lower-case hex: 64 bytes, DER for ECDSA, or 256 "
+                    "bytes for RS256");
     signer->public_key = arena_copy(arena, pubkey_bytes(&key));
     if (signer->public_key.data == NULL) return TALLY_E_NO_MEMORY;
     err = take_assertion(object, bytes_of(buffer, size), arena, signer, diag);
@@ -519,7 +510,8 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
         err = take_signature(json_array_get(signatures, i), &first, arena, &signers[i], diag);
         for (uint32_t k = 0; err == TALLY_OK && k < i; k++)
             if (hash_equal(&signers[k].key_id, &signers[i].key_id))
-                err = refuse("'signatures' contains a key twice; each key signs once", diag);
+                err = fail(diag, TALLY_E_INVALID,
+                           "'signatures' contains a key twice; each key signs once");
     }
     if (err != TALLY_OK) return err;
     *ret_batch = batch_encode(events, count, signers, signers_count, arena);

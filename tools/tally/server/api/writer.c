@@ -1,3 +1,10 @@
+/* A call that sends events is deferred, and is answered exactly once: by conclude() after the
+ * last of its events has ended, or by finish() if they cannot be posted. Status 200 means that
+ * every event is allowed and has a verified receipt.
+ *
+ * The sidecar posts an event only after its entry is durable, so that a retry sends the same
+ * bytes. A stop is the exception: it goes on after a failure of the state folder, the document
+ * store or the dry run, and the response says what is missing. */
 #include "server/api/writer.h"
 
 #include <jansson.h>
@@ -7,6 +14,7 @@
 #include <tally/receipt.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/text/out_values.h"
 #include "client/recorder/recorder_post.h"
 #include "crypto/hash.h"
@@ -15,18 +23,14 @@
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
-#include "server/api/write_effects.h"
-#include "server/api/write_request.h"
+#include "server/api/write_draft.h"
 #include "status/denial.h"
 
 /* ---- errands --------------------------------------------------------------------------- */
 
-/* Runs each of several slow functions in a thread of its own, so that none delays
- * another. The caller bounds their number. Thread-safe. */
-
-struct errands;
-
-/* Each thread joins the one that ended before it, so only the last one remains to be joined. */
+/* Each slow function runs in a thread of its own, so that none delays another. The number of
+ * open calls bounds their number. Each thread joins the one that ended before it, so only the
+ * last one remains to be joined. */
 struct errands {
     pthread_mutex_t lock;
     pthread_cond_t idle;
@@ -41,7 +45,7 @@ struct errand {
     void *context;
 };
 
-static void *perform(void *context)
+static void *run_errand(void *context)
 {
     struct errand *errand = context;
     struct errands *errands = errand->errands;
@@ -78,7 +82,7 @@ static void errands_start(struct errands *errands, void (*run)(void *context), v
 
     *errand = (struct errand){errands, run, context};
     (void)pthread_mutex_lock(&errands->lock);
-    const bool started = pthread_create(&thread, NULL, perform, errand) == 0;
+    const bool started = pthread_create(&thread, NULL, run_errand, errand) == 0;
 
     if (started) errands->running++;
     (void)pthread_mutex_unlock(&errands->lock);
@@ -97,7 +101,7 @@ static void errands_close(struct errands *errands)
     free(errands);
 }
 
-/* ---- writer ---------------------------------------------------------------------------- */
+/* ---- calls ----------------------------------------------------------------------------- */
 
 enum { QUEUED_EVENTS_MAX = 4096 };
 
@@ -325,6 +329,7 @@ static void on_recorded(void *context, const struct tally_recorded *recorded)
 {
     struct sending *sending = context;
 
+    ASSERT(sending->ended < sending->count);
     sending->recorded[sending->ended] = recorder_copy_recorded(recorded);
     ALLOCATED(sending->recorded[sending->ended] != NULL);
     sending->denied |= recorded->err == TALLY_E_DENIED;
@@ -465,8 +470,8 @@ static enum tally_err open_service(struct api *api, struct writer *writer, struc
 
 /* Makes the service use the current files. If only the certificates are unusable, the previous
  * service stays. The caller has exclusive access to the service. */
-static enum tally_err renew(struct api *api, struct writer *writer, struct arena *arena,
-                            struct tally_diag *diag)
+static enum tally_err renew_service(struct api *api, struct writer *writer, struct arena *arena,
+                                    struct tally_diag *diag)
 {
     struct tally_hash digest;
     struct bytes trust = {0};
@@ -496,7 +501,7 @@ enum tally_err writer_begin(struct call *call)
     if (err == TALLY_OK && generation > writer->generation) {
         (void)pthread_rwlock_unlock(&writer->service_lock);
         (void)pthread_rwlock_wrlock(&writer->service_lock);
-        err = renew(call->api, writer, call->arena, &diag);
+        err = renew_service(call->api, writer, call->arena, &diag);
     }
     call->ledger_id = *recorder_ledger_id(writer->service);
     (void)pthread_rwlock_unlock(&writer->service_lock);
@@ -522,7 +527,7 @@ enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
     *writer = (struct writer){.signer = signer,
                               .service_lock = PTHREAD_RWLOCK_INITIALIZER,
                               .errands = errands_open()};
-    if (err == TALLY_OK) err = renew(api, writer, arena, diag);
+    if (err == TALLY_OK) err = renew_service(api, writer, arena, diag);
     if (err == TALLY_OK && signer != NULL)
         err = sidecar_state_open(folder, on_synced, &writer->state, diag);
     arena_close(arena);

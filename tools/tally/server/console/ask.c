@@ -430,6 +430,8 @@ static enum tally_err answer(struct call *call)
         if (json_object_set_new(call->parameters, field->name, value) != 0)
             return TALLY_E_NO_MEMORY;
     }
+    if (question->answer != answer_trust && call_client(call, &call->client) != TALLY_OK)
+        return TALLY_E_IO;
     return question->model != NULL ? print(call, type_json, write_model)
                                    : question->answer(call);
 }
