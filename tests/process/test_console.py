@@ -101,6 +101,8 @@ def queries_equal_commands(address: str) -> None:
     check(json.loads(get("nodes")[1]).keys() == good("tally", "cluster", "status", "--json").json().keys(), "nodes")
     for path in "record", "record?event=1", "log?to=0", "log?type=no", "check?version=scorer/1", "status?environment=%ff":
         check(get(path)[0] == 400, f"{path}: {get(path)}")
+    for path in "growth?since=x", "receipt?index=1&cosignatures=x", "record?index=1&index=2", "story", "pack/state":
+        check(get(path)[0] == 400 and json.loads(get(path)[1])["error"] == "E_INVALID", f"{path}: {get(path)}")
     for path in "record?index=999", "subject?subject=model/no", "status?environment=no", "explain?index=999":
         check(get(path)[0] == 404, f"{path}: {get(path)}")
 

@@ -166,6 +166,27 @@ def commands_of_a_gate(machines):
         refused(machines, f"TALLY_CERT= {command}", "requires a reader certificate")
 
 
+def every_query_blames_the_server(address):
+    """The nodes refuse the console, which is not the fault of a page's request."""
+
+    def get(path):
+        connection = http.client.HTTPConnection(address, timeout=60)
+        connection.request("GET", "/api/" + path)
+        response = connection.getresponse()
+        return response.status, json.loads(response.read())
+
+    version = "model/support/version/1"
+    paths = "status strict-status inbox pending review deadlines log fresh-log growth records"
+    paths += f" subject?subject={version} story?subject={version} diff?to={version} version?version={version}"
+    paths += f" states?version={version} inherited?subject=dataset/any"
+    for path in paths.split():
+        status, problem = get(path)
+        check((status, problem["error"]) == (502, "E_ACCESS"), f"/api/{path}: {problem}")
+    state = "pack/state?id=" + get("pack/start?subject=" + version)[1]["id"]
+    until(lambda: get(state)[0] != 200, "the job of the pack ends")
+    check(get(state)[0] == 502, f"a pack: {get(state)}")
+
+
 def a_server_renews_its_certificate(machines):
     """The nodes still accept the previous certificate, so only the changed file can end its use."""
     machines.type("n1", "tally reader issue server --access=full && cp server.pem console.pem")
@@ -187,7 +208,8 @@ def a_server_renews_its_certificate(machines):
             machines.type("n1", "echo damaged >console.pem")
             check(statuses() == [200] * 3, "an unusable certificate has ended the connections")
             machines.type("n1", "cp serving.pem console.pem")
-            check(statuses() == [400, 400, 502], f"the previous certificate is in use: {statuses()}")
+            check(statuses() == [502] * 3, f"the previous certificate is in use: {statuses()}")
+            every_query_blames_the_server(address)
             machines.type("n1", "cp server.pem console.pem")
             check(statuses() == [200] * 3, "the renewed certificate is not in use")
         finally:

@@ -90,7 +90,7 @@ def check_complete(services, lines):
         if "commands" not in operation.get("tags", [])  # these are instances of the paths with {name}
     ]
     for source in pathlib.Path(SOURCE, "tools/tally").glob("**/console/*.c"):
-        wanted += ["console GET " + path for path in re.findall(r'"(/api/[a-z-]+)"', source.read_text())]
+        wanted += ["console GET " + path for path in re.findall(r'"(/api/[a-z/-]+)"', source.read_text())]
     for route in wanted:
         check(re.search(re.escape(route) + "[?:]", tried), f"{route} has no request in tests/released/http_names.py")
 

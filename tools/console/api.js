@@ -1,4 +1,4 @@
-// What the nodes say, by way of the console (tools/tally/server/console/ask.c). It is their word until receipts.js has
+// What the nodes say, by way of the console (tools/tally/server/console/queries.c). It is their word until receipts.js has
 // checked it.
 
 // The API explains an error in `detail`. A proxy's error may have no text.

@@ -36,10 +36,11 @@ struct api_file {
 struct api {
     struct output *output; /* the server's log */
     struct api_settings settings;
-    bool read_only;                    /* routes that write do not exist */
-    const struct documents *documents; /* NULL: there is no store */
-    struct uploads *uploads;           /* must be set if there is a store */
-    struct key_callers *key_callers;   /* NULL: enrolled keys give no access to documents */
+    bool read_only;                      /* routes that write do not exist */
+    const struct documents *documents;   /* NULL: there is no store */
+    struct uploads *uploads;             /* must be set if there is a store */
+    struct key_callers *key_callers;     /* NULL: enrolled keys give no access to documents */
+    const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased *erased;
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */

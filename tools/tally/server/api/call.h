@@ -79,6 +79,12 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
  * belongs to the status. No argument may point into `diag`. */
 enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Returns the error for a node's response that cannot be decoded, which is not the caller's
+ * fault. */
+static inline enum tally_err call_blame_node(enum tally_err err)
+{
+    return err == TALLY_E_NO_MEMORY ? err : TALLY_E_PROOF;
+}
 /* Sets a problem with the text of `diag`, and returns TALLY_OK. A `status` of 0 selects the
  * usual one for `err`. `members` (NULL: none) is an object with further members, and is
  * released. */

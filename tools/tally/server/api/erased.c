@@ -214,7 +214,7 @@ enum tally_err erased_check(struct call *call, const struct document_id *id, boo
 static bool may_delete(const struct call *call)
 {
     return !call->api->read_only && uploads_document_max(call->api->uploads) > 0 &&
-           (call->route == NULL || !call->route->dry_run);
+           !call->route->dry_run;
 }
 
 enum tally_err erased_find(struct call *call, const struct document_id *id, bool *ret_erased)

@@ -1,20 +1,23 @@
 /* reads - The handlers that routes of the API share with the console's queries.
  *
- * Each reads the call's parameters that its comment names, and follows the rules of call.h. */
+ * Each reads the call's parameters that its comment names, and follows the rules of call.h.
+ * Their routes must have `asks_nodes`. */
 #ifndef API_READS_H
 #define API_READS_H
 
 #include <tally/gate.h>
 
+#include "review/review.h"
 #include "server/api/call.h"
 
-/* Responds with the overview of `environment`, or of all environments. */
-TALLY_NODISCARD enum tally_err reads_status(struct call *call, bool strict);
-/* Responds with the open requests for `principal` and `version`. `environment` is a name, and
- * `store` has the requests' documents; each may be NULL. */
-TALLY_NODISCARD enum tally_err reads_pending(struct call *call, bool all,
-                                             const char *environment,
-                                             const struct documents *store);
+/* Responds with the overview of `environment`, or of all environments, which may be
+ * `strict`. */
+TALLY_NODISCARD enum tally_err reads_status(struct call *call);
+/* Responds with the result of `query`, restricted by `principal`, `version` and
+ * `environment`. */
+TALLY_NODISCARD enum tally_err reads_review(struct call *call, struct review_query query);
+/* The same for `all`, with the documents of the server's store. */
+TALLY_NODISCARD enum tally_err reads_pending(struct call *call);
 /* Responds with the diff from the version `from`, which may be absent, to `to`. */
 TALLY_NODISCARD enum tally_err reads_diff(struct call *call);
 /* Responds with the state of a subject. */

@@ -67,18 +67,28 @@ static bool has_path(const struct route *route, const char *path)
            (route->slashes || strchr(path + fixed, '/') == NULL);
 }
 
+/* Returns the n-th route of this server, or NULL after the last one. */
+static const struct route *served_at(const struct api *api, size_t n)
+{
+    if (n < COUNT(routes) || api->console_queries == NULL) return route_at(n);
+    const struct route *query = &api->console_queries[n - COUNT(routes)];
+
+    return query->path == NULL ? NULL : query;
+}
+
 /* Sets call->route, or else lists the methods that the path supports. */
 static void find_route(struct call *call, struct text *others)
 {
     const struct http_request *request = call->request;
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
+    const struct route *route;
 
-    for (size_t i = 0; i < COUNT(routes) && call->route == NULL; i++) {
-        if ((routes[i]->writes && call->api->read_only) || !has_path(routes[i], request->path))
+    for (size_t i = 0; call->route == NULL && (route = served_at(call->api, i)) != NULL; i++) {
+        if ((route->writes && call->api->read_only) || !has_path(route, request->path))
             continue;
-        if (strcmp(routes[i]->method, method) == 0) call->route = routes[i];
+        if (strcmp(route->method, method) == 0) call->route = route;
         text_put(others, "%s%s", others->at == 0 ? "" : ", ",
-                 strcmp(routes[i]->method, "GET") == 0 ? "GET, HEAD" : routes[i]->method);
+                 strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
     }
 }
 
@@ -113,6 +123,8 @@ static enum tally_err take_parameters(struct call *call)
         while (k < route->parameters_count &&
                strcmp(route->parameters[k].name, given->name) != 0)
             k++;
+        if (route->lenient && (k == route->parameters_count || given->value[0] == '\0'))
+            continue;
         err = k < route->parameters_count
                   ? take_parameter(call, &route->parameters[k], given->value)
                   : call_fail(call, TALLY_E_INVALID, "%s has no parameter '%.60s'", route->path,

@@ -29,6 +29,7 @@ struct route {
     bool takes_keys; /* an enrolled key gives access; see key_callers.h */
     bool dry_run;    /* its handler must neither record nor store anything */
     bool asks_nodes; /* call->client is set before its handler runs */
+    bool lenient;    /* it ignores unknown and empty parameters, like every console query */
     bool slashes;    /* the parameter of its path may contain slashes */
     const struct api_field *parameters;
     size_t parameters_count;

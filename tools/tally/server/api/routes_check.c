@@ -74,16 +74,14 @@ static enum tally_err read_trust(struct call *call, struct tally_gate *gate)
 
 enum tally_err reads_check(struct call *call, struct tally_gate_result **ret_result)
 {
-    struct tally_client *client = NULL;
     struct tally_gate gate = {0};
     struct check *check = arena_zalloc(call->arena, 1, sizeof *check);
     enum tally_err err = check == NULL ? TALLY_E_NO_MEMORY : read_question(call, check);
 
     if (err == TALLY_OK) err = read_trust(call, &gate);
     gate.needs_proof = err == TALLY_OK && check->asked.check.proof && gate.trust != NULL;
-    if (err == TALLY_OK) err = call_client(call, &client);
     if (err != TALLY_OK) return err;
-    err = gate_check(cluster_of(client), &gate, &check->asked, ret_result, &call->diag);
+    err = gate_check(cluster_of(call->client), &gate, &check->asked, ret_result, &call->diag);
     switch (err) {
     case TALLY_E_MALFORMED: /* these are faults of the node's proof, and not of the request */
     case TALLY_E_SIGNATURE:
@@ -175,6 +173,7 @@ const struct route route_check = {
     "Status 200 means yes, and 422 means no. After any other status the artifact should not "
     "run either. The read is linearizable, so the answer reflects every acknowledged event.",
     .access = ACCESS_GATE,
+    .asks_nodes = true,
     .request = &question,
     .request_max = BODY_MAX,
     .response = &result,

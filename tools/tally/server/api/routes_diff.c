@@ -95,9 +95,6 @@ enum tally_err reads_diff(struct call *call)
     enum tally_err err = call_subject(call, "from", SUBJECT_VERSION, &from);
 
     if (err == TALLY_OK) err = call_subject(call, "to", SUBJECT_VERSION, &to);
-    if (err == TALLY_OK && to == NULL)
-        return call_fail(call, TALLY_E_INVALID,
-                         "the request names no version; add to=MODEL/VERSION");
     if (err == TALLY_OK)
         err = diff_read_versions(call->client, from, to, store, store == NULL, &diff,
                                  &call->diag);

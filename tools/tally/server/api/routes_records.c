@@ -22,11 +22,6 @@
 
 enum { PAGE_SIZE_MAX = 2 * 1024 * 1024, ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 
-static enum tally_err blame_node(enum tally_err err)
-{
-    return err == TALLY_E_NO_MEMORY ? err : TALLY_E_PROOF;
-}
-
 /* Parses the `cursor` of a page. Returns false if it is invalid. */
 static bool page_cursor_parse(const char *text, struct tally_log_cursor *ret_cursor)
 {
@@ -74,7 +69,7 @@ static enum tally_err print_page(struct call *call, const struct tally_log_resul
             size < PAGE_SIZE_MAX
                 ? record_json_encode(bytes, false, rule_name, arena, &json, &call->diag)
                 : record_decode(bytes, arena, &record, &call->diag);
-        if (err != TALLY_OK) return blame_node(err);
+        if (err != TALLY_OK) return call_blame_node(err);
         if (size >= PAGE_SIZE_MAX) {
             cursor.next = record.index;
             break;
@@ -216,7 +211,7 @@ enum tally_err reads_record(struct call *call)
     err = record_json_encode(bytes_of(result->record.data, result->record.size), false,
                              rule_name, call->arena, &json, &call->diag);
     tally_client_result_free(result);
-    return err == TALLY_OK ? call_bytes(call, "application/json", json) : blame_node(err);
+    return err == TALLY_OK ? call_bytes(call, "application/json", json) : call_blame_node(err);
 }
 
 static const struct api_field record_parameters[] = {INDEX};

@@ -68,9 +68,9 @@ const struct route route_ledger = {
 
 /* ---- status and live ---- */
 
-enum tally_err reads_status(struct call *call, bool strict)
+enum tally_err reads_status(struct call *call)
 {
-    struct tally_serving_query query = {.strict = strict};
+    struct tally_serving_query query = {.strict = call_flag(call, "strict")};
     json_t *overview = NULL;
     enum tally_err err = call_environment(call, &query.environment);
 
@@ -81,51 +81,44 @@ enum tally_err reads_status(struct call *call, bool strict)
     return err == TALLY_OK ? call_json(call, overview) : err;
 }
 
-static enum tally_err get_overview(struct call *call)
-{
-    return reads_status(call, call_flag(call, "strict"));
-}
-
 static const struct api_field overview_parameters[] = {
     ENVIRONMENT,
     FLAG("strict", "An entry with a warning may not run.", MAYBE),
 };
 static const struct route_error overview_errors[] = {
     {404, .text = "The environment is not registered."}, {0}};
-READ_ROUTE(route_status, get_overview, "/v1/status", "getStatus",
+READ_ROUTE(route_status, reads_status, "/v1/status", "getStatus",
            "List what is serving and what needs attention",
            "The status is 200 even if an entry may not run, so read `may_run`.",
            .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters),
            .response = &status_schema, .errors = overview_errors);
-READ_ROUTE(route_live, get_overview, "/v1/live", "getLive", "List what is serving",
+READ_ROUTE(route_live, reads_status, "/v1/live", "getLive", "List what is serving",
            "The result has only the first two members of /v1/status, and needs fewer queries.",
            .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters), .response = &live_schema,
            .errors = overview_errors);
 
 /* ---- pending ---- */
 
-enum tally_err reads_pending(struct call *call, bool all, const char *environment,
-                             const struct documents *store)
+enum tally_err reads_review(struct call *call, struct review_query query)
 {
-    struct review_query query = {.environment = environment,
-                                 .all = all,
-                                 .with_documents = store != NULL,
-                                 .documents = store == NULL ? NULL : store->path};
     json_t *review = NULL;
-    enum tally_err err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
+    enum tally_err err = call_environment(call, &query.environment);
 
+    if (err == TALLY_OK)
+        err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
     if (err == TALLY_OK) err = call_subject(call, "version", SUBJECT_VERSION, &query.version);
     if (err == TALLY_OK) err = review_read(call->client, &query, &review, &call->diag);
     return err == TALLY_OK ? call_json(call, review) : err;
 }
 
-static enum tally_err get_pending(struct call *call)
+enum tally_err reads_pending(struct call *call)
 {
-    const char *environment = NULL;
-    const enum tally_err err = call_environment(call, &environment);
+    const struct documents *store = call->api->documents;
 
-    if (err != TALLY_OK) return err;
-    return reads_pending(call, call_flag(call, "all"), environment, call->api->documents);
+    return reads_review(call,
+                        (struct review_query){.all = call_flag(call, "all"),
+                                              .with_documents = store != NULL,
+                                              .documents = store == NULL ? NULL : store->path});
 }
 
 static const struct api_field pending_parameters[] = {
@@ -135,7 +128,7 @@ static const struct api_field pending_parameters[] = {
     ENVIRONMENT,
     FLAG("all", "Also list requests that do not wait for the principal.", MAYBE),
 };
-READ_ROUTE(route_pending, get_pending, "/v1/pending", "getPending",
+READ_ROUTE(route_pending, reads_pending, "/v1/pending", "getPending",
            "List the open approval requests and tasks",
            "If the server has a document store, the result includes reasons, comments, model "
            "cards and names.",

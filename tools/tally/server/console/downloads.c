@@ -1,3 +1,9 @@
+/* A job is one pack, which a thread of its own writes and then keeps until it expires or a newer
+ * job takes its slot. Jobs start in the order of their requests, and at most RUNNING_MAX run at
+ * once. No request waits for a job: `lock` is never held while a pack is written.
+ *
+ * A pack reads the server's mirror. If the trust file requires outside witnesses, it instead
+ * reads a private mirror of the witnessed log, and such packs wait for each other. */
 #include "server/console/downloads.h"
 
 #include <errno.h>
@@ -10,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -21,7 +28,42 @@
 #include "report/report_pass.h"
 #include "server/api/api_mirror.h"
 
-/* ---- packs ----------------------------------------------------------------------------- */
+enum { KEPT_MAX = 32, QUEUE_MAX = 16, RUNNING_MAX = 4 }; /* jobs */
+enum { ID_SIZE = 17, ERROR_SIZE = 1024, PATH_SIZE = DISK_PATH_MAX + 16 };
+enum { KEPT_MS = 5 * 60 * 1000 };
+enum { ABANDONED_MS = 90 * 1000 }; /* a page in the background polls once a minute */
+
+/* Its thread owns a job. Requests read it under the lock, and its result only if `finished`. */
+struct job {
+    struct api *api;
+    char id[ID_SIZE], subject[LIMIT_SUBJECT_SIZE + 1];
+    uint64_t number;              /* jobs begin in this order */
+    _Atomic uint64_t done, total; /* records */
+    _Atomic uint64_t asked_ms;    /* when a request last named it (monotonic) */
+    bool finished;
+    enum tally_err err;
+    char error[ERROR_SIZE];
+    int fd;
+    size_t size;
+    pthread_cond_t replaced; /* a newer job has taken the slot */
+};
+
+static bool is_abandoned(void *context)
+{
+    const uint64_t asked_ms = ((const struct job *)context)->asked_ms;
+
+    return clock_monotonic_ms() > asked_ms + ABANDONED_MS;
+}
+
+static void note_progress(void *context, uint64_t done, uint64_t total)
+{
+    struct job *job = context;
+
+    job->done = done;
+    job->total = total;
+}
+
+/* ---- writing a pack -------------------------------------------------------------------- */
 
 static pthread_mutex_t packs_lock = PTHREAD_MUTEX_INITIALIZER; /* for changes of `mirror` */
 static pthread_mutex_t in_use = PTHREAD_MUTEX_INITIALIZER;     /* while a pack reads `mirror` */
@@ -52,7 +94,7 @@ static enum tally_err open_source(const struct cluster_options *cluster, struct 
 }
 
 /* `renew` replaces the mirror by an empty one. */
-static enum tally_err update(const struct api *api, struct report *report, bool renew)
+static enum tally_err update_mirror(const struct api *api, struct report *report, bool renew)
 {
     const struct mirror_options options = {.output = api->output, .threads = 1};
     struct audit_result result = {.err = TALLY_OK};
@@ -72,34 +114,32 @@ static enum tally_err update(const struct api *api, struct report *report, bool 
     return err;
 }
 
-static enum tally_err open_witnessed(const struct api *api, const struct pack_order *order,
-                                     struct report *report)
+static enum tally_err open_witnessed(struct job *job, struct report *report)
 {
-    audit_observe(order->progress, order->context);
-    enum tally_err err = update(api, report, false);
+    audit_observe(note_progress, job);
+    enum tally_err err = update_mirror(job->api, report, false);
 
     if (err == TALLY_E_LOST) { /* a recovery has dropped records of the copy */
         report->refusal.text[0] = '\0';
-        err = update(api, report, true);
+        err = update_mirror(job->api, report, true);
     }
     audit_observe(NULL, NULL);
     return err == TALLY_OK ? mirror_reader_open(mirror, &report->reader, &report->refusal)
                            : err;
 }
 
-static enum tally_err write_pack(struct api *api, const struct pack_order *order,
-                                 struct report *report)
+static enum tally_err write_pack(struct job *job, struct report *report)
 {
     const bool witnessed = report->source->remote != NULL;
-    enum tally_err err = witnessed ? open_witnessed(api, order, report)
-                                   : api_mirror(api, &report->reader, &report->refusal);
+    enum tally_err err = witnessed ? open_witnessed(job, report)
+                                   : api_mirror(job->api, &report->reader, &report->refusal);
 
     if (err != TALLY_OK) return err;
     const uint64_t size = mirror_reader_size(report->reader);
 
     if (!witnessed) report->source = NULL;
     report->checkpoint = mirror_checkpoint(report->reader);
-    order->progress(order->context, size, size);
+    note_progress(job, size, size);
     err = report_pass_mirror(report);
     if (err == TALLY_OK) err = report_pass_end(report);
     mirror_reader_close(report->reader);
@@ -118,9 +158,9 @@ static bool name_version(const char *text, char to[LIMIT_SUBJECT_SIZE + 1])
 }
 
 /* TALLY_E_BUSY from the mirror is not reported. */
-static enum tally_err attempt(struct api *api, struct output *output,
-                              const struct pack_order *order)
+static enum tally_err attempt_pack(struct job *job, struct output *output, const char *folder)
 {
+    const struct api *api = job->api;
     char url[TRUST_URL_MAX + 1];
     struct source source = {0};
     struct report report;
@@ -131,18 +171,18 @@ static enum tally_err attempt(struct api *api, struct output *output,
     report.trust_file = api->settings.cluster.trust_file;
     report.documents.folder = api->settings.documents;
     report.pack_without = api->settings.documents == NULL ? "documents" : NULL;
-    report.pack_folder = order->folder;
-    report.abandoned = order->abandoned;
-    report.context = order->context;
-    if (err == TALLY_OK && !name_version(order->version, report.subject_buffer))
+    report.pack_folder = folder;
+    report.abandoned = is_abandoned;
+    report.context = job;
+    if (err == TALLY_OK && !name_version(job->subject, report.subject_buffer))
         err = output_failf(output, TALLY_E_INVALID, "'%s' is not a version; use MODEL/VERSION",
-                           order->version);
+                           job->subject);
     if (err == TALLY_OK) err = open_source(&api->settings.cluster, output, url, &source);
     if (err == TALLY_OK) {
         const bool witnessed = source.remote != NULL;
 
         if (witnessed) (void)pthread_mutex_lock(&in_use);
-        err = write_pack(api, order, &report);
+        err = write_pack(job, &report);
         if (witnessed) (void)pthread_mutex_unlock(&in_use);
         if (err != TALLY_OK && err != TALLY_E_BUSY)
             (void)output_fail(output, err, &report.refusal);
@@ -152,20 +192,21 @@ static enum tally_err attempt(struct api *api, struct output *output,
     return err;
 }
 
-/* Writes the pack as `tally report pack` does. `api` must stay open until the process exits.
- * Errors, reported through `output`: those of that command.
- *
- * A mirror is busy while it catches up, and if it has moved too far ahead of a reader. */
-static enum tally_err packs_write(struct api *api, struct output *output,
-                                  const struct pack_order *order)
+/* Writes the pack as `tally report pack` does. Its messages become the job's error text. A
+ * mirror is busy while it catches up, and if it has moved too far ahead of a reader. */
+static enum tally_err write_folder(struct job *job, const char *folder)
 {
     static const struct timespec pause = {.tv_nsec = 100L * 1000 * 1000};
-    enum tally_err err = attempt(api, output, order);
+    FILE *messages = fmemopen(job->error, sizeof job->error - 1, "w");
+    struct output output = {
+        .out = messages, .err = messages, .command = "report pack", .json = true};
+    enum tally_err err;
 
-    while (err == TALLY_E_BUSY && !order->abandoned(order->context)) {
+    if (messages == NULL) return TALLY_E_NO_MEMORY;
+    output_begin(&output);
+    while ((err = attempt_pack(job, &output, folder)) == TALLY_E_BUSY && !is_abandoned(job))
         (void)nanosleep(&pause, NULL);
-        err = attempt(api, output, order);
-    }
+    (void)fclose(messages);
     return err;
 }
 
@@ -176,75 +217,14 @@ void packs_remove(void)
     (void)pthread_mutex_unlock(&packs_lock);
 }
 
-/* ---- downloads ------------------------------------------------------------------------- */
-
-enum {
-    KEPT_MAX = 32,
-    QUEUE_MAX = 16,
-    RUNNING_MAX = 4,
-    KEPT_MS = 5 * 60 * 1000,
-    ID_SIZE = 17,
-    ERROR_SIZE = 1024
-};
-enum { ABANDONED_MS = 90 * 1000 }; /* a page in the background polls once a minute */
-enum { PATH_SIZE = DISK_PATH_MAX + 16 };
-
-static const char prefix[] = "/api/pack/";
-
-/* Its thread owns a job. Requests read it under the lock, and its result only if `finished`. */
-struct job {
-    struct api *api;
-    char id[ID_SIZE], subject[LIMIT_SUBJECT_SIZE + 1];
-    uint64_t number;              /* jobs begin in this order */
-    _Atomic uint64_t done, total; /* records */
-    _Atomic uint64_t asked_ms;    /* when a request last named it (monotonic) */
-    bool finished;
-    enum tally_err err;
-    char error[ERROR_SIZE];
-    int fd;
-    size_t size;
-    pthread_cond_t replaced; /* a newer job has taken the slot */
-};
+/* ---- the jobs and their threads -------------------------------------------------------- */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t turn_ended = PTHREAD_COND_INITIALIZER;
 static struct job *jobs[KEPT_MAX]; /* a ring, by number */
 static uint64_t launched, ended;   /* numbers of jobs */
 
-/* ---- the job's thread -------------------------------------------------------------------- */
-
-static bool is_abandoned(void *context)
-{
-    const uint64_t asked_ms = ((const struct job *)context)->asked_ms;
-
-    return clock_monotonic_ms() > asked_ms + ABANDONED_MS;
-}
-
-static void note_progress(void *context, uint64_t done, uint64_t total)
-{
-    struct job *job = context;
-
-    job->done = done;
-    job->total = total;
-}
-
-/* Its messages become the job's error text. */
-static enum tally_err write_folder(struct job *job, const char *folder)
-{
-    const struct pack_order order = {job->subject, folder, is_abandoned, note_progress, job};
-    FILE *messages = fmemopen(job->error, sizeof job->error - 1, "w");
-    struct output output = {
-        .out = messages, .err = messages, .command = "report pack", .json = true};
-
-    if (messages == NULL) return TALLY_E_NO_MEMORY;
-    output_begin(&output);
-    const enum tally_err err = packs_write(job->api, &output, &order);
-
-    (void)fclose(messages);
-    return err;
-}
-
-static enum tally_err prepare(struct job *job)
+static enum tally_err write_archive(struct job *job)
 {
     char folder[DISK_PATH_MAX], pack[PATH_SIZE];
     struct tally_diag diag = {""};
@@ -256,9 +236,8 @@ static enum tally_err prepare(struct job *job)
         if (err == TALLY_OK) err = pack_archive_write(pack, &job->fd, &job->size, &diag);
         scratch_remove(folder);
     }
-    if (diag.text[0] != '\0' || job->error[0] == '\0')
-        (void)snprintf(job->error, sizeof job->error, "%s\n",
-                       diag.text[0] != '\0' ? diag.text : tally_err_text(err));
+    if (diag.text[0] != '\0') (void)snprintf(job->error, sizeof job->error, "%s", diag.text);
+    text_cut_end(job->error);
     return err;
 }
 
@@ -269,7 +248,7 @@ static void job_free(struct job *job)
     free(job);
 }
 
-static void *work(void *argument)
+static void *run_job(void *argument)
 {
     struct job *job = argument;
     struct job **slot = &jobs[job->number % KEPT_MAX];
@@ -277,7 +256,7 @@ static void *work(void *argument)
     (void)pthread_mutex_lock(&lock);
     while (ended + RUNNING_MAX <= job->number) (void)pthread_cond_wait(&turn_ended, &lock);
     (void)pthread_mutex_unlock(&lock);
-    job->err = prepare(job);
+    job->err = write_archive(job);
     const struct timespec end = clock_deadline(KEPT_MS);
     (void)pthread_mutex_lock(&lock);
     job->finished = true;
@@ -291,13 +270,7 @@ static void *work(void *argument)
     return NULL;
 }
 
-/* ---- the routes, which hold the lock ----------------------------------------------------- */
-
-static struct http_response json_text_response(const char *text)
-{
-    return http_response_copy(200, "application/json", bytes_of(text, strlen(text)));
-}
-
+/* The caller holds the lock. Returns NULL without memory. */
 static struct job *launch(struct api *api, const char *subject)
 {
     struct job *job = calloc(1, sizeof *job);
@@ -312,7 +285,7 @@ static struct job *launch(struct api *api, const char *subject)
                    (unsigned long long)file_unique_number());
     (void)snprintf(job->subject, sizeof job->subject, "%s", subject);
     clock_condition_init(&job->replaced);
-    if (pthread_create(&thread, NULL, work, job) != 0) {
+    if (pthread_create(&thread, NULL, run_job, job) != 0) {
         job_free(job);
         return NULL;
     }
@@ -323,84 +296,107 @@ static struct job *launch(struct api *api, const char *subject)
     return *slot = job;
 }
 
-/* A request for a pack that is not finished joins that job, as after reloading the page. */
-static struct http_response start(struct api *api, const char *subject)
-{
-    struct job *job = NULL;
-    char text[64];
+/* ---- the routes ------------------------------------------------------------------------ */
 
-    if (subject == NULL || subject[0] == '\0' || strlen(subject) > LIMIT_SUBJECT_SIZE)
-        return http_response_text(400, "the request names no version; add subject=MODEL/V\n");
-    if (api->settings.cluster.trust_file == NULL)
-        return http_response_text(400, "an evidence pack needs a trust file; ask the console's "
-                                       "operator to start it with --trust=FILE\n");
+/* A request for a pack that is not finished joins that job, as after reloading the page. The
+ * caller holds the lock. */
+static enum tally_err start_job(struct call *call, const char *subject)
+{
+    const struct job *oldest = jobs[launched % KEPT_MAX];
+    struct job *job = NULL;
+
+    ASSERT(launched - ended <= QUEUE_MAX);
     for (size_t i = 0; i < KEPT_MAX; i++)
         if (jobs[i] != NULL && !jobs[i]->finished && strcmp(jobs[i]->subject, subject) == 0)
             job = jobs[i];
-    const struct job *oldest = jobs[launched % KEPT_MAX];
-
     if (job == NULL && (launched - ended == QUEUE_MAX || (oldest != NULL && !oldest->finished)))
-        return http_response_text(409, "too many evidence packs are being prepared; try again "
-                                       "later\n");
-    if (job == NULL) job = launch(api, subject);
-    if (job == NULL) return http_response_text(503, "the console is out of memory\n");
+        return call_refuse(call, 409,
+                           "too many evidence packs are being prepared; try again later");
+    if (job == NULL) job = launch(call->api, subject);
+    if (job == NULL) return call_refuse(call, 503, "the console is out of memory");
     job->asked_ms = clock_monotonic_ms();
-    (void)snprintf(text, sizeof text, "{\"id\": \"%s\"}\n", job->id);
-    return json_text_response(text);
+    (void)fprintf(call_stream(call, "application/json"), "{\"id\": \"%s\"}\n", job->id);
+    return TALLY_OK;
 }
 
-static struct http_response state(const struct job *job)
+enum tally_err downloads_start(struct call *call)
+{
+    const char *subject = call_text(call, "subject");
+
+    if (strlen(subject) > LIMIT_SUBJECT_SIZE)
+        return call_fail(call, TALLY_E_INVALID, "'subject' is too long; use MODEL/VERSION");
+    if (call->api->settings.cluster.trust_file == NULL)
+        return call_fail(call, TALLY_E_NOT_FOUND,
+                         "an evidence pack needs a trust file; ask the console's operator to "
+                         "start it with --trust=FILE");
+    (void)pthread_mutex_lock(&lock);
+    const enum tally_err err = start_job(call, subject);
+    (void)pthread_mutex_unlock(&lock);
+    return err;
+}
+
+static enum tally_err send_state(struct call *call, const struct job *job)
 {
     const unsigned long long done = job->done, total = job->total;
-    char text[192];
 
-    (void)snprintf(text, sizeof text,
-                   "{\"ready\": %s, \"done\": %llu, \"total\": %llu, \"size\": %zu, "
-                   "\"documents\": %s}\n",
-                   job->finished ? "true" : "false", done, total, job->finished ? job->size : 0,
-                   job->api->settings.documents != NULL ? "true" : "false");
-    return json_text_response(text);
+    (void)fprintf(call_stream(call, "application/json"),
+                  "{\"ready\": %s, \"done\": %llu, \"total\": %llu, \"size\": %zu, "
+                  "\"documents\": %s}\n",
+                  job->finished ? "true" : "false", done, total, job->finished ? job->size : 0,
+                  job->api->settings.documents != NULL ? "true" : "false");
+    return TALLY_OK;
 }
 
-static struct http_response file(const struct job *job)
+static enum tally_err send_file(struct call *call, const struct job *job)
 {
-    if (!job->finished) return http_response_text(409, "the evidence pack is not ready yet\n");
+    if (!job->finished) return call_refuse(call, 409, "the evidence pack is not ready yet");
     const int fd = fcntl(job->fd, F_DUPFD_CLOEXEC, 0);
-    if (fd < 0) return http_response_text(503, "the console has too many open files\n");
-    struct http_response response = http_response_file("application/zip", fd, job->size);
-    http_response_header(&response, "Content-Disposition", "attachment");
-    return response;
+
+    if (fd < 0) return call_refuse(call, 503, "the console has too many open files");
+    call->response = http_response_file("application/zip", fd, job->size);
+    http_response_header(&call->response, "Content-Disposition", "attachment");
+    return TALLY_OK;
 }
 
-static struct http_response answer(struct api *api, const struct http_request *request)
+/* The caller has chosen only the version, so every other failure is that of the server or of
+ * the log. The job's text can be longer than a diag. */
+static enum tally_err send_failure(struct call *call, const struct job *job)
 {
-    const char *route = request->path + strlen(prefix), *id = http_query(request, "id");
+    unsigned status = problem_status(job->err);
 
-    if (strcmp(route, "start") == 0) return start(api, http_query(request, "subject"));
-    if (strcmp(route, "state") != 0 && strcmp(route, "file") != 0)
-        return http_response_text(404, "the console has no such API path\n");
-    for (size_t i = 0; i < KEPT_MAX && id != NULL; i++) {
-        struct job *job = jobs[i];
-
-        if (job == NULL || strcmp(job->id, id) != 0) continue;
-        job->asked_ms = clock_monotonic_ms();
-        if (job->finished && job->err != TALLY_OK)
-            return http_response_text(job->err == TALLY_E_NOT_FOUND ? 404 : 422, job->error);
-        return strcmp(route, "state") == 0 ? state(job) : file(job);
-    }
-    return http_response_text(410, "the console no longer has this evidence pack; request it "
-                                   "again\n");
+    if (status < 500 && job->err != TALLY_E_NOT_FOUND)
+        status = job->err == TALLY_E_INVALID || job->err == TALLY_E_TOO_LARGE ? 422 : 502;
+    call->response = problem_response(status, job->err, job->error, NULL);
+    return TALLY_OK;
 }
 
-bool downloads_own(const char *path)
+/* Responds about the job that the parameter `id` names. */
+static enum tally_err send_job(struct call *call,
+                               enum tally_err (*send)(struct call *call, const struct job *job))
 {
-    return text_begins(path, prefix);
-}
+    struct job *job = NULL;
+    enum tally_err err;
 
-struct http_response downloads_serve(struct api *api, const struct http_request *request)
-{
     (void)pthread_mutex_lock(&lock);
-    const struct http_response response = answer(api, request);
+    for (size_t i = 0; i < KEPT_MAX; i++)
+        if (jobs[i] != NULL && strcmp(jobs[i]->id, call_text(call, "id")) == 0) job = jobs[i];
+    if (job == NULL) {
+        err = call_refuse(call, 410,
+                          "the console no longer has this evidence pack; request it again");
+    } else {
+        job->asked_ms = clock_monotonic_ms();
+        err = job->finished && job->err != TALLY_OK ? send_failure(call, job) : send(call, job);
+    }
     (void)pthread_mutex_unlock(&lock);
-    return response;
+    return err;
+}
+
+enum tally_err downloads_state(struct call *call)
+{
+    return send_job(call, send_state);
+}
+
+enum tally_err downloads_file(struct call *call)
+{
+    return send_job(call, send_file);
 }

@@ -4,11 +4,8 @@
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "server/api/call.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
-#include "server/console/ask.h"
-#include "server/console/downloads.h"
 #include "server/console/pages.h"
 #include "server/console/readers.h"
 #include "server/tiles/read.h"
@@ -223,10 +220,12 @@ static bool screen_console(const struct server *server, const struct http_reques
         *ret_response = console_readers_refuse(server->readers, request);
         return true;
     }
+    if (text_begins(path, "/api/")) return false;
     const struct page *page = page_named(start ? "index.html" : path + 1);
 
-    if (page != NULL) *ret_response = page_response(page, request);
-    return page != NULL;
+    *ret_response = page != NULL ? page_response(page, request)
+                                 : http_response_text(404, "the console has no such page\n");
+    return true;
 }
 
 /* ---- the API ---- */
@@ -318,19 +317,14 @@ static bool screen(void *context, struct http_request *request,
 static struct http_response handle(void *context, const struct http_request *request)
 {
     const struct server *server = context;
-    const enum part part = part_of(server, request->path);
 
-    if (part == PART_API) {
-        const struct caller caller = identify(server, request);
-
-        return routes_serve(server->api, &caller, request);
-    }
-    if (part == PART_TILES)
+    if (part_of(server, request->path) == PART_TILES)
         return reads(request) && strcmp(request->path, "/metrics") == 0
                    ? monitoring_metrics(&server->monitored, TILES_TEXT)
                    : tile_server_handle(server->tiles, request);
-    if (downloads_own(request->path)) return downloads_serve(server->api, request);
-    return ask(server->api, request);
+    const struct caller caller = identify(server, request);
+
+    return routes_serve(server->api, &caller, request);
 }
 
 static size_t body_limit(void *context, const struct http_request *head)

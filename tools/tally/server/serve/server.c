@@ -12,6 +12,7 @@
 #include "server/api/uploads.h"
 #include "server/api/writer.h"
 #include "server/console/downloads.h"
+#include "server/console/queries.h"
 #include "server/console/readers.h"
 #include "server/runtime/metrics.h"
 #include "server/serve/dispatch.h"
@@ -129,6 +130,7 @@ static enum tally_err open_api(struct server *server)
     enum tally_err err = is_console_alone(settings) ? TALLY_OK : api_check(api);
 
     if (err == TALLY_OK) err = api_open_documents(api);
+    api->console_queries = settings->console ? console_queries : NULL;
     api->signature_requests = server->signature_requests;
     api->uploads = uploads_open(settings->upload_quota, settings->upload_size);
     if (api->documents != NULL && settings->key_access) api->key_callers = key_callers_open();

@@ -1,0 +1,386 @@
+/* The dispatcher of the API checks the caller and the parameters of each query, and maps its
+ * errors to statuses, so a refusal by the nodes is status 502 here too.
+ *
+ * Apart from /api/explain, the results are unverified responses of a node. The browser verifies
+ * what it shows with the proofs of the last section. A no of /api/check has the status 200. */
+#include "server/console/queries.h"
+
+#include <jansson.h>
+
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/text/out_values.h"
+#include "client/read/history.h"
+#include "client/read/names.h"
+#include "cluster/cluster_view.h"
+#include "explain/explain.h"
+#include "formats/record/record_json.h"
+#include "governance/rule_table/rules.h"
+#include "server/api/api_mirror.h"
+#include "server/api/reads.h"
+#include "server/console/downloads.h"
+#include "server/console/models.h"
+#include "status/answer.h"
+#include "status/deadlines.h"
+
+enum {
+    LOG_RECORDS_MAX = 500,
+    RECORD_ARENA_SIZE = 32 * 1024 * 1024,
+    NODES_WAIT_MS = 2000,
+    PROVE_WAIT_MS = 4000,
+};
+
+static const char type_text[] = "text/plain", type_json[] = "application/json";
+
+/* ---- the state ------------------------------------------------------------------------- */
+
+static enum tally_err answer_strict_status(struct call *call)
+{
+    (void)json_object_set_new(call->parameters, "strict", json_true());
+    return reads_status(call);
+}
+
+static enum tally_err answer_pending(struct call *call)
+{
+    return reads_review(call, (struct review_query){.all = true});
+}
+
+/* The open requests without their facts, for which no command has a fast enough form. */
+static enum tally_err answer_inbox(struct call *call)
+{
+    return reads_review(call, (struct review_query){.all = true, .brief = true});
+}
+
+static enum tally_err answer_subject(struct call *call)
+{
+    return reads_subject(call, call_text(call, "subject"));
+}
+
+static enum tally_err answer_check(struct call *call)
+{
+    static const struct tally_manifest no_files;
+    const struct answer_extras extras = {.files = &no_files, .base_files = &no_files};
+    struct tally_gate_result *result = NULL;
+    enum tally_err err = reads_check(call, &result);
+
+    if (err == TALLY_OK) err = call_json(call, answer_json(result, &extras));
+    tally_gate_result_free(result);
+    return err;
+}
+
+static enum tally_err answer_nodes(struct call *call)
+{
+    struct cluster_view *view = arena_alloc(call->arena, sizeof *view);
+    enum tally_err err =
+        view == NULL ? TALLY_E_NO_MEMORY
+                     : cluster_view_read(&call->api->settings.cluster, NODES_WAIT_MS, view);
+
+    if (err != TALLY_OK) return err;
+    err = nodes_first(&view->nodes) != NULL
+              ? call_json(call, cluster_view_json(view))
+              : call_fail(call, view->health.err, "%s", health_failed(&view->nodes)->diag.text);
+    cluster_view_free(view);
+    return err;
+}
+
+/* Adds the name of each principal that has one after these events. */
+static enum tally_err add_names(const struct history *history, const struct documents *store,
+                                struct arena *arena, json_t *found)
+{
+    struct name_directory names = {0};
+    struct erasure_index erasures = {0};
+    char name[NAMES_SIZE_MAX + 1];
+    enum tally_err err = TALLY_OK;
+    const char *principal;
+    json_t *unused;
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history->count; i++) {
+        const struct history_event *item = &history->events[i];
+
+        err = names_learn(&names, &item->event, item->index, arena);
+        if (err == TALLY_OK) err = erasure_index_add(&erasures, item->index, &item->event);
+    }
+    json_object_foreach(names.newest, principal, unused)
+    {
+        if (err == TALLY_OK && names_find(&names, &erasures, store, principal, name) &&
+            json_object_set_new(found, principal, json_string(name)) != 0)
+            err = TALLY_E_NO_MEMORY;
+    }
+    names_free(&names);
+    erasure_index_free(&erasures);
+    return err;
+}
+
+/* Returns an object that maps principal/<id> to its name. */
+static enum tally_err answer_names(struct call *call)
+{
+    static const enum event_type types[] = {EVENT_PRINCIPAL_NAMED, EVENT_KEY_REVOKED,
+                                            EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, 0};
+    struct history history;
+
+    if (call->api->documents == NULL) return call_json(call, json_object());
+    json_t *found = json_object();
+
+    arena_reset(call->arena, 256 * 1024 * 1024);
+    enum tally_err err = history_read_types(cluster_of(call->client), "principal", types,
+                                            call->arena, &history, &call->diag);
+
+    if (err == TALLY_OK) err = add_names(&history, call->api->documents, call->arena, found);
+    if (err == TALLY_OK) return call_json(call, found);
+    json_decref(found);
+    return err;
+}
+
+static enum tally_err answer_deadlines(struct call *call)
+{
+    json_t *list = NULL;
+    const enum tally_err err = deadlines_ask(call->client, clock_wall_ms(), &list, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    return call_json(call, json_pack("{s:i, s:o}", "horizon_days", DEADLINES_HORIZON_DAYS,
+                                     "deadlines", list));
+}
+
+/* Returns {ledger, records, documents, feature_level}. It must be fast, because every list
+ * starts with this request. */
+static enum tally_err answer_ledger(struct call *call)
+{
+    const struct tally_status_result *result = NULL;
+    enum tally_err err = cluster_calls->status(call->client, &result, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    err = call_json(call, json_pack("{s:s, s:I, s:b, s:i}", "ledger", result->ledger, "records",
+                                    (json_int_t)result->records, "documents",
+                                    call->api->settings.documents != NULL, "feature_level",
+                                    (int)result->feature_level));
+    cluster_calls->free_result(result);
+    return err;
+}
+
+/* ---- models ---------------------------------------------------------------------------- */
+
+static enum tally_err answer_with(struct call *call, models_answer *answer)
+{
+    const struct models_source source = {
+        .cluster = cluster_of(call->client), .arena = call->arena, .diag = &call->diag};
+
+    arena_reset(call->arena, 0); /* the history of a version has no limit */
+    return answer(&source, call->request, call_stream(call, type_json));
+}
+
+static enum tally_err answer_records(struct call *call)
+{
+    return answer_with(call, models_records);
+}
+
+static enum tally_err answer_states(struct call *call)
+{
+    return answer_with(call, models_states);
+}
+
+static enum tally_err answer_version(struct call *call)
+{
+    return answer_with(call, models_version);
+}
+
+static enum tally_err answer_inherited(struct call *call)
+{
+    return answer_with(call, models_inherited);
+}
+
+/* ---- records --------------------------------------------------------------------------- */
+
+static enum tally_err answer_record(struct call *call)
+{
+    if (json_object_size(call->parameters) == 1) return reads_record(call);
+    return call_fail(call, TALLY_E_INVALID, "give exactly one of 'index' and 'event'");
+}
+
+static enum tally_err write_record(struct call *call, struct tally_bytes record, FILE *out)
+{
+    struct bytes json = {0};
+
+    arena_reset(call->arena, RECORD_ARENA_SIZE);
+    const enum tally_err err = record_json_encode(bytes_of(record.data, record.size), false,
+                                                  rule_name, call->arena, &json, &call->diag);
+
+    if (err != TALLY_OK) return call_blame_node(err);
+    (void)fprintf(out, "%.*s\n", (int)json.size, json.data);
+    return TALLY_OK;
+}
+
+/* Writes one record on each line. Only the last list has fewer than LOG_RECORDS_MAX. */
+static enum tally_err answer_log(struct call *call)
+{
+    FILE *out = call_stream(call, type_json);
+    struct tally_log_query query;
+    enum tally_err err = reads_log_query(call, &query);
+
+    query.limit = LOG_RECORDS_MAX;
+    while (err == TALLY_OK && query.limit > 0 && (query.to == 0 || query.from < query.to)) {
+        const struct tally_log_result *page = NULL;
+
+        err = cluster_calls->log(call->client, &query, &page, &call->diag);
+        if (err != TALLY_OK) break;
+        const uint32_t count =
+            page->records_count < query.limit ? (uint32_t)page->records_count : query.limit;
+        const bool end = page->next >= page->size || page->next <= query.from;
+
+        for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+            err = write_record(call, page->records[i], out);
+        query.limit = end ? 0 : query.limit - count;
+        query.from = page->next;
+        cluster_calls->free_result(page);
+    }
+    return err;
+}
+
+static enum tally_err answer_explain(struct call *call)
+{
+    struct mirror_reader *reader = NULL;
+    struct output output = call->output;
+    enum tally_err err = api_mirror(call->api, &reader, &call->diag);
+
+    output.out = call_stream(call, type_json);
+    output.json = true;
+    if (err == TALLY_OK)
+        err = explain_mirrored(&output, reader, call->api->settings.cluster.trust_file,
+                               call_number(call, "index", 0), &call->diag);
+    mirror_reader_close(reader);
+    return err;
+}
+
+/* ---- proofs ---------------------------------------------------------------------------- */
+
+/* Finds the record that `index` or, without that, `event` names. */
+static enum tally_err find_index(struct call *call, uint64_t *ret_index)
+{
+    const struct tally_get_result *result = NULL;
+    struct tally_hash event;
+
+    *ret_index = call_number(call, "index", UINT64_MAX);
+    if (*ret_index != UINT64_MAX) return TALLY_OK;
+    if (!call_hash(call, "event", &event))
+        return call_fail(call, TALLY_E_INVALID,
+                         "the request identifies no record; add index=N or event=HASH");
+    const enum tally_err err =
+        cluster_calls->event(call->client, event.bytes, &result, &call->diag);
+
+    if (err == TALLY_OK) *ret_index = result->index;
+    cluster_calls->free_result(result);
+    return err;
+}
+
+/* `cosignatures` is the minimum number of cosignatures in the receipt. */
+static enum tally_err answer_receipt(struct call *call)
+{
+    const uint32_t cosignatures = (uint32_t)call_number(call, "cosignatures", 0);
+    const struct tally_prove_result *result = NULL;
+    uint64_t index = 0;
+    enum tally_err err = find_index(call, &index);
+
+    if (err == TALLY_OK)
+        err = cluster_calls->prove(call->client, index, cosignatures, PROVE_WAIT_MS, &result,
+                                   &call->diag);
+    if (err != TALLY_OK) return err;
+    err = call_bytes(call, type_text, bytes_of(result->proof.data, result->proof.size));
+    cluster_calls->free_result(result);
+    return err;
+}
+
+/* Returns the proof of the count and hash of the records about exactly this subject. */
+static enum tally_err answer_story(struct call *call)
+{
+    const struct tally_subject_result *result = NULL;
+    enum tally_err err = tally_client_subject_proof(call->client, call_text(call, "subject"),
+                                                    &result, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    err = call_bytes(call, type_text, bytes_of(result->proof.data, result->proof.size));
+    tally_client_result_free(result);
+    return err;
+}
+
+/* Returns a consistency proof from the tree of the first `since` records to the newest
+ * checkpoint: the proof's hashes, one per line, and a receipt under that checkpoint. */
+static enum tally_err answer_growth(struct call *call)
+{
+    const struct tally_prove_query query = {
+        .count = 1, .since = call_number(call, "since", 0), .wait_ms = PROVE_WAIT_MS};
+    const struct tally_prove_result *result = NULL;
+    const enum tally_err err =
+        tally_client_prove_many(call->client, &query, &result, &call->diag);
+    char hex[OUT_HEX_SIZE];
+
+    if (err != TALLY_OK) return err;
+    FILE *out = call_stream(call, type_text);
+
+    for (size_t i = 0; i < result->growth_count; i++)
+        (void)fprintf(out, "%s\n", out_hex(result->growth[i].bytes, hex));
+    (void)fwrite(result->proof.data, 1, result->proof.size, out);
+    tally_client_result_free(result);
+    return TALLY_OK;
+}
+
+/* Returns the server's trust file, so that the user need not find it. */
+static enum tally_err answer_trust(struct call *call)
+{
+    const char *path = call->api->settings.cluster.trust_file;
+    struct bytes trust = {0};
+    const enum tally_err err = api_trust(call->api, call->arena, &trust, &call->diag);
+
+    if (err == TALLY_OK) return call_bytes(call, type_text, trust);
+    return path == NULL || disk_exists(path) ? err : TALLY_E_NOT_FOUND;
+}
+
+/* ---- the table ------------------------------------------------------------------------- */
+
+#define QUERY(at, ...)                                                                         \
+    {"GET", at, .access = ACCESS_FULL, .lenient = true, .handle = __VA_ARGS__}
+#define OF_NODES(...)          QUERY(__VA_ARGS__, .asks_nodes = true)
+#define WITH(...)              ROUTE_PARAMETERS(((const struct api_field[]){__VA_ARGS__}))
+#define NEEDS(parameter, kind) {parameter, .type = (kind)}
+#define MAY(parameter, kind)   {parameter, .type = (kind), .optional = true}
+#define MAY_TEXT(parameter)    MAY(parameter, API_TEXT)
+#define RECORD                 MAY("index", API_NUMBER), MAY("event", API_HASH)
+#define FILTERS                MAY_TEXT("subject"), MAY_TEXT("type")
+
+const struct route console_queries[] = {
+    OF_NODES("/api/check", answer_check,
+             WITH(MAY("root", API_HASH), MAY_TEXT("environment"), MAY_TEXT("version"))),
+    OF_NODES("/api/deadlines", answer_deadlines),
+    OF_NODES("/api/diff", reads_diff, WITH(MAY_TEXT("from"), NEEDS("to", API_TEXT))),
+    QUERY("/api/explain", answer_explain, WITH(NEEDS("index", API_NUMBER))),
+    OF_NODES("/api/fresh-log", answer_log, WITH(FILTERS, MAY("from", API_NUMBER))),
+    OF_NODES("/api/growth", answer_growth, WITH(MAY("since", API_NUMBER))),
+    OF_NODES("/api/inbox", answer_inbox, WITH(MAY_TEXT("principal"))),
+    OF_NODES("/api/inherited", answer_inherited, WITH(NEEDS("subject", API_TEXT))),
+    OF_NODES("/api/ledger", answer_ledger),
+    OF_NODES(
+        "/api/log", answer_log,
+        WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
+    OF_NODES("/api/names", answer_names),
+    QUERY("/api/nodes", answer_nodes),
+    QUERY("/api/pack/file", downloads_file, WITH(NEEDS("id", API_TEXT))),
+    QUERY("/api/pack/start", downloads_start, WITH(NEEDS("subject", API_TEXT))),
+    QUERY("/api/pack/state", downloads_state, WITH(NEEDS("id", API_TEXT))),
+    OF_NODES("/api/pending", answer_pending, WITH(MAY_TEXT("principal"))),
+    OF_NODES(
+        "/api/receipt", answer_receipt,
+        WITH(RECORD, {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS})),
+    OF_NODES("/api/record", answer_record, WITH(RECORD)),
+    OF_NODES("/api/records", answer_records,
+             WITH(FILTERS, MAY_TEXT("related"), MAY_TEXT("name"), MAY_TEXT("kind"),
+                  MAY("limit", API_NUMBER), MAY("to", API_NUMBER))),
+    OF_NODES("/api/review", reads_pending,
+             WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
+    OF_NODES("/api/states", answer_states,
+             WITH(NEEDS("version", API_TEXT), MAY_TEXT("environments"))),
+    OF_NODES("/api/status", reads_status, WITH(MAY_TEXT("environment"))),
+    OF_NODES("/api/story", answer_story, WITH(NEEDS("subject", API_TEXT))),
+    OF_NODES("/api/strict-status", answer_strict_status),
+    OF_NODES("/api/subject", answer_subject, WITH(NEEDS("subject", API_TEXT))),
+    QUERY("/api/trust", answer_trust),
+    OF_NODES("/api/version", answer_version, WITH(NEEDS("version", API_TEXT))),
+    {0},
+};
