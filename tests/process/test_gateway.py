@@ -124,6 +124,14 @@ def users_are_listed(full):
         full.ask(f"/v1/impact?{query}", status=status)
 
 
+def a_plus_sign_needs_no_encoding(full):
+    for path in "/v1/inventory?", "/v1/impact?subject=base/tiny-llama&":
+        for at in "2100-01-01T14:00%2B02:00", "2100-01-01T14:00+02:00", "2100-01-01+14:00++0200", "2100-01-01+12:00":
+            check(full.ask(f"{path}at={at}").json()["time"] == "2100-01-01T12:00:00.000Z", f"{path}at={at}")
+        check(full.ask(f"{path}at=+400d").json()["time"] > full.ask(f"{path}at=%2B399d").json()["time"], path)
+        full.ask(f"{path}at=2100-01-01T14:00+25:00", status=400)
+
+
 def the_inventory_agrees_with_the_report(full):
     rows = tally(f"report inventory --json --documents={STORE}").json()["rows"]
     first = full.ask("/v1/inventory?limit=1").json()
@@ -368,6 +376,7 @@ def main():
 
             reads_agree_with_the_commands(full())
             users_are_listed(full())
+            a_plus_sign_needs_no_encoding(full())
             the_inventory_agrees_with_the_report(full())
             access_is_enforced(address, gate())
             tokens_are_reloaded(address)

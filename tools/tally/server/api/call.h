@@ -22,6 +22,8 @@ struct call {
     struct caller caller;
     struct json_t *parameters; /* of the path and the query, by name */
     struct json_t *body;       /* valid for the route's request schema; or NULL */
+    bool has_moment;           /* the parameter `at` or `on` names a time, */
+    uint64_t moment_ms;        /* which is this one, in milliseconds since 1970 */
     const struct http_request *request;
     struct arena *arena; /* lives as long as the call */
     struct tally_diag diag;

@@ -68,6 +68,18 @@ enum tally_err list_cursor_begin(struct call *call, struct mirror_reader *reader
     return err;
 }
 
+/* Moves a first page to the state just before the call's moment. */
+static enum tally_err begin_at_moment(struct call *call, struct mirror_reader *reader,
+                                      struct list_cursor *cursor)
+{
+    const enum tally_err err =
+        mirror_count_before(reader, call->moment_ms, &cursor->size, &call->diag);
+
+    cursor->time_ms = call->moment_ms;
+    if (cursor->size == 0) cursor->size = 1; /* the genesis */
+    return err;
+}
+
 enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,
                                 struct list_cursor *ret_cursor)
 {
@@ -78,6 +90,7 @@ enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,
 
     *ret_cursor =
         (struct list_cursor){.limit = (uint32_t)call_number(call, "limit", LIST_LIMIT_DEFAULT)};
+    if (text == NULL && call->has_moment) return begin_at_moment(call, reader, ret_cursor);
     if (text == NULL) return list_cursor_begin(call, reader, ret_cursor);
     const bool is_hex = bytes_unhex(text, strlen(text), given, sizeof given);
 

@@ -40,8 +40,8 @@ extern const struct route_error list_errors[];
 TALLY_NODISCARD enum tally_err list_cursor_begin(struct call *call,
                                                  struct mirror_reader *reader,
                                                  struct list_cursor *cursor);
-/* Reads the parameters `limit` and `cursor`. Without a cursor, the list begins at the reader's
- * size and the present time; the caller may then lower both, for a list as of a past date.
+/* Reads the parameters `limit` and `cursor`. Without a cursor, the list begins at the call's
+ * moment, or else at the reader's size and the present time.
  * Errors: TALLY_E_INVALID; TALLY_E_LOST, with status 409 (the log lacks records of the cursor);
  * those of the reader. */
 TALLY_NODISCARD enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,

@@ -9,7 +9,9 @@
 #include <strings.h>
 
 #include "base/count.h"
+#include "base/text/moment.h"
 #include "base/text/text.h"
+#include "report/moment.h"
 #include "server/api/key_callers.h"
 #include "server/api/resources/resource.h"
 
@@ -106,6 +108,20 @@ static enum tally_err take_parameter(struct call *call, const struct api_field *
     return err;
 }
 
+/* Reads `at` and `on`, which mean the same on every route as in a report. A URL's query turns a
+ * plus sign into a space, so the last space of an invalid time is taken for that sign. */
+static enum tally_err take_moment(struct call *call)
+{
+    const char *at = call_text(call, "at"), *on = call_text(call, "on");
+    const char *space = at == NULL ? NULL : strrchr(at, ' ');
+
+    if (space != NULL && !moment_parse(at, &call->moment_ms)) {
+        at = arena_printf(call->arena, "%.*s+%s", (int)(space - at), at, space + 1);
+        if (at == NULL) return TALLY_E_NO_MEMORY;
+    }
+    return report_moment_read("", at, on, &call->has_moment, &call->moment_ms, &call->diag);
+}
+
 /* The parameter of the path, if there is one, comes first in the table. */
 static enum tally_err take_parameters(struct call *call)
 {
@@ -135,7 +151,7 @@ static enum tally_err take_parameters(struct call *call)
             json_object_get(call->parameters, route->parameters[k].name) == NULL)
             err = call_fail(call, TALLY_E_INVALID, "the parameter '%s' is missing",
                             route->parameters[k].name);
-    return err;
+    return err == TALLY_OK ? take_moment(call) : err;
 }
 
 /* A browser cannot send either type to another origin without asking, and the server never

@@ -1,7 +1,6 @@
 /* The route that lists what uses an input, with the schema of report/impact.h. */
 #include <jansson.h>
 
-#include "base/text/moment.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
 #include "report/impact.h"
@@ -42,24 +41,6 @@ SCHEMA(impact_schema, "Impact", "The versions that use a subject.", LIST_FIELDS(
        NUMBER("total", "The number of items on all pages."),
        NUMBER("serving_total", "How many of those are serving."),
        PART("graph", &graph_schema, "The lineage graph."));
-
-/* Moves the cursor of a first page to the parameter `at`. */
-static enum tally_err take_moment(struct call *call, struct mirror_reader *reader,
-                                  struct list_cursor *cursor)
-{
-    const char *at = call_text(call, "at");
-
-    if (at == NULL || call_text(call, "cursor") != NULL) return TALLY_OK;
-    if (!moment_parse(at, &cursor->time_ms))
-        return call_fail(call, TALLY_E_INVALID,
-                         "the parameter 'at' is not a valid date or time; use the form "
-                         "2026-03-01 or 2026-03-01T12:00Z");
-    const enum tally_err err =
-        mirror_count_before(reader, cursor->time_ms, &cursor->size, &call->diag);
-
-    if (cursor->size == 0) cursor->size = 1; /* the genesis, which registers nothing */
-    return err;
-}
 
 /* An empty list for a mistyped name would look as if nothing used the input. */
 static enum tally_err require_registered(struct call *call, const struct impact_query *query)
@@ -142,7 +123,6 @@ static enum tally_err get_impact(struct call *call)
     enum tally_err err = api_mirror_current(call, &reader);
 
     if (err == TALLY_OK) err = list_cursor_read(call, reader, &cursor);
-    if (err == TALLY_OK) err = take_moment(call, reader, &cursor);
     if (err == TALLY_OK) err = list_users(call, reader, &cursor);
     mirror_reader_close(reader);
     return err;

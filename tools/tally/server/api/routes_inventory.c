@@ -4,7 +4,6 @@
 
 #include "output/out.h"
 #include "report/inventory/model_inventory.h"
-#include "report/moment.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
@@ -140,15 +139,11 @@ static bool is_abandoned(void *context)
 static enum tally_err read_filter(struct request *request)
 {
     struct call *call = request->call;
-    struct report *report = &request->report;
     struct model_filter *filter = &request->filter;
     enum tally_err err = model_filter_read(call->parameters, "", filter, &call->diag);
 
     if (err == TALLY_OK) err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &filter->owner);
-    if (err == TALLY_OK) err = call_environment(call, &filter->environment);
-    if (err != TALLY_OK) return err;
-    return report_moment_read("", call_text(call, "at"), call_text(call, "on"), &report->has_to,
-                              &report->to_ms, &call->diag);
+    return err == TALLY_OK ? call_environment(call, &filter->environment) : err;
 }
 
 /* An empty list for a misspelt environment would look like an answer. */
@@ -180,11 +175,6 @@ static enum tally_err open_state(struct request *request)
 
     if (err == TALLY_OK) err = list_cursor_read(call, report->reader, cursor);
     if (err == TALLY_OK) err = require_environment(request);
-    if (err == TALLY_OK && report->has_to && call_text(call, "cursor") == NULL) {
-        cursor->time_ms = report->to_ms;
-        err = mirror_count_before(report->reader, report->to_ms, &cursor->size, &call->diag);
-        if (cursor->size == 0) cursor->size = 1; /* the genesis */
-    }
     report->has_to = true;
     report->to_ms = cursor->time_ms;
     return err == TALLY_OK ? mirror_replay_at(report->reader, cursor->size, NULL,
