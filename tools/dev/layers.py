@@ -115,7 +115,7 @@ THIRD = {
     "llhttp.h": r"lib/http_server/reader\.c",
     "microhttpd.h": r"node/net/monitor_http\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/inflate\.c",
     "curl": r"lib/wire/http/transport_curl\.c",

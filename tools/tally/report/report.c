@@ -18,10 +18,6 @@
 
 /* ---- documents ------------------------------------------------------------------------- */
 
-const enum event_type report_documents_types[] = {EVENT_PRINCIPAL_NAMED, EVENT_KEY_REVOKED,
-                                                  EVENT_ERASURE_REQUESTED,
-                                                  EVENT_ERASURE_EXECUTED, 0};
-
 enum tally_err report_documents_learn(struct report_documents *documents,
                                       const struct replay_item *item)
 {
@@ -40,10 +36,7 @@ enum tally_err report_documents_learn(struct report_documents *documents,
             (documents->store.configured || disk_exists(documents->store.path));
     }
     if (!documents->exists || !report_allowed(item)) return TALLY_OK;
-    if (erasure_index_add(&documents->erasures, item->record.index, event) != TALLY_OK)
-        return TALLY_E_NO_MEMORY;
-    arena_reset(documents->scratch, 0);
-    return names_learn(&documents->names, event, item->record.index, documents->scratch);
+    return naming_add(&documents->naming, item->record.index, event);
 }
 
 /* List the documents of an allowed event in its row, for report_documents_complete(). */
@@ -67,30 +60,17 @@ static void report_documents_list(const struct report_documents *documents,
     (void)json_object_set_new(row, "documents", list);
 }
 
-static void add_names(const struct report_documents *documents, json_t *row)
-{
-    json_t *people = json_object(), *names = json_object(), *unused;
-    char name[NAMES_SIZE_MAX + 1];
-    const char *principal;
-
-    document_view_people(row, people);
-    json_object_foreach(people, principal, unused)
-    {
-        if (names_find(&documents->names, &documents->erasures, &documents->store, principal,
-                       name))
-            (void)json_object_set_new(names, principal, json_string(name));
-    }
-    if (json_object_size(names) > 0) (void)json_object_set(row, "names", names);
-    json_decref(names);
-    json_decref(people);
-}
-
-void report_documents_complete(const struct report_documents *documents, struct json_t *row)
+void report_documents_complete(struct report_documents *documents, struct json_t *row)
 {
     json_t *list = json_object_get(row, "documents");
 
     if (!documents->exists) return;
-    if (json_object_size(documents->names.newest) > 0) add_names(documents, row);
+    json_t *names = documents->naming.names == NULL
+                        ? NULL
+                        : document_view_names(&documents->naming, &documents->store, row);
+
+    if (json_object_size(names) > 0) (void)json_object_set(row, "names", names);
+    json_decref(names);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *listed = json_array_get(list, i);
         struct tally_hash event;
@@ -101,15 +81,14 @@ void report_documents_complete(const struct report_documents *documents, struct 
             !out_hash_in(listed, "event", &event))
             continue;
         const bool erased =
-            erasure_index_find(&documents->erasures, &event, &named.id.hash, NULL);
+            erasure_index_find(&documents->naming.erasures, &event, &named.id.hash, NULL);
         (void)json_array_set_new(list, i, document_view(&documents->store, &named, erased));
     }
 }
 
 static void report_documents_close(struct report_documents *documents)
 {
-    names_free(&documents->names);
-    erasure_index_free(&documents->erasures);
+    naming_free(&documents->naming);
     arena_close(documents->scratch);
 }
 

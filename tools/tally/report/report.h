@@ -15,8 +15,8 @@
 #include "base/limits.h"
 #include "client/documents/documents_client.h"
 #include "client/read/history.h"
-#include "client/read/names.h"
 #include "ledger/replay/replay.h"
+#include "ledger/views/naming.h"
 #include "output/output.h"
 #include "report/spool.h"
 
@@ -37,8 +37,7 @@ struct report_documents {
     struct documents_client *client; /* NULL: the store must be a folder */
     bool tried, exists;              /* the store was opened; its folder exists */
     struct documents store;
-    struct name_directory names;
-    struct erasure_index erasures;
+    struct naming_index naming;
     struct arena *scratch;
 };
 
@@ -47,10 +46,7 @@ TALLY_NODISCARD enum tally_err report_documents_learn(struct report_documents *d
                                                       const struct replay_item *item);
 /* Turn the row's `documents` into views (document_view.h), and add `names` (principal/<id> ->
  * name) if a principal in the row has one. */
-void report_documents_complete(const struct report_documents *documents, struct json_t *row);
-
-/* The types from which report_documents_learn() learns. They end with 0. */
-extern const enum event_type report_documents_types[];
+void report_documents_complete(struct report_documents *documents, struct json_t *row);
 
 /* ---- report ---------------------------------------------------------------------------- */
 

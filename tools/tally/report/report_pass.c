@@ -78,7 +78,7 @@ static void select_records(struct report *report, struct needs *needs)
 
     report_scope_needs(report, needs); /* first, because it reads the whole set */
     needs_types(needs, report_learn_types, needs->size);
-    if (report->documents.wanted) needs_types(needs, report_documents_types, needs->size);
+    if (report->documents.wanted) needs_types(needs, naming_types, needs->size);
     needs_range(needs, needs->size - 1, needs->size); /* for its time */
     if (kind->needs == NULL)
         needs_types(needs, kind->types, state_size(report, needs));

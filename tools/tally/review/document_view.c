@@ -9,7 +9,6 @@
 #include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
-#include "client/read/names.h"
 #include "output/out.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */
@@ -169,9 +168,38 @@ static void collect_people(json_t *string, json_t *people)
         (void)json_object_set_new(people, principal, json_null());
 }
 
-void document_view_people(const struct json_t *value, struct json_t *people)
+const char *document_view_name(struct naming_index *index, const struct documents *store,
+                               const char *principal, char ret_name[NAMES_SIZE_MAX + 1])
 {
-    each_string((json_t *)value, collect_people, people);
+    const struct naming naming = naming_find(index, principal);
+    struct document document = {0};
+
+    if (naming.state != NAMING_RECORDED) return naming.state == NAMING_NONE ? "none" : "erased";
+    /* The ledger cannot check a name, and `tally append` can commit to any file. */
+    const bool valid =
+        store != NULL && documents_get(store, &naming.document, &document, NULL) == TALLY_OK &&
+        names_fault(principal, bytes_of(document.data, (size_t)document.size)) == NULL;
+
+    if (valid) memcpy(ret_name, document.data, (size_t)document.size + 1);
+    document_free(&document);
+    return valid ? "present" : "unavailable";
+}
+
+struct json_t *document_view_names(struct naming_index *index, const struct documents *store,
+                                   const struct json_t *value)
+{
+    json_t *people = json_object(), *names = json_object(), *unused;
+    char name[NAMES_SIZE_MAX + 1];
+    const char *principal;
+
+    if (store != NULL) each_string((json_t *)value, collect_people, people);
+    json_object_foreach(people, principal, unused)
+    {
+        if (strcmp(document_view_name(index, store, principal, name), "present") == 0)
+            (void)json_object_set_new(names, principal, json_string(name));
+    }
+    json_decref(people);
+    return names;
 }
 
 static void put_names(json_t *string, json_t *names)

@@ -7,6 +7,8 @@
 #include <stdio.h>
 
 #include "client/documents/documents.h"
+#include "client/read/names.h"
+#include "ledger/views/naming.h"
 
 struct json_t;
 
@@ -25,9 +27,14 @@ struct json_t *document_view(const struct documents *store, const struct event_d
 void document_view_print(FILE *out, const char *label, const struct json_t *view,
                          size_t lines_max);
 
-/* Add each principal/<id> that occurs in a string of `value` to the object `people` as a key
- * with a null value. The texts of documents are not searched. */
-void document_view_people(const struct json_t *value, struct json_t *people);
+/* Read a principal's name from the store, which may be NULL. Returns "present", or else "none",
+ * "erased" or "unavailable" (the document is missing or is no valid name). */
+const char *document_view_name(struct naming_index *index, const struct documents *store,
+                               const char *principal, char ret_name[NAMES_SIZE_MAX + 1]);
+/* Return a new object that maps each principal/<id> in a string of `value` to its name, if that
+ * is present. The texts of documents are not searched. */
+struct json_t *document_view_names(struct naming_index *index, const struct documents *store,
+                                   const struct json_t *value);
 /* Rewrite those strings for people, so that each principal of `names` (principal/<id> -> name)
  * reads "Ada Example (p7f3)". The value of an option, as in --subject=principal/p7f3, stays. */
 void document_view_rename(struct json_t *value, const struct json_t *names);

@@ -6,7 +6,6 @@
 #include "client/build/discussion.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
-#include "client/read/names.h"
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
@@ -77,7 +76,7 @@ static json_t *view_of(struct work *work, const struct history_event *item, cons
 }
 
 /* Sets `documents` to the event's documents, except for a reason, which has its own key. */
-static void add_all(struct work *work, const struct history_event *item, json_t *object)
+static void add_documents(struct work *work, const struct history_event *item, json_t *object)
 {
     const struct event_documents documents = documents_of(work, item);
     json_t *list = json_array();
@@ -192,70 +191,46 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
 
     if (reason != NULL) (void)json_object_set_new(request, "reason", reason);
     if (facts == NULL) return work_end(&work);
-    add_all(&work, asked, request);
+    add_documents(&work, asked, request);
     add_card(&work, request);
     add_comments(&work, asked, request);
     json_array_foreach(json_object_get(facts, "results"), i, result)
     {
-        add_all(&work, event_in(&work, result, "event"), result);
+        add_documents(&work, event_in(&work, result, "event"), result);
     }
     json_array_foreach(json_object_get(facts, "other_results"), i, result)
     {
         if (out_true_in(result, "blocks"))
-            add_all(&work, event_in(&work, result, "event"), result);
+            add_documents(&work, event_in(&work, result, "event"), result);
     }
     return work_end(&work) == TALLY_OK && asked != NULL
                ? add_change(source, &asked->event, request)
                : work.err;
 }
 
-/* Learns the key revocations of the actor that recorded the principal's name. */
-static enum tally_err learn_revocations(const struct review_source *source,
-                                        const char *principal, struct name_directory *names)
+static enum tally_err add_naming(void *index, const struct history_event *item)
 {
-    const char *actor = names_actor(names, principal);
-    struct history history;
-
-    if (actor == NULL || actor[0] == '\0') return TALLY_OK;
-    enum tally_err err = history_read(source->cluster, actor, EVENT_KEY_REVOKED, source->arena,
-                                      &history, source->diag);
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = names_learn(names, &history.events[i].event, history.events[i].index,
-                          source->arena);
-    return err;
+    return naming_add(index, item->index, &item->event);
 }
 
-static enum tally_err add_name(const struct review_source *source, const char *principal,
-                               json_t *found)
+static enum tally_err load_subject(void *context, struct naming_index *index,
+                                   const char *subject)
 {
-    struct work work = work_on(source, principal);
-    struct name_directory names = {0};
-    char name[NAMES_SIZE_MAX + 1];
+    const struct review_source *source = context;
+    const enum tally_err err =
+        history_scan_query(source->cluster, &(struct tally_log_query){.subject = subject},
+                           add_naming, index, source->diag);
 
-    for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++)
-        work.err = names_learn(&names, &work.history.events[i].event,
-                               work.history.events[i].index, source->arena);
-    if (work.err == TALLY_OK) work.err = learn_revocations(source, principal, &names);
-    if (work.err == TALLY_OK &&
-        names_find(&names, &work.erasures, source->store, principal, name))
-        (void)json_object_set_new(found, principal, json_string(name));
-    names_free(&names);
-    return work_end(&work) == TALLY_E_NOT_FOUND ? TALLY_OK : work.err;
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 
 enum tally_err review_documents_add_names(const struct review_source *source,
                                           struct json_t *review)
 {
-    json_t *people = json_object(), *found = json_object(), *unused;
-    enum tally_err err = TALLY_OK;
-    const char *principal;
+    struct naming_index index = {.load = load_subject, .context = (void *)source};
 
-    if (source->store != NULL) document_view_people(review, people);
-    json_object_foreach(people, principal, unused)
-    {
-        if (err == TALLY_OK) err = add_name(source, principal, found);
-    }
-    json_decref(people);
-    (void)json_object_set_new(review, "names", found);
-    return err;
+    (void)json_object_set_new(review, "names",
+                              document_view_names(&index, source->store, review));
+    naming_free(&index);
+    return index.err;
 }

@@ -287,33 +287,35 @@ void incidents_of_model(struct survey *survey, const struct model_uses *model, j
 enum { PURPOSE_SIZE_MAX = 4000 }; /* bytes; a cell of a spreadsheet holds 32,767 characters */
 enum { NOTES_READ_MAX = 200 };
 
-static void add_erasure(struct survey *survey, struct erasure_index *erasures,
-                        const struct replay_item *item)
+static enum tally_err load_subject(void *context, struct naming_index *index,
+                                   const char *subject)
 {
-    if (item != NULL)
-        (void)survey_ok(survey, erasure_index_add(erasures, item->record.index, &item->event));
+    struct survey *survey = context;
+    const struct mirror_matches found = survey_find(
+        survey, (struct mirror_query){MIRROR_SUBJECT, .text = subject, .to = UINT64_MAX});
+
+    for (size_t i = 0; i < found.count; i++)
+        for (const enum event_type *type = naming_types; *type != 0; type++) {
+            const struct replay_item *item = found.items[i].type == *type
+                                                 ? survey_record(survey, found.items[i].index)
+                                                 : NULL;
+
+            if (item != NULL)
+                (void)survey_ok(survey, naming_add(index, item->record.index, &item->event));
+        }
+    return survey->err;
 }
 
-static bool is_erased(struct survey *survey, const struct event *event,
-                      const struct tally_hash *document)
+/* Each index serves one question, so the memory does not grow with the number of models. */
+static struct naming_index naming_of(struct survey *survey)
 {
-    const struct mirror_matches found = survey_find(
-        survey, (struct mirror_query){MIRROR_DOCUMENT, .hash = document,
-                                      .type = EVENT_ERASURE_EXECUTED, .to = UINT64_MAX});
-    struct erasure_index erasures = {0};
+    return (struct naming_index){.load = load_subject, .context = survey};
+}
 
-    for (size_t i = 0; i < found.count; i++) {
-        const struct replay_item *executed = survey_record(survey, found.items[i].index);
-
-        add_erasure(survey, &erasures, executed);
-        if (executed != NULL)
-            add_erasure(survey, &erasures,
-                        survey_event(survey, &executed->event.erasure.event));
-    }
-    const bool erased = erasure_index_find(&erasures, &event->hash, document, NULL);
-
-    erasure_index_free(&erasures);
-    return erased || survey->err != TALLY_OK;
+static void naming_end(struct survey *survey, struct naming_index *index)
+{
+    (void)survey_ok(survey, index->err);
+    naming_free(index);
 }
 
 static const struct event_document *named_in(struct survey *survey,
@@ -342,7 +344,10 @@ static json_t *purpose_of_note(struct survey *survey, const struct replay_item *
     const struct event_document *named = named_in(survey, note, "digest");
 
     if (named == NULL) return purpose_json("unavailable", "", 0, false, NULL);
-    const bool erased = is_erased(survey, &note->event, &named->id.hash);
+    struct naming_index index = naming_of(survey);
+    const bool erased = naming_is_erased(&index, &note->event, &named->id.hash);
+
+    naming_end(survey, &index);
     json_t *view =
         document_view(survey->store, &(struct event_document){named->id, "purpose"}, erased);
     const char *text = out_text_in(view, "text");
@@ -375,18 +380,12 @@ static bool states_purpose(struct survey *survey, const struct replay_item *note
  * suspect from the start of a compromise until its declaration. */
 static bool is_compromised(struct survey *survey, const struct replay_item *note)
 {
-    const struct mirror_matches revoked = survey_find(
-        survey, (struct mirror_query){MIRROR_SUBJECT, .text = note->event.actor,
-                                      .type = EVENT_KEY_REVOKED, .from = note->record.index});
+    struct naming_index index = naming_of(survey);
+    const bool compromised =
+        naming_is_compromised(&index, note->event.actor, note->record.index, survey->size);
 
-    for (size_t i = 0; i < revoked.count; i++) {
-        const struct replay_item *item = survey_record(survey, revoked.items[i].index);
-
-        if (item != NULL && item->event.key_revoked.compromised &&
-            item->event.key_revoked.compromised_since <= note->record.index)
-            return true;
-    }
-    return false;
+    naming_end(survey, &index);
+    return compromised;
 }
 
 /* No index has the kinds of notes, so they are read from the newest on. */
@@ -415,59 +414,16 @@ json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
 
 /* ---- names ---- */
 
-static struct mirror_matches events_about(struct survey *survey, const char *principal,
-                                          enum event_type type, uint64_t from)
-{
-    return survey_find(survey,
-                       (struct mirror_query){MIRROR_SUBJECT, .text = principal, .type = type,
-                                             .from = from, .to = UINT64_MAX});
-}
-
-static void learn(struct survey *survey, struct name_directory *names,
-                  const struct replay_item *item)
-{
-    if (item != NULL)
-        (void)survey_ok(survey, names_learn(names, &item->event, item->record.index,
-                                            survey->entries.arena));
-}
-
-/* Returns the state of the name. One that a compromised key recorded does not count. */
-static const char *find_name(struct survey *survey, const char *principal,
-                             char ret_name[NAMES_SIZE_MAX + 1])
-{
-    static const struct erasure_index none;
-    const struct mirror_matches all = events_about(survey, principal, EVENT_PRINCIPAL_NAMED, 0);
-    const struct replay_item *named =
-        all.count == 0 ? NULL : survey_record(survey, all.items[all.count - 1].index);
-    const struct event_document *document = named_in(survey, named, NAMES_KIND);
-    struct name_directory names = {0};
-    const char *state = "unavailable";
-
-    if (document == NULL) return "none";
-    const struct mirror_matches revoked =
-        events_about(survey, named->event.actor, EVENT_KEY_REVOKED, named->record.index);
-
-    learn(survey, &names, named);
-    for (size_t i = 0; i < revoked.count; i++)
-        learn(survey, &names, survey_record(survey, revoked.items[i].index));
-    if (names_actor(&names, principal) == NULL)
-        state = "none";
-    else if (is_erased(survey, &named->event, &document->id.hash))
-        state = "erased";
-    else if (names_find(&names, &none, survey->store, principal, ret_name))
-        state = "present";
-    names_free(&names);
-    return state;
-}
-
 json_t *texts_person(struct survey *survey, const char *principal)
 {
     char name[NAMES_SIZE_MAX + 1] = "";
 
     if (json_object_get(survey->people, principal) == NULL) {
         (void)survey_entries(survey);
-        const char *state = find_name(survey, principal, name);
+        struct naming_index index = naming_of(survey);
+        const char *state = document_view_name(&index, survey->store, principal, name);
 
+        naming_end(survey, &index);
         survey_set(
             survey, survey->people, principal,
             json_pack("{s:s, s:s, s:s}", "principal", principal, "state", state, "name", name));

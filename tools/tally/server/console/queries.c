@@ -6,16 +6,17 @@
 #include "server/console/queries.h"
 
 #include <jansson.h>
+#include <string.h>
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "client/read/history.h"
-#include "client/read/names.h"
 #include "cluster/cluster_view.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "review/document_view.h"
 #include "server/api/api_mirror.h"
 #include "server/api/reads.h"
 #include "server/console/downloads.h"
@@ -83,51 +84,35 @@ static enum tally_err answer_nodes(struct call *call)
     return err;
 }
 
-/* Adds the name of each principal that has one after these events. */
-static enum tally_err add_names(const struct history *history, const struct documents *store,
-                                struct arena *arena, json_t *found)
+static enum tally_err add_naming(void *index, const struct history_event *item)
 {
-    struct name_directory names = {0};
-    struct erasure_index erasures = {0};
+    return naming_add(index, item->index, &item->event);
+}
+
+/* Returns an object that maps principal/<id> to its name, for every principal that has one. */
+static enum tally_err answer_names(struct call *call)
+{
+    const struct documents *store = call->api->documents;
+    struct tally_log_query query = {.subject = "principal"};
+    struct naming_index index = {0};
+    json_t *names = json_object(), *unused;
     char name[NAMES_SIZE_MAX + 1];
     enum tally_err err = TALLY_OK;
     const char *principal;
-    json_t *unused;
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history->count; i++) {
-        const struct history_event *item = &history->events[i];
-
-        err = names_learn(&names, &item->event, item->index, arena);
-        if (err == TALLY_OK) err = erasure_index_add(&erasures, item->index, &item->event);
+    for (size_t i = 0; store != NULL && naming_types[i] != 0 && err == TALLY_OK; i++) {
+        query.type = naming_types[i];
+        err = history_scan_query(cluster_of(call->client), &query, add_naming, &index,
+                                 &call->diag);
     }
-    json_object_foreach(names.newest, principal, unused)
+    json_object_foreach(index.names, principal, unused)
     {
-        if (err == TALLY_OK && names_find(&names, &erasures, store, principal, name) &&
-            json_object_set_new(found, principal, json_string(name)) != 0)
-            err = TALLY_E_NO_MEMORY;
+        if (strcmp(document_view_name(&index, store, principal, name), "present") == 0)
+            (void)json_object_set_new(names, principal, json_string(name));
     }
-    names_free(&names);
-    erasure_index_free(&erasures);
-    return err;
-}
-
-/* Returns an object that maps principal/<id> to its name. */
-static enum tally_err answer_names(struct call *call)
-{
-    static const enum event_type types[] = {EVENT_PRINCIPAL_NAMED, EVENT_KEY_REVOKED,
-                                            EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, 0};
-    struct history history;
-
-    if (call->api->documents == NULL) return call_json(call, json_object());
-    json_t *found = json_object();
-
-    arena_reset(call->arena, 256 * 1024 * 1024);
-    enum tally_err err = history_read_types(cluster_of(call->client), "principal", types,
-                                            call->arena, &history, &call->diag);
-
-    if (err == TALLY_OK) err = add_names(&history, call->api->documents, call->arena, found);
-    if (err == TALLY_OK) return call_json(call, found);
-    json_decref(found);
+    naming_free(&index);
+    if (err == TALLY_OK) return call_json(call, names);
+    json_decref(names);
     return err;
 }
 
