@@ -15,6 +15,7 @@
 #include "client/documents/documents_server.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "wire/http/url.h"
 
 enum { HEX_DIGITS = 2 * TALLY_HASH_BYTES };
 static const char salt_ending[] = ".salt";

@@ -1,17 +1,41 @@
 #include "client/documents/documents_client.h"
 
+#include <jansson.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/base64.h"
+#include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/documents_server.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
+#include "crypto/keys/signer.h"
 #include "crypto/secret.h"
 #include "formats/note/trust_edit.h"
+#include "wire/http/client.h"
+#include "wire/http/token_file.h"
+
+enum { DOCUMENTS_URL_SIZE = 256 };
+
+struct documents_server {
+    struct documents_client *client;
+    char base[DOCUMENTS_URL_SIZE + 1]; /* ends with a slash */
+    struct http_url url;
+    bool from_trust; /* the user did not name the URL */
+    bool has_ledger_id;
+    struct tally_hash ledger_id;
+
+    char authorization[sizeof "Bearer " + HTTP_TOKEN_MAX]; /* or "" */
+    uint64_t renew_ms; /* the clock_boot_ms() at which `authorization` is made again */
+    struct http_client_connection *connection;
+    bool given_up; /* every further request repeats the client's failure */
+};
 
 /* Copies a variable without the quotes and spaces that a file of variables can leave. Returns
  * NULL if it is empty. */
@@ -175,6 +199,87 @@ void documents_client_close(struct documents_client *client)
 
 /* ---- credentials --------------------------------------------------------------------- */
 
+static const char tag[] = "tally/documents/v1"; /* signed with its NUL */
+
+enum {
+    PREFIX_SIZE = sizeof CREDENTIAL_PREFIX - 1,
+    MESSAGE_SIZE = sizeof tag + TALLY_HASH_BYTES + 8 + TALLY_HASH_BYTES,
+    ENCODED_MAX = TALLY_HASH_BYTES + 8 + 1 + PUBKEY_P256_BYTES + SIGN_SIGNATURE_BYTES +
+                  CREDENTIAL_ORIGIN_SIZE,
+};
+_Static_assert(PREFIX_SIZE + BASE64_TEXT_SIZE(ENCODED_MAX) < CREDENTIAL_TEXT_SIZE, "it fits");
+
+/* The origin is hashed, because a signer accepts only short messages. */
+static struct bytes message_of(const struct credential *credential, uint8_t to[MESSAGE_SIZE])
+{
+    struct bytes_writer writer = bytes_writer(to, MESSAGE_SIZE);
+    struct tally_hash origin;
+
+    hash_sha256(credential->origin, strlen(credential->origin), &origin);
+    bytes_put(&writer, tag, sizeof tag);
+    bytes_put(&writer, credential->ledger_id.bytes, TALLY_HASH_BYTES);
+    bytes_put_u64(&writer, credential->until_s);
+    bytes_put(&writer, origin.bytes, TALLY_HASH_BYTES);
+    return bytes_of(to, writer.at);
+}
+
+static bool can_sign(struct bytes key)
+{
+    return pubkey_type(key) == PUBKEY_ED25519 || pubkey_type(key) == PUBKEY_P256;
+}
+
+enum tally_err credential_sign(const struct credential *credential,
+                               const struct tally_signer *signer,
+                               char ret_text[CREDENTIAL_TEXT_SIZE], struct tally_diag *diag)
+{
+    const struct bytes key = pubkey_unwrap(signer->public_key);
+    uint8_t message[MESSAGE_SIZE], signature[SIGN_SIGNATURE_BYTES], encoded[ENCODED_MAX];
+    struct bytes_writer writer = bytes_writer(encoded, sizeof encoded);
+
+    if (!can_sign(key))
+        return fail(diag, TALLY_E_INVALID,
+                    "a passkey cannot sign a credential; set TALLY_TOKEN");
+    const enum tally_err err =
+        signer_sign(signer, message_of(credential, message), signature, diag);
+    if (err != TALLY_OK) return err;
+    bytes_put(&writer, credential->ledger_id.bytes, TALLY_HASH_BYTES);
+    bytes_put_u64(&writer, credential->until_s);
+    bytes_put_u8(&writer, (uint8_t)key.size);
+    bytes_put(&writer, key.data, key.size);
+    bytes_put(&writer, signature, sizeof signature);
+    bytes_put_text(&writer, credential->origin);
+    memcpy(ret_text, CREDENTIAL_PREFIX, PREFIX_SIZE);
+    base64_encode(encoded, writer.at, ret_text + PREFIX_SIZE);
+    ret_text[PREFIX_SIZE + BASE64_TEXT_SIZE(writer.at)] = '\0';
+    return TALLY_OK;
+}
+
+bool credential_verify(const char *text, struct credential *ret_credential)
+{
+    uint8_t message[MESSAGE_SIZE], encoded[ENCODED_MAX];
+
+    *ret_credential = (struct credential){0};
+    if (strncmp(text, CREDENTIAL_PREFIX, PREFIX_SIZE) != 0) return false;
+    text += PREFIX_SIZE;
+    const size_t size = base64_decoded_size(text, strlen(text));
+    if (size > sizeof encoded || !base64_decode(text, strlen(text), encoded)) return false;
+    struct bytes_reader reader = bytes_reader(encoded, size);
+
+    bytes_get_copy(&reader, ret_credential->ledger_id.bytes, TALLY_HASH_BYTES);
+    ret_credential->until_s = bytes_get_u64(&reader);
+    const size_t key_size = bytes_get_u8(&reader);
+    const uint8_t *key = bytes_get(&reader, key_size);
+    const uint8_t *signature = bytes_get(&reader, SIGN_SIGNATURE_BYTES);
+    if (reader.bad || !can_sign(bytes_of(key, key_size))) return false;
+    const size_t rest = size - reader.at;
+    if (rest >= CREDENTIAL_ORIGIN_SIZE || memchr(encoded + reader.at, 0, rest) != NULL)
+        return false;
+    memcpy(ret_credential->origin, encoded + reader.at, rest);
+    ret_credential->key = pubkey_of(bytes_of(key, key_size));
+    return pubkey_verify(bytes_of(key, key_size), message_of(ret_credential, message),
+                         signature) == TALLY_OK;
+}
+
 static enum tally_err find_token(const struct documents_server *server,
                                  char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
 {
@@ -227,7 +332,8 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
     return err;
 }
 
-enum tally_err server_authorise(struct documents_server *server, struct tally_diag *diag)
+/* Sets server->authorization, unless it is current. It stays empty without a token or a key. */
+static enum tally_err server_authorise(struct documents_server *server, struct tally_diag *diag)
 {
     char text[HTTP_TOKEN_MAX + 1] = "";
 
@@ -244,4 +350,297 @@ enum tally_err server_authorise(struct documents_server *server, struct tally_di
     secret_wipe(text, sizeof text);
     /* Callers take these two for statements about a document. */
     return err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
+}
+
+/* ---- one request --------------------------------------------------------------------- */
+
+enum {
+    HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
+    TIMEOUT_MS = 30 * 1000,
+    RETRIES = 6, /* after 0.1, 0.2, ... 3.2 seconds */
+    FIRST_PAUSE_MS = 100,
+    SLOW_BYTES_PER_MS = 64, /* an upload gets time for this rate */
+    PROBES_MAX = 4,
+};
+
+struct request {
+    const char *method, *route;
+    const struct tally_hash *hash;
+    const struct document *document; /* to upload, or NULL */
+};
+
+static enum tally_err send_once(struct documents_server *server, const struct request *request,
+                                uint32_t timeout_ms, struct http_reply *ret_reply,
+                                struct tally_diag *diag)
+{
+    const struct document *document = request->document;
+    const char *ca_file = getenv("TALLY_LOG_CA");
+    char url[sizeof server->base + HEX_SIZE + 32], hex[HEX_SIZE], salt[HEX_SIZE];
+    struct http_field fields[3];
+    struct http_call call = {.method = request->method,
+                             .url = url,
+                             .headers = {.items = fields},
+                             .ca_file = ca_file == NULL || ca_file[0] == '\0' ? NULL : ca_file,
+                             .timeout_ms = timeout_ms,
+                             .body_max = DOCUMENT_SIZE_MAX,
+                             .kept = &server->connection};
+
+    bytes_hex(request->hash->bytes, TALLY_HASH_BYTES, hex);
+    (void)snprintf(url, sizeof url, "%sv1/%s/%s", server->base, request->route, hex);
+    if (server->authorization[0] != '\0')
+        fields[call.headers.count++] =
+            (struct http_field){"Authorization", server->authorization};
+    if (document != NULL) {
+        call.body = bytes_of(document->data, (size_t)document->size);
+        call.timeout_ms += (uint32_t)(document->size / SLOW_BYTES_PER_MS);
+        fields[call.headers.count++] =
+            (struct http_field){"Content-Type", "application/octet-stream"};
+    }
+    if (document != NULL && document->id.salted) {
+        bytes_hex(document->salt, DOCUMENT_SALT_SIZE, salt);
+        fields[call.headers.count++] = (struct http_field){DOCUMENTS_SALT_HEADER, salt};
+    }
+    *ret_reply = (struct http_reply){0};
+    const enum tally_err err = http_call(&call, ret_reply, diag);
+    secret_wipe(salt, sizeof salt);
+    return err;
+}
+
+/* A status alone says nothing about a document, because a proxy or another site may send it. */
+static bool states(const struct http_reply *reply, const char *state)
+{
+    const char *stated = http_reply_header(reply, DOCUMENTS_STATE_HEADER);
+
+    return stated != NULL && strcmp(stated, state) == 0;
+}
+
+/* The quota's 429 has no Retry-After, because it lasts for hours. */
+static bool is_transient(const struct http_reply *reply)
+{
+    if (reply->status == 429) return reply->retry_after_s > 0;
+    return reply->status == 408 ||
+           (reply->status >= 500 && reply->status <= 504 && !states(reply, "damaged"));
+}
+
+/* A replica takes a large body from a key only after a request without one. The number of those
+ * requests varies, so that a balancer's rotation cannot keep them from the upload's replica. */
+static void introduce_key(struct documents_server *server, const struct request *request,
+                          unsigned attempt, uint32_t timeout_ms)
+{
+    const struct request probe = {"HEAD", "documents", request->hash, NULL};
+    enum tally_err err = TALLY_OK;
+
+    if (request->document == NULL || request->document->size <= DOCUMENTS_STRANGER_BODY_MAX ||
+        strstr(server->authorization, CREDENTIAL_PREFIX) == NULL)
+        return;
+    for (unsigned n = 0; err == TALLY_OK && n <= attempt % PROBES_MAX; n++) {
+        struct http_reply reply;
+
+        err = send_once(server, &probe, timeout_ms, &reply, NULL);
+        if (err == TALLY_OK) free(reply.body);
+    }
+}
+
+static enum tally_err fail_request(struct documents_server *server, enum tally_err err,
+                                   bool give_up, const struct tally_diag *why,
+                                   struct tally_diag *diag)
+{
+    if (server->client->failure == TALLY_OK || give_up) {
+        server->client->failure = err;
+        server->client->why = *why;
+        server->given_up = give_up;
+    }
+    return fail(diag, err, "%s", why->text);
+}
+
+/* Sends a request until its reply is final, or the retries are used up. Free reply->body. */
+static enum tally_err exchange(struct documents_server *server, const struct request *request,
+                               struct http_reply *ret_reply, struct tally_diag *diag)
+{
+    const uint32_t timeout_ms =
+        server->client->timeout_ms == 0 ? TIMEOUT_MS : server->client->timeout_ms;
+    struct tally_diag cause = {""}, why;
+
+    *ret_reply = (struct http_reply){0};
+    if (server->given_up) return documents_client_failure(server->client, diag);
+    enum tally_err err = server_authorise(server, &cause);
+    if (err != TALLY_OK) return fail_request(server, err, true, &cause, diag);
+    const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
+
+    for (unsigned attempt = 0;; attempt++) {
+        uint64_t pause_ms = (uint64_t)FIRST_PAUSE_MS << attempt;
+
+        introduce_key(server, request, attempt, timeout_ms / 4);
+        err = send_once(server, request, timeout_ms, ret_reply, &cause);
+        if (err == TALLY_OK && pause_ms < UINT64_C(1000) * ret_reply->retry_after_s)
+            pause_ms = UINT64_C(1000) * ret_reply->retry_after_s;
+        if ((err == TALLY_OK ? !is_transient(ret_reply) : err == TALLY_E_INVALID) ||
+            attempt == RETRIES || clock_monotonic_ms() + pause_ms >= deadline_ms)
+            break;
+        if (err == TALLY_OK) free(ret_reply->body);
+        (void)poll(NULL, 0, (int)pause_ms);
+    }
+    if (err == TALLY_OK) return TALLY_OK;
+    tally_diag_set(&why, "cannot reach the document store: %.150s; %s", cause.text,
+                   strstr(cause.text, "certificate") != NULL
+                       ? "set TALLY_LOG_CA to trust a private authority"
+                       : "check its URL, or try again later");
+    return fail_request(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
+}
+
+/* ---- refusals ------------------------------------------------------------------------ */
+
+/* Copies the `detail` of a problem as inert text, or else `absent`. */
+static void detail_of(const struct http_reply *reply, const char *absent,
+                      struct tally_diag *ret_detail)
+{
+    json_t *problem = json_loadb(reply->body, reply->size, 0, NULL);
+    const char *detail = out_text_or_null(problem, "detail");
+    char *text = ret_detail->text;
+
+    tally_diag_set(ret_detail, "%s", detail == NULL ? absent : detail);
+    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    json_decref(problem);
+}
+
+/* Returns what the client knows better than the server about a refusal, or NULL. */
+static const char *own_advice(const struct documents_server *server, unsigned status)
+{
+    if (status == 401 && server->authorization[0] == '\0')
+        return server->from_trust
+                   ? "give an enrolled key with --key or TALLY_KEY; TALLY_TOKEN is sent only "
+                     "if you also set " DOCUMENTS_VARIABLE " to this URL"
+                   : "give an enrolled key with --key or TALLY_KEY, or set TALLY_TOKEN";
+    if (status == 401 && strstr(server->authorization, CREDENTIAL_PREFIX) == NULL)
+        return "the token of TALLY_TOKEN or TALLY_TOKEN_FILE is unknown or has expired; "
+               "replace it, or unset it to use your key";
+    if (status == 405) return "the server is read-only or too old; ask its operator";
+    if (status == 413)
+        return "the document is larger than the server or its proxy accepts; ask the operator "
+               "to raise the upload size";
+    return status / 100 == 3 ? "redirects are not followed; give the final URL" : NULL;
+}
+
+/* Turns a reply that the caller did not expect into an error, and frees it. */
+static enum tally_err refused(struct documents_server *server, struct http_reply *reply,
+                              struct tally_diag *diag)
+{
+    const unsigned status = reply->status;
+    const char *advice = own_advice(server, status);
+    const bool transient = is_transient(reply);
+    struct tally_diag detail = {""}, why;
+
+    detail_of(reply,
+              transient                        ? "try again later"
+              : status == 401 || status == 403 ? "it refuses your credentials"
+                                               : "check that this is the URL of a Tally server",
+              &detail);
+    free(reply->body);
+    tally_diag_set(&why, "%.80s answered %u: %s", server->base, status,
+                   advice != NULL ? advice : detail.text);
+    return fail_request(server, status == 401 || status == 403 ? TALLY_E_ACCESS : TALLY_E_IO,
+                        status == 401 || (transient && status != 500), &why, diag);
+}
+
+static enum tally_err damaged(const struct documents_server *server,
+                              const struct tally_hash *hash, struct tally_diag *diag)
+{
+    char hex[HEX_SIZE];
+
+    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
+    return fail(diag, TALLY_E_CORRUPT,
+                "document %s is damaged: it does not match its hash; restore it in the "
+                "store %s",
+                hex, server->base);
+}
+
+/* Explains a reply that brings no document, and frees it. */
+static enum tally_err not_served(struct documents_server *server, const struct tally_hash *hash,
+                                 struct http_reply *reply, struct tally_diag *diag)
+{
+    const bool erased = states(reply, "erased"), is_damaged = states(reply, "damaged");
+    char hex[HEX_SIZE];
+
+    if (!erased && !is_damaged && !states(reply, "missing"))
+        return refused(server, reply, diag);
+    free(reply->body);
+    if (is_damaged) return damaged(server, hash, diag);
+    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
+    return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", hex,
+                erased ? "was erased, and is not served by" : "is not in", server->base);
+}
+
+/* ---- operations ---------------------------------------------------------------------- */
+
+enum tally_err server_get(struct documents_server *server, const struct tally_hash *hash,
+                          struct document *ret_document, struct tally_diag *diag)
+{
+    uint8_t salt[DOCUMENT_SALT_SIZE];
+    struct http_reply reply;
+    enum tally_err err =
+        exchange(server, &(struct request){"GET", "documents", hash, NULL}, &reply, diag);
+
+    *ret_document = (struct document){0};
+    if (err != TALLY_OK) return err;
+    if (reply.status != 200 || strcmp(reply.type, "application/octet-stream") != 0)
+        return not_served(server, hash, &reply, diag);
+    const char *hex = http_reply_header(&reply, DOCUMENTS_SALT_HEADER);
+    const bool salted = hex != NULL && bytes_unhex(hex, strlen(hex), salt, sizeof salt);
+
+    err =
+        document_of(bytes_of(reply.body, reply.size), salted ? salt : NULL, ret_document, diag);
+    secret_wipe(salt, sizeof salt);
+    free(reply.body);
+    if (err != TALLY_OK || hash_equal(&ret_document->id.hash, hash)) return err;
+    document_free(ret_document);
+    return damaged(server, hash, diag);
+}
+
+enum tally_err server_probe(struct documents_server *server, const struct tally_hash *hash,
+                            bool *ret_erased, struct tally_diag *diag)
+{
+    struct http_reply reply;
+    const enum tally_err err =
+        exchange(server, &(struct request){"HEAD", "documents", hash, NULL}, &reply, diag);
+
+    *ret_erased = err == TALLY_OK && states(&reply, "erased");
+    if (err != TALLY_OK) return err;
+    if (reply.status != 200 || !states(&reply, "present"))
+        return not_served(server, hash, &reply, diag);
+    free(reply.body);
+    return TALLY_OK;
+}
+
+enum tally_err server_put(struct documents_server *server, const struct document *document,
+                          struct tally_diag *diag)
+{
+    struct http_reply reply;
+    const enum tally_err err =
+        exchange(server, &(struct request){"PUT", "documents", &document->id.hash, document},
+                 &reply, diag);
+
+    if (err != TALLY_OK) return err;
+    if (reply.status != 200 || !states(&reply, "present")) return refused(server, &reply, diag);
+    free(reply.body);
+    return TALLY_OK;
+}
+
+enum tally_err server_purge(struct documents_server *server, const struct tally_hash *hash,
+                            bool *ret_deleted, struct tally_diag *diag)
+{
+    struct tally_diag detail = {""};
+    struct http_reply reply;
+    const enum tally_err err =
+        exchange(server, &(struct request){"POST", "purges", hash, NULL}, &reply, diag);
+
+    *ret_deleted = err == TALLY_OK && reply.status == 200 && states(&reply, "deleted");
+    if (err != TALLY_OK) return err;
+    const bool kept = reply.status == 409 && states(&reply, "present");
+
+    if (!kept && !*ret_deleted && (reply.status != 200 || !states(&reply, "missing")))
+        return refused(server, &reply, diag);
+    detail_of(&reply, "the ledger has not erased it", &detail);
+    free(reply.body);
+    if (kept) tally_diag_set(diag, "%s", detail.text);
+    return kept ? TALLY_E_CONFLICT : TALLY_OK;
 }

@@ -1,6 +1,4 @@
 /* A call consists of rounds. Each asks a node again, so a revocation ends any wait. */
-#include "client/gate/ask.h"
-
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +8,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/gate/fetch.h"
+#include "client/gate/gate_internal.h"
 #include "client/gate/result.h"
 #include "client/read/cluster.h"
 #include "formats/event/level.h"

@@ -1,115 +1,32 @@
-#include "client/gate/gate_files.h"
-
 #include <string.h>
 
 #include "artifact/leftovers.h"
+#include "artifact/weights.h"
 #include "base/fail.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
+#include "client/gate/gate.h"
+#include "client/gate/gate_internal.h"
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
 #include "formats/event/prompts.h"
 #include "formats/receipt/trust_chain.h"
 
-/* ---- prompts --------------------------------------------------------------------------- */
-
-static struct tally_hash hash_at(const uint8_t *bytes)
-{
-    struct tally_hash hash;
-
-    memcpy(hash.bytes, bytes, sizeof hash.bytes);
-    return hash;
-}
-
-/* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
- * if it is. */
-static bool gate_prompts_are_asked(const struct tally_gate_files *files,
-                                   const struct tally_question *question,
-                                   struct tally_hash *ret_weights)
-{
-    struct tally_hash root;
-
-    if (files->manifest == NULL || files->directory == NULL || question->base_root == NULL ||
-        question->check.manifest_root == NULL)
-        return false;
-    const struct tally_hash weights = hash_at(question->base_root);
-
-    prompts_root(&weights, &files->manifest->root, &root);
-    if (memcmp(root.bytes, question->check.manifest_root, sizeof root.bytes) != 0) return false;
-    *ret_weights = weights;
-    return true;
-}
-
-static bool is_unknown(const struct gate_result *result)
-{
-    return result->answer.check.answer == TALLY_E_ABSENT;
-}
-
-/* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
- * proof may have an answer about the version only. */
-static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
-                           const struct tally_question *question,
-                           const struct gate_result *plain, enum tally_err err)
-{
-    const struct tally_manifest *manifest = gate->artifact.manifest;
-
-    if (question->base_root == NULL || question->check.manifest_root == NULL ||
-        hosted_is_asked(question->check.manifest_root, question->weights,
-                        question->weights_count) ||
-        (manifest != NULL && prompts_weights_file(manifest) != NULL))
-        return false;
-    if (plain == NULL)
-        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
-    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
-}
-
-static enum tally_err gate_files_decide(struct gate_source source,
-                                        const struct tally_gate *gate,
-                                        const struct tally_question *question,
-                                        struct gate_result **ret_result,
-                                        struct tally_diag *diag);
-
-enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
-                                   const struct tally_question *question,
-                                   struct gate_result **ret_result, struct tally_diag *diag)
-{
-    struct gate_result *plain = NULL, *prompts = NULL;
-    enum tally_err err = gate_files_decide(source, gate, question, &plain, diag);
-
-    if (may_be_prompts(source, gate, question, plain, err)) {
-        const struct tally_hash weights = hash_at(question->base_root);
-        const struct tally_hash files = hash_at(question->check.manifest_root);
-        struct tally_question bound = *question;
-        struct tally_gate again = *gate;
-        struct tally_diag why = {""};
-        struct tally_hash root;
-
-        prompts_root(&weights, &files, &root);
-        bound.check.manifest_root = root.bytes;
-        /* Do not wait for the nodes a second time. */
-        if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
-        const enum tally_err second = gate_files_decide(source, &again, &bound, &prompts, &why);
-
-        if (second == TALLY_OK && !is_unknown(prompts)) {
-            gate_result_free(plain);
-            *ret_result = prompts;
-            return TALLY_OK;
-        }
-        gate_result_free(prompts);
-        /* Without the second answer, it is not known that the files are unregistered. */
-        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
-            !plain->public.cached) {
-            gate_result_free(plain);
-            tally_diag_set(diag, "%s", why.text);
-            return second;
-        }
-    }
-    if (err == TALLY_OK) *ret_result = plain;
-    return err;
-}
-
 /* ---- folder ---------------------------------------------------------------------------- */
+
+/* The files of the artifact or of its base, during one call. Set `files` and `behaviour`. */
+struct gate_folder {
+    const struct tally_gate_files *files;
+    bool hosted; /* they belong to a hosted model, whose digests do not come from files */
+    bool read;   /* `weights` has every digest, and not only `name` */
+    struct weight_digests weights;
+    struct tally_hash behaviour; /* the key of the files; zeros: it is not known */
+    /* The manifest root of the weights, if the files are prompts for them; otherwise zeros. */
+    struct tally_hash prompts_for;
+    /* The most digests that a registration omitted, and that it listed but the files lack. */
+    size_t omitted, invented;
+};
 
 /* Returns 1 if the contents list this key, and otherwise 0. */
 static size_t count_key(struct tally_contents listed, const struct tally_hash *key)
@@ -217,11 +134,11 @@ static enum tally_err gate_folder_compare(struct gate_folder *folder,
     return err;
 }
 
-const char *gate_folder_unchecked_file(const struct gate_folder *folder)
+const char *gate_unchecked_file(const struct tally_gate_files *files)
 {
-    const struct tally_manifest *manifest = folder->files->manifest;
+    const struct tally_manifest *manifest = files->manifest;
 
-    if (manifest == NULL || folder->files->copied) return NULL;
+    if (manifest == NULL || files->copied) return NULL;
     for (size_t i = 0; i < manifest->ignored_count; i++)
         if (leftover_runs(manifest->ignored[i]) || leftover_loads(manifest->ignored[i]))
             return manifest->ignored[i];
@@ -480,7 +397,7 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
                                    const char *subject)
 {
-    const char *file = gate_folder_unchecked_file(folder);
+    const char *file = gate_unchecked_file(folder->files);
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
@@ -503,6 +420,33 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
 }
 
 /* ---- the call ---- */
+
+static struct tally_hash hash_at(const uint8_t *bytes)
+{
+    struct tally_hash hash;
+
+    memcpy(hash.bytes, bytes, sizeof hash.bytes);
+    return hash;
+}
+
+/* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
+ * if it is. */
+static bool gate_prompts_are_asked(const struct tally_gate_files *files,
+                                   const struct tally_question *question,
+                                   struct tally_hash *ret_weights)
+{
+    struct tally_hash root;
+
+    if (files->manifest == NULL || files->directory == NULL || question->base_root == NULL ||
+        question->check.manifest_root == NULL)
+        return false;
+    const struct tally_hash weights = hash_at(question->base_root);
+
+    prompts_root(&weights, &files->manifest->root, &root);
+    if (memcmp(root.bytes, question->check.manifest_root, sizeof root.bytes) != 0) return false;
+    *ret_weights = weights;
+    return true;
+}
 
 static bool is_behind(const struct tally_gate_files *files, const uint8_t *root)
 {
@@ -560,5 +504,72 @@ static enum tally_err gate_files_decide(struct gate_source source,
         *ret_result = result;
     else
         gate_result_free(result);
+    return err;
+}
+
+/* ---- a version that consists of prompts ------------------------------------------------ */
+
+/* The manifest root of such a version follows from those of its files and of the weights, which
+ * a question gives as its artifact and its base. */
+
+static bool is_unknown(const struct gate_result *result)
+{
+    return result->answer.check.answer == TALLY_E_ABSENT;
+}
+
+/* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
+ * proof may have an answer about the version only. */
+static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
+                           const struct tally_question *question,
+                           const struct gate_result *plain, enum tally_err err)
+{
+    const struct tally_manifest *manifest = gate->artifact.manifest;
+
+    if (question->base_root == NULL || question->check.manifest_root == NULL ||
+        hosted_is_asked(question->check.manifest_root, question->weights,
+                        question->weights_count) ||
+        (manifest != NULL && prompts_weights_file(manifest) != NULL))
+        return false;
+    if (plain == NULL)
+        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
+    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
+}
+
+enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
+                                   const struct tally_question *question,
+                                   struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct gate_result *plain = NULL, *prompts = NULL;
+    enum tally_err err = gate_files_decide(source, gate, question, &plain, diag);
+
+    if (may_be_prompts(source, gate, question, plain, err)) {
+        const struct tally_hash weights = hash_at(question->base_root);
+        const struct tally_hash files = hash_at(question->check.manifest_root);
+        struct tally_question bound = *question;
+        struct tally_gate again = *gate;
+        struct tally_diag why = {""};
+        struct tally_hash root;
+
+        prompts_root(&weights, &files, &root);
+        bound.check.manifest_root = root.bytes;
+        /* Do not wait for the nodes a second time. */
+        if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
+        const enum tally_err second = gate_files_decide(source, &again, &bound, &prompts, &why);
+
+        if (second == TALLY_OK && !is_unknown(prompts)) {
+            gate_result_free(plain);
+            *ret_result = prompts;
+            return TALLY_OK;
+        }
+        gate_result_free(prompts);
+        /* Without the second answer, it is not known that the files are unregistered. */
+        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
+            !plain->public.cached) {
+            gate_result_free(plain);
+            tally_diag_set(diag, "%s", why.text);
+            return second;
+        }
+    }
+    if (err == TALLY_OK) *ret_result = plain;
     return err;
 }

@@ -140,26 +140,10 @@ void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_di
 /* Stores why the queue is stalled, until it makes progress again. Acquires the lock. */
 void recorder_trouble(struct tally_service *service, const struct tally_diag *diag);
 
-/* Add an event to the list of accepted events, or remove it. The caller holds the lock. */
-void queued_event_link(struct tally_service *service, struct queued_event *queued);
-void queued_event_unlink(struct tally_service *service, struct queued_event *queued);
-
-/* Creates a queued event, with a copy of the encoded event if `loose` is set. Returns NULL if
- * an allocation fails. */
-struct queued_event *queued_event_new(const struct event *event, bool loose, tally_done *done,
-                                      void *context);
-void queued_event_free(struct queued_event *queued);
-void outgoing_add(struct outgoing_batch *outgoing,
-                  struct queued_event *queued); /* takes ownership */
-void outgoing_free(
-    struct outgoing_batch *outgoing); /* frees its events too, without their callbacks */
-/* Creates a queued batch from a signed one. `loose` allows its events to be regrouped. The
- * errors are those of batch_check(). */
-TALLY_NODISCARD enum tally_err outgoing_from_batch(const struct tally_service *service,
-                                                   struct bytes bytes, bool loose,
-                                                   tally_done *done, void *context,
-                                                   struct outgoing_batch **ret_outgoing,
-                                                   struct tally_diag *diag);
+/* The batch takes ownership of the event. */
+void outgoing_add(struct outgoing_batch *outgoing, struct queued_event *queued);
+/* Frees the batch's events too, without calling their callbacks. */
+void outgoing_free(struct outgoing_batch *outgoing);
 
 /* Marks an event as one that will not be recorded. */
 void queued_event_fail(struct queued_event *queued, enum tally_err err,

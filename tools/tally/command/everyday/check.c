@@ -11,7 +11,6 @@
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/gate.h"
-#include "client/gate/gate_files.h"
 #include "command/everyday/question.h"
 #include "log/cluster.h"
 #include "status/answer.h"
@@ -307,7 +306,7 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
 {
     const struct tally_gate_files files =
         question_files(artifact, cli_text(cli, copy_option) != NULL);
-    const char *file = gate_folder_unchecked_file(&(struct gate_folder){.files = &files});
+    const char *file = gate_unchecked_file(&files);
 
     if (file == NULL) return TALLY_OK;
     return cli_failf(cli, TALLY_E_WARNING,

@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/documents/documents_server.h"
+#include "client/documents/documents_client.h"
 #include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"

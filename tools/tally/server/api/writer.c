@@ -16,7 +16,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text/out_values.h"
-#include "client/recorder/recorder_post.h"
+#include "client/recorder/recorder.h"
 #include "crypto/hash.h"
 #include "formats/record/batch.h"
 #include "server/api/erased.h"

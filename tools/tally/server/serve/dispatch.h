@@ -50,11 +50,6 @@ struct readiness {
     const char *reason;
 };
 
-/* Returns NULL, or a static sentence that says what is wrong. It takes at most 2 seconds. */
-const char *readiness_of_nodes(struct readiness *readiness);
-/* Likewise for the copy of the log. It does not wait. */
-const char *readiness_of_copy(struct follower *follower);
-
 /* ---- parts ----------------------------------------------------------------------------- */
 
 /* The open parts of a server, which server.c owns and dispatch.c routes requests to.

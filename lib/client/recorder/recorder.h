@@ -1,6 +1,6 @@
-/* recorder_post - Queues events that are already encoded. Thread-safe. */
-#ifndef RECORDER_RECORDER_POST_H
-#define RECORDER_RECORDER_POST_H
+/* recorder - Queues events that are already encoded. Thread-safe. */
+#ifndef RECORDER_RECORDER_H
+#define RECORDER_RECORDER_H
 
 #include <tally/service.h>
 

@@ -1,0 +1,51 @@
+/* gate_internal - The layers of a gate, from the outside in:
+ *
+ *   gate.c        checks the arguments, and chooses the nodes, the cache or one proof
+ *   gate_files.c  compares the files behind a yes with their registration, and may ask again
+ *   ask.c         asks the nodes one question, and verifies their answer
+ *
+ * The client's rules for threads apply. */
+#ifndef GATE_GATE_INTERNAL_H
+#define GATE_GATE_INTERNAL_H
+
+#include "client/gate/result.h"
+#include "client/read/cluster.h"
+
+/* How a caller that remembers earlier answers takes part in a call. */
+struct gate_memory {
+    /* Returns true if the caller knows a newer no than this witnessed yes. The call then waits.
+     * It is NULL for a caller that remembers nothing. */
+    bool (*is_reversed)(void *context, const struct gate_result *yes);
+    void *context;
+    bool saw_no; /* set by the call, even if it fails: a server gave or proved a no */
+};
+
+/* Works like tally_gate_check(), without the cache and the files. The names in `question` are
+ * NULL or not empty. */
+TALLY_NODISCARD enum tally_err gate_ask(struct cluster cluster, const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_memory *memory,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag);
+
+/* Where the answers come from. */
+struct gate_source {
+    /* Answers one question, without looking at the gate's files. */
+    enum tally_err (*decide)(const void *context, const struct tally_gate *gate,
+                             const struct tally_question *question,
+                             struct gate_result **ret_result, struct tally_diag *diag);
+    const void *context;
+    bool has_nodes; /* `decide` also answers for a gate without a trust file */
+};
+
+/* Answers the question with the gate's files. If that gives no yes and the artifact may be
+ * prompts for the base, it also asks about that version, whose question is then in the result.
+ * Errors: those of `decide` and of weights_read(); TALLY_E_INVALID if the files are not those
+ * of the question. */
+TALLY_NODISCARD enum tally_err gate_prompts_decide(struct gate_source source,
+                                                   const struct tally_gate *gate,
+                                                   const struct tally_question *question,
+                                                   struct gate_result **ret_result,
+                                                   struct tally_diag *diag);
+
+#endif
