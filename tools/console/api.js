@@ -1,5 +1,5 @@
-// What the nodes say, by way of the console (tools/tally/server/console/queries.c). It is their word until receipts.js has
-// checked it.
+// What the nodes say, by way of the console (tools/tally/server/console/queries.c). It is unverified until receipts.js
+// has checked it.
 
 // The API explains an error in `detail`. A proxy's error may have no text.
 function complaint(text, status) {

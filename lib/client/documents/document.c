@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -17,7 +18,7 @@
 enum { READ_SIZE = 64 * 1024, SALT_FILE_MAX = 256 };
 static const char tag[] = "tally/commitment/v1"; /* hashed with its NUL */
 
-static void begin(const uint8_t *salt, struct hash_state *state, struct document *document)
+static void begin_hash(const uint8_t *salt, struct hash_state *state, struct document *document)
 {
     *document = (struct document){.id.salted = salt != NULL};
     hash_begin(state);
@@ -32,7 +33,7 @@ enum tally_err document_of(struct bytes content, const uint8_t *salt,
 {
     struct hash_state state;
 
-    begin(salt, &state, ret_document);
+    begin_hash(salt, &state, ret_document);
     if (content.size > DOCUMENT_SIZE_MAX)
         return fail(diag, TALLY_E_TOO_LARGE, "the document has %zu bytes, over the limit of %d",
                     content.size, (int)DOCUMENT_SIZE_MAX);
@@ -54,12 +55,7 @@ static int read_all(int fd, struct hash_state *state, struct document *document)
     for (ssize_t got = READ_SIZE; got == READ_SIZE;) {
         const size_t at = document->size > DOCUMENT_SIZE_MAX ? 0 : (size_t)document->size;
 
-        if (at + READ_SIZE > capacity) {
-            capacity = 2 * at + READ_SIZE;
-            uint8_t *grown = realloc(document->data, capacity);
-            if (grown == NULL) return ENOMEM;
-            document->data = grown;
-        }
+        if (!ARRAY_RESERVE(document->data, capacity, at + READ_SIZE)) return ENOMEM;
         got = file_read_on(fd, document->data + at, READ_SIZE);
         if (got < 0) return errno;
         hash_update(state, document->data + at, (size_t)got);
@@ -79,7 +75,7 @@ enum tally_err document_load(const char *path, const uint8_t *salt,
 {
     struct hash_state state;
 
-    begin(salt, &state, ret_document);
+    begin_hash(salt, &state, ret_document);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     const int error = fd < 0 ? errno : read_all(fd, &state, ret_document);
     if (fd >= 0) close(fd);

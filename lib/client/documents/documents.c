@@ -20,7 +20,7 @@
 enum { HEX_DIGITS = 2 * TALLY_HASH_BYTES };
 static const char salt_ending[] = ".salt";
 
-/* ---- paths --------------------------------------------------------------------------- */
+/* ---- paths ----------------------------------------------------------------------------- */
 
 static const char *area_of(bool salted)
 {
@@ -40,8 +40,7 @@ static const char *path_of(const struct documents *store, const struct document_
 
 const char *documents_configured(const char *folder)
 {
-    if (folder == NULL) folder = getenv(DOCUMENTS_VARIABLE);
-    return folder == NULL || folder[0] == '\0' ? NULL : folder;
+    return text_or_null(folder != NULL ? folder : getenv(DOCUMENTS_VARIABLE));
 }
 
 bool documents_is_url(const char *location)
@@ -103,7 +102,7 @@ static enum tally_err fail_at(const char *path, struct tally_diag *diag)
     return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
 }
 
-/* ---- writing ------------------------------------------------------------------------- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 /* Creates a folder unless it exists. `like` is the store's folder; NULL makes a private one. */
 static enum tally_err make_folder(const char *path, const struct stat *like,
@@ -191,7 +190,7 @@ enum tally_err documents_remove(const struct documents *store, const struct docu
     return disk_remove(path_of(store, id, salt_ending, path), diag);
 }
 
-/* ---- reading ------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 static bool may_exist(const char *path)
 {

@@ -1,3 +1,9 @@
+/* Chooses a document store, and sends the requests to one that is a server.
+ *
+ * The server is not trusted: every download is verified against its hash. A status alone says
+ * nothing about a document, because a proxy may send it, so "missing", "erased" and "damaged"
+ * count only with the header Tally-Document. Any other failure is an error of the store, which
+ * the client remembers, so that a command never reports an unreachable document as missing. */
 #include "client/documents/documents_client.h"
 
 #include <jansson.h>
@@ -49,7 +55,7 @@ static const char *variable(const char *name, char *to, size_t size)
     return to[0] == '\0' ? NULL : to;
 }
 
-/* ---- choosing the store -------------------------------------------------------------- */
+/* ---- choosing the store ---------------------------------------------------------------- */
 
 enum tally_err documents_url_check(const char *url, struct tally_diag *diag)
 {
@@ -140,9 +146,9 @@ static enum tally_err open_server(struct documents_client *client, const char *u
     return TALLY_OK;
 }
 
-static enum tally_err choose(struct documents_client *client, const char *location,
-                             const struct tally_hash *ledger_id, struct documents *ret_store,
-                             struct tally_diag *diag)
+static enum tally_err choose_store(struct documents_client *client, const char *location,
+                                   const struct tally_hash *ledger_id,
+                                   struct documents *ret_store, struct tally_diag *diag)
 {
     struct ledger ledger = {.has_id = ledger_id != NULL};
     char path[DISK_PATH_MAX];
@@ -170,7 +176,7 @@ enum tally_err documents_choose(struct documents_client *client, const char *loc
     location = documents_configured(location);
     if (client == NULL || (location != NULL && !documents_is_url(location)))
         return documents_open(location, ledger_id, ret_store, diag);
-    const enum tally_err err = choose(client, location, ledger_id, ret_store, &why);
+    const enum tally_err err = choose_store(client, location, ledger_id, ret_store, &why);
 
     if (err != TALLY_OK) tally_diag_set(diag, "%s", why.text);
     if (err != TALLY_OK && ret_store->configured && client->failure == TALLY_OK) {
@@ -184,8 +190,7 @@ enum tally_err documents_client_failure(const struct documents_client *client,
                                         struct tally_diag *diag)
 {
     if (client == NULL || client->failure == TALLY_OK) return TALLY_OK;
-    tally_diag_set(diag, "%s", client->why.text);
-    return client->failure;
+    return fail(diag, client->failure, "%s", client->why.text);
 }
 
 void documents_client_close(struct documents_client *client)
@@ -197,7 +202,7 @@ void documents_client_close(struct documents_client *client)
     client->server = NULL;
 }
 
-/* ---- credentials --------------------------------------------------------------------- */
+/* ---- credentials ----------------------------------------------------------------------- */
 
 static const char tag[] = "tally/documents/v1"; /* signed with its NUL */
 
@@ -259,7 +264,7 @@ bool credential_verify(const char *text, struct credential *ret_credential)
     uint8_t message[MESSAGE_SIZE], encoded[ENCODED_MAX];
 
     *ret_credential = (struct credential){0};
-    if (strncmp(text, CREDENTIAL_PREFIX, PREFIX_SIZE) != 0) return false;
+    if (!text_begins(text, CREDENTIAL_PREFIX)) return false;
     text += PREFIX_SIZE;
     const size_t size = base64_decoded_size(text, strlen(text));
     if (size > sizeof encoded || !base64_decode(text, strlen(text), encoded)) return false;
@@ -291,9 +296,10 @@ static enum tally_err find_token(const struct documents_server *server,
                 "TALLY_TOKEN contains characters that no token has; copy it again");
 }
 
-static enum tally_err sign(const struct documents_server *server,
-                           const struct tally_signer *signer,
-                           char ret_text[CREDENTIAL_TEXT_SIZE], struct tally_diag *diag)
+static enum tally_err sign_credential(const struct documents_server *server,
+                                      const struct tally_signer *signer,
+                                      char ret_text[CREDENTIAL_TEXT_SIZE],
+                                      struct tally_diag *diag)
 {
     struct credential credential = {.ledger_id = server->ledger_id,
                                     .until_s = clock_wall_ms() / 1000 + CREDENTIAL_LIFE_S};
@@ -320,14 +326,14 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
 
     if (err != TALLY_OK) return err;
     if (client->signer != NULL && client->signer->sign != NULL)
-        return sign(server, client->signer, ret_text, diag);
+        return sign_credential(server, client->signer, ret_text, diag);
     if (path == NULL) return TALLY_OK;
     /* The path may be the secret itself by mistake, so it is not repeated. */
     if (!disk_exists(path))
         return fail(diag, TALLY_E_INVALID, "the key file of %s does not exist",
                     client->key_file != NULL ? "--key" : "TALLY_KEY");
     err = keyfile_user_load(path, &key, diag);
-    if (err == TALLY_OK) err = sign(server, &key.signer, ret_text, diag);
+    if (err == TALLY_OK) err = sign_credential(server, &key.signer, ret_text, diag);
     keyfile_user_wipe(&key);
     return err;
 }
@@ -352,7 +358,7 @@ static enum tally_err server_authorise(struct documents_server *server, struct t
     return err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
 }
 
-/* ---- one request --------------------------------------------------------------------- */
+/* ---- one request ----------------------------------------------------------------------- */
 
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
@@ -374,13 +380,12 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                                 struct tally_diag *diag)
 {
     const struct document *document = request->document;
-    const char *ca_file = getenv("TALLY_LOG_CA");
     char url[sizeof server->base + HEX_SIZE + 32], hex[HEX_SIZE], salt[HEX_SIZE];
     struct http_field fields[3];
     struct http_call call = {.method = request->method,
                              .url = url,
                              .headers = {.items = fields},
-                             .ca_file = ca_file == NULL || ca_file[0] == '\0' ? NULL : ca_file,
+                             .ca_file = text_or_null(getenv("TALLY_LOG_CA")),
                              .timeout_ms = timeout_ms,
                              .body_max = DOCUMENT_SIZE_MAX,
                              .kept = &server->connection};
@@ -406,7 +411,6 @@ static enum tally_err send_once(struct documents_server *server, const struct re
     return err;
 }
 
-/* A status alone says nothing about a document, because a proxy or another site may send it. */
 static bool states(const struct http_reply *reply, const char *state)
 {
     const char *stated = http_reply_header(reply, DOCUMENTS_STATE_HEADER);
@@ -488,7 +492,7 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     return fail_request(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
 }
 
-/* ---- refusals ------------------------------------------------------------------------ */
+/* ---- refusals -------------------------------------------------------------------------- */
 
 /* Copies the `detail` of a problem as inert text, or else `absent`. */
 static void detail_of(const struct http_reply *reply, const char *absent,
@@ -522,8 +526,8 @@ static const char *own_advice(const struct documents_server *server, unsigned st
 }
 
 /* Turns a reply that the caller did not expect into an error, and frees it. */
-static enum tally_err refused(struct documents_server *server, struct http_reply *reply,
-                              struct tally_diag *diag)
+static enum tally_err fail_on_reply(struct documents_server *server, struct http_reply *reply,
+                                    struct tally_diag *diag)
 {
     const unsigned status = reply->status;
     const char *advice = own_advice(server, status);
@@ -542,8 +546,8 @@ static enum tally_err refused(struct documents_server *server, struct http_reply
                         status == 401 || (transient && status != 500), &why, diag);
 }
 
-static enum tally_err damaged(const struct documents_server *server,
-                              const struct tally_hash *hash, struct tally_diag *diag)
+static enum tally_err fail_damaged(const struct documents_server *server,
+                                   const struct tally_hash *hash, struct tally_diag *diag)
 {
     char hex[HEX_SIZE];
 
@@ -562,15 +566,15 @@ static enum tally_err not_served(struct documents_server *server, const struct t
     char hex[HEX_SIZE];
 
     if (!erased && !is_damaged && !states(reply, "missing"))
-        return refused(server, reply, diag);
+        return fail_on_reply(server, reply, diag);
     free(reply->body);
-    if (is_damaged) return damaged(server, hash, diag);
+    if (is_damaged) return fail_damaged(server, hash, diag);
     bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
     return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", hex,
                 erased ? "was erased, and is not served by" : "is not in", server->base);
 }
 
-/* ---- operations ---------------------------------------------------------------------- */
+/* ---- operations ------------------------------------------------------------------------ */
 
 enum tally_err server_get(struct documents_server *server, const struct tally_hash *hash,
                           struct document *ret_document, struct tally_diag *diag)
@@ -593,7 +597,7 @@ enum tally_err server_get(struct documents_server *server, const struct tally_ha
     free(reply.body);
     if (err != TALLY_OK || hash_equal(&ret_document->id.hash, hash)) return err;
     document_free(ret_document);
-    return damaged(server, hash, diag);
+    return fail_damaged(server, hash, diag);
 }
 
 enum tally_err server_probe(struct documents_server *server, const struct tally_hash *hash,
@@ -620,7 +624,8 @@ enum tally_err server_put(struct documents_server *server, const struct document
                  &reply, diag);
 
     if (err != TALLY_OK) return err;
-    if (reply.status != 200 || !states(&reply, "present")) return refused(server, &reply, diag);
+    if (reply.status != 200 || !states(&reply, "present"))
+        return fail_on_reply(server, &reply, diag);
     free(reply.body);
     return TALLY_OK;
 }
@@ -638,7 +643,7 @@ enum tally_err server_purge(struct documents_server *server, const struct tally_
     const bool kept = reply.status == 409 && states(&reply, "present");
 
     if (!kept && !*ret_deleted && (reply.status != 200 || !states(&reply, "missing")))
-        return refused(server, &reply, diag);
+        return fail_on_reply(server, &reply, diag);
     detail_of(&reply, "the ledger has not erased it", &detail);
     free(reply.body);
     if (kept) tally_diag_set(diag, "%s", detail.text);

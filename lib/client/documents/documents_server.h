@@ -1,5 +1,6 @@
 /* documents_server - The requests behind the functions of documents.h for a store that is a
- * server. documents_client.c implements them, and only this folder includes this header. One thread at a time.
+ * server. documents_client.c implements them, and only this folder includes this header. One
+ * thread at a time.
  *
  * Every function can fail with TALLY_E_IO (the server is unreachable, or failed),
  * TALLY_E_ACCESS, TALLY_E_INVALID (the token or the key is unusable) and the errors of the

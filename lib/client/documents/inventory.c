@@ -12,20 +12,16 @@ static bool is_wanted(const struct inventory *inventory, const struct tally_hash
     return inventory->only_count == 0;
 }
 
-static const char *keep(struct inventory *inventory, const char *text)
-{
-    return arena_strdup(inventory->arena, text);
-}
-
 static bool add_reference(struct inventory *inventory, uint64_t index,
                           const struct event *event, const struct event_document *document)
 {
-    const struct inventory_entry entry = {.id = document->id,
-                                          .index = index,
-                                          .event = event->hash,
-                                          .type = event->type,
-                                          .subject = keep(inventory, event->subject),
-                                          .role = keep(inventory, document->role)};
+    const struct inventory_entry entry = {
+        .id = document->id,
+        .index = index,
+        .event = event->hash,
+        .type = event->type,
+        .subject = arena_strdup(inventory->arena, event->subject),
+        .role = arena_strdup(inventory->arena, document->role)};
     struct inventory_entry *entries =
         arena_grow(inventory->arena, inventory->entries, inventory->count, sizeof entry);
 
@@ -61,7 +57,7 @@ static int by_id(const void *a, const void *b)
 }
 
 /* Merges the sorted entries of each document. An entry that is not erased wins. */
-static void merge(struct inventory *inventory)
+static void merge_entries(struct inventory *inventory)
 {
     uint32_t last = 0;
 
@@ -87,7 +83,7 @@ void inventory_finish(struct inventory *inventory)
             erasure_index_find(&inventory->erasures, &entry->event, &entry->id.hash, NULL);
     }
     qsort(inventory->entries, inventory->count, sizeof *inventory->entries, by_id);
-    merge(inventory);
+    merge_entries(inventory);
 }
 
 const struct inventory_entry *inventory_find(const struct inventory *inventory,

@@ -1,4 +1,12 @@
-/* A call consists of rounds. Each asks a node again, so a revocation ends any wait. */
+/* Asks the nodes whether an artifact may run, and verifies the answer.
+ *
+ * Invariant: a yes is verified only if a recent status proof of it satisfies the whole trust
+ * file. Whether an unverified yes is acceptable depends on the gate and the trust file alone,
+ * and never on what a node says. A no needs no proof.
+ *
+ * A call consists of rounds. Each asks a node again, so a revocation ends any wait. An answer
+ * that is acceptable but unverified becomes the fallback, which the call returns only if no
+ * later round does better. After a node's no, later rounds only look for its proof. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,12 +25,10 @@
 #include "formats/receipt/trust_chain.h"
 #include "governance/eligibility/mismatch.h"
 
-/* ---- contradiction --------------------------------------------------------------------- */
+/* ---- a yes that contradicts the trust file --------------------------------------------- */
 
-/* Separates a yes that contradicts the trust file, which no gate accepts, from
- * one that only cannot be verified. The client's rules for threads apply. */
-
-/* A node's yes, and what came of its proof. */
+/* A node's yes, and what came of its proof. No gate accepts one that contradicts the trust
+ * file, but some accept one that only cannot be verified. */
 struct claimed_yes {
     const struct tally_question *question;
     bool sent_proof;
@@ -33,8 +39,8 @@ struct claimed_yes {
 /* Returns true if the file has saved a newer checkpoint than that of a proof.
  *
  * A recovery may have dropped the checkpoint that the file has saved. */
-static bool contradiction_predates(const struct trust_chain *chain,
-                                   const struct tally_receipt *receipt)
+static bool predates_trust_file(const struct trust_chain *chain,
+                                const struct tally_receipt *receipt)
 {
     const struct trust *trust = trust_chain_now(chain);
 
@@ -44,8 +50,8 @@ static bool contradiction_predates(const struct trust_chain *chain,
 
 /* Checks that a node which sent no proof belongs to the file's ledger. Errors:
  * TALLY_E_WRONG_LEDGER, TALLY_E_SIGNATURE, TALLY_E_MALFORMED, and those of the client. */
-static enum tally_err contradiction_of_node(struct cluster cluster, const struct trust *trust,
-                                            struct tally_diag *diag)
+static enum tally_err check_node_ledger(struct cluster cluster, const struct trust *trust,
+                                        struct tally_diag *diag)
 {
     const struct tally_status_result *status = NULL;
     struct trust_checkpoint found;
@@ -67,16 +73,15 @@ static enum tally_err contradiction_of_node(struct cluster cluster, const struct
 
 /* Returns an error if the yes contradicts the file. That is either its defect, and `diag` is
  * unchanged, or TALLY_E_STALE or TALLY_E_PROOF. */
-static enum tally_err contradiction_of_yes(const struct trust_chain *chain,
-                                           const struct claimed_yes *yes,
-                                           struct tally_diag *diag)
+static enum tally_err find_contradiction(const struct trust_chain *chain,
+                                         const struct claimed_yes *yes, struct tally_diag *diag)
 {
     const struct trust *trust = trust_chain_now(chain);
 
     if (trust->expires_s != 0 && clock_wall_ms() / 1000 >= trust->expires_s)
         return fail(diag, TALLY_E_STALE,
                     "the trust file has expired; ask the ledger's operator for a new copy");
-    if (yes->status != NULL && contradiction_predates(chain, yes->status->receipt))
+    if (yes->status != NULL && predates_trust_file(chain, yes->status->receipt))
         return fail(diag, TALLY_E_STALE,
                     "the status proof is older than the checkpoint in the "
                     "trust file; the node is withholding newer records");
@@ -101,12 +106,10 @@ static enum tally_err contradiction_of_yes(const struct trust_chain *chain,
     }
 }
 
-/* ---- witnessed ------------------------------------------------------------------------- */
+/* ---- proofs with outside witnesses ----------------------------------------------------- */
 
-/* Obtains a status proof that outside witnesses cosigned.
- *
- * A node knows the newest records, but has no outside cosignatures. The tile server has them,
- * but lags. A yes therefore needs both, and either one can say no. Thread-safe. */
+/* A node knows the newest records, but has no outside cosignatures. The tile server has them,
+ * but lags. A yes therefore needs both, and either one can say no. */
 
 struct witnessed_query {
     struct bytes file;         /* the trust file */
@@ -135,8 +138,8 @@ static enum tally_err witnessed_not_yet(const struct trust *trust, const char *w
                 why, names);
 }
 
-static enum tally_err verify(const struct witnessed_query *query, struct bytes proof,
-                             struct gate_result **ret_result, struct tally_diag *diag)
+static enum tally_err verify_witnessed(const struct witnessed_query *query, struct bytes proof,
+                                       struct gate_result **ret_result, struct tally_diag *diag)
 {
     struct gate_result *result = NULL;
     struct tally_diag why = {""};
@@ -190,12 +193,12 @@ static enum tally_err witnessed_fetch(const struct witnessed_query *query,
     if (err == TALLY_E_BUSY)
         return witnessed_not_yet(query->trust, "the tile server is not ready to prove it",
                                  diag);
-    if (err == TALLY_OK) err = verify(query, bytes_of(proof, size), ret_result, diag);
+    if (err == TALLY_OK) err = verify_witnessed(query, bytes_of(proof, size), ret_result, diag);
     free(proof);
     return err;
 }
 
-/* ---- ask ------------------------------------------------------------------------------- */
+/* ---- the state of a call --------------------------------------------------------------- */
 
 enum {
     PAUSE_MS_FIRST = 10, /* between rounds; it doubles each time */
@@ -236,7 +239,7 @@ struct round {
     struct tally_diag why;
 };
 
-/* ---- the node ---- */
+/* ---- the node -------------------------------------------------------------------------- */
 
 static uint32_t left_ms(const struct asking *asking, uint32_t limit_ms)
 {
@@ -310,7 +313,7 @@ static enum tally_err get_reply(const struct asking *asking, struct round *round
     return err;
 }
 
-/* ---- one round ---- */
+/* ---- one round ------------------------------------------------------------------------- */
 
 static struct bytes proof_of(const struct gate_reply *reply)
 {
@@ -440,7 +443,7 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
         return witnessed_not_yet(asking->trust, "the newest cosigned checkpoint says no",
                                  &round->why);
     }
-    if (contradiction_predates(asking->chain, witnessed->status->receipt))
+    if (predates_trust_file(asking->chain, witnessed->status->receipt))
         return witnessed_not_yet(
             asking->trust, "the newest cosigned checkpoint is older than the trust file's",
             &round->why);
@@ -475,7 +478,7 @@ static enum tally_err take_unverified_yes(struct asking *asking, struct round *r
     cluster_set_terms(asking->cluster,
                       (struct client_terms){left_ms(asking, UINT32_MAX), false});
     if (!round->sent_proof)
-        err = contradiction_of_node(asking->cluster, asking->trust, &round->why);
+        err = check_node_ledger(asking->cluster, asking->trust, &round->why);
     if (err == TALLY_OK)
         err = gate_result_of_reply(asking->asked, &round->reply, defect, round->why.text, &yes);
     if (err == TALLY_OK && asking->keeps_proof) err = gate_result_keep_proof(yes, proof);
@@ -507,7 +510,7 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
     const struct claimed_yes yes = {asking->asked, round->sent_proof,
                                     round->result != NULL ? round->result->status : NULL,
                                     round->defect};
-    enum tally_err err = contradiction_of_yes(asking->chain, &yes, &round->why);
+    enum tally_err err = find_contradiction(asking->chain, &yes, &round->why);
 
     if (err == TALLY_E_SIGNATURE) round->rounds_max = ROUNDS_LINKS;
     if (err == TALLY_E_STALE) round->rounds_max = ROUNDS_STALE;
@@ -546,7 +549,7 @@ static enum tally_err run_round(struct asking *asking, struct round *round)
     return has_no(asking) ? TALLY_E_STALE : take_yes(asking, round);
 }
 
-/* ---- the call ---- */
+/* ---- the call -------------------------------------------------------------------------- */
 
 /* A timeout does not replace the error of an earlier round: the deadline may have caused it,
  * and it would let a caller answer from its cache. */

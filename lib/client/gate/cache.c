@@ -33,7 +33,7 @@ struct slot {
     char yes[DISK_PATH_MAX], no[DISK_PATH_MAX];
 };
 
-/* ---- verification ---- */
+/* ---- verification ---------------------------------------------------------------------- */
 
 static struct bytes trust_of(const struct slot *slot)
 {
@@ -94,7 +94,7 @@ static enum order order_of(const struct slot *slot, const char *path,
     return order;
 }
 
-/* ---- the files ---- */
+/* ---- the files ------------------------------------------------------------------------- */
 
 static void hash_names(const char *first, const char *second, char to[HEX_SIZE])
 {
@@ -168,7 +168,8 @@ static void slot_name(const struct cache *cache, const char *environment, struct
                    slot->directory);
 }
 
-static enum tally_err failed(const struct slot *slot, const char *verb, struct tally_diag *diag)
+static enum tally_err fail_on_cache(const struct slot *slot, const char *verb,
+                                    struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_IO, "cannot %s the cache '%.80s': %s%s", verb, slot->gate->cache,
                 strerror(errno), file_remedy(errno));
@@ -178,12 +179,13 @@ static enum tally_err slot_lock(struct slot *slot, bool to_write, struct tally_d
 {
     if (to_write && ((mkdir(slot->gate->cache, 0755) != 0 && errno != EEXIST) ||
                      (mkdir(slot->directory, 0755) != 0 && errno != EEXIST)))
-        return failed(slot, "write to", diag);
+        return fail_on_cache(slot, "write to", diag);
     slot->locked = opendir(slot->directory);
     if (slot->locked == NULL)
-        return !to_write && errno == ENOENT ? TALLY_E_NOT_FOUND : failed(slot, "open", diag);
+        return !to_write && errno == ENOENT ? TALLY_E_NOT_FOUND
+                                            : fail_on_cache(slot, "open", diag);
     while (flock(dirfd(slot->locked), to_write ? LOCK_EX : LOCK_SH) != 0)
-        if (errno != EINTR) return failed(slot, "lock", diag);
+        if (errno != EINTR) return fail_on_cache(slot, "lock", diag);
     return TALLY_OK;
 }
 
@@ -205,9 +207,10 @@ static enum tally_err remove_each_yes(const struct slot *slot, struct tally_diag
         if (entry == NULL) break;
         if (text_begins(entry->d_name, "yes-") &&
             unlinkat(dirfd(slot->locked), entry->d_name, 0) != 0)
-            return failed(slot, "write to", diag);
+            return fail_on_cache(slot, "write to", diag);
     }
-    return errno != 0 ? failed(slot, "read", diag) : file_sync_directory(slot->newest, diag);
+    return errno != 0 ? fail_on_cache(slot, "read", diag)
+                      : file_sync_directory(slot->newest, diag);
 }
 
 /* Leaves no proof that could answer. This works on a full disk, because it writes no data. */
@@ -215,11 +218,11 @@ static enum tally_err invalidate(const struct slot *slot, struct tally_diag *dia
 {
     if (rename(slot->newest, slot->superseded) != 0 && errno != ENOENT &&
         unlink(slot->newest) != 0)
-        return failed(slot, "write to", diag);
+        return fail_on_cache(slot, "write to", diag);
     return remove_each_yes(slot, diag);
 }
 
-/* ---- a node answered ---- */
+/* ---- a node answered ------------------------------------------------------------------- */
 
 static enum tally_err yes_may_remain(const struct tally_diag *why, struct tally_diag *diag)
 {
@@ -269,8 +272,8 @@ static bool reverses(const struct slot *slot, const char *path, const struct gat
            check_not_reversed(slot, path, yes, NULL) != TALLY_OK;
 }
 
-static enum tally_err store(struct slot *slot, struct gate_result *live,
-                            struct tally_diag *diag)
+static enum tally_err store_in_slot(struct slot *slot, struct gate_result *live,
+                                    struct tally_diag *diag)
 {
     const struct bytes proof = bytes_of(live->public.proof.data, live->public.proof.size);
     const bool yes = gate_is_yes(live);
@@ -312,7 +315,7 @@ enum tally_err cache_store(const struct cache *cache, struct gate_result *result
         return result->defect;
     }
     slot_name(cache, environment, &slot);
-    const enum tally_err err = store(&slot, result, diag);
+    const enum tally_err err = store_in_slot(&slot, result, diag);
 
     if (err == TALLY_OK && cache->question->check.endpoint != NULL &&
         result->warning.text[0] == '\0')
@@ -334,7 +337,7 @@ bool cache_is_reversed(void *cache, const struct gate_result *yes)
     return reversed;
 }
 
-/* ---- no node answered ---- */
+/* ---- no node answered ------------------------------------------------------------------ */
 
 /* A superseded proof may have missed a no, so it is used only if its own answer is a no. */
 static enum tally_err load_superseded_no(const struct slot *slot,
@@ -352,15 +355,15 @@ static enum tally_err load_superseded_no(const struct slot *slot,
     return TALLY_E_NOT_FOUND;
 }
 
-static enum tally_err load(struct slot *slot, struct gate_result **ret_result,
-                           struct tally_diag *diag)
+static enum tally_err load_from_slot(struct slot *slot, struct gate_result **ret_result,
+                                     struct tally_diag *diag)
 {
     const uint64_t max_age_ms = slot->gate->max_age_ms;
     enum tally_err err = slot_lock(slot, false, diag);
 
     if (err != TALLY_OK) return err;
     /* A cache that cannot be written may have missed a no. */
-    if (eaccess(slot->directory, W_OK) != 0) return failed(slot, "write to", diag);
+    if (eaccess(slot->directory, W_OK) != 0) return fail_on_cache(slot, "write to", diag);
     err = verify_file(slot, slot->newest, max_age_ms, ret_result, diag);
     if (err == TALLY_E_NOT_FOUND) return load_superseded_no(slot, ret_result);
     if (err == TALLY_E_MISMATCH || (err == TALLY_E_LEVEL && slot->question->weights_count > 0))
@@ -379,7 +382,7 @@ enum tally_err cache_load(const struct cache *cache, const char *outage,
         struct slot slot;
 
         slot_name(cache, environment, &slot);
-        err = load(&slot, ret_result, &why);
+        err = load_from_slot(&slot, ret_result, &why);
         slot_unlock(&slot);
     }
     if (err == TALLY_OK) {

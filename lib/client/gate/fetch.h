@@ -13,8 +13,8 @@
 enum { STATUS_WEIGHTS_MAX = 160 };
 
 /* Fetches the unverified status proof for a question that has a root, and either an environment
- * or an endpoint. `url` is
- * that of the trust file's `log` line, or "". The caller must free() *ret_proof. Errors:
+ * or an endpoint. `url` is that of the trust file's `log` line, or "". The caller must free()
+ * *ret_proof. Errors:
  *   TALLY_E_NOT_FOUND  the server has no such proof under its present checkpoint
  *   TALLY_E_BUSY       the server is running, but is not ready
  *   TALLY_E_TIMEOUT    the server gave no usable reply

@@ -1,3 +1,9 @@
+/* The public entries of a gate: tally/gate.h, tally/hosted.h and the older tally/status.h.
+ *
+ * Every check goes through gate_prompts_decide(), and differs only in the source of its
+ * answers: the nodes, the nodes with a cache, or one proof. The cache answers only after a
+ * timeout, or if the caller asks for that. A call that has seen a no and then fails removes
+ * every cached yes for that artifact and environment first. */
 #include "client/gate/gate.h"
 
 #include <string.h>
@@ -16,9 +22,7 @@
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
 
-/* ---- hosted ---------------------------------------------------------------------------- */
-
-/* Implements tally/hosted.h. */
+/* ---- hosted models --------------------------------------------------------------------- */
 
 _Static_assert(sizeof((struct tally_hosted){0}.identifier) == HOSTED_SIZE_MAX + 1 &&
                    sizeof((struct tally_hosted){0}.digests) ==
@@ -62,13 +66,29 @@ void tally_hosted_ask(const struct tally_hosted *hosted, struct tally_question *
     question->weights_count = HOSTED_ASKS_COUNT;
 }
 
-/* ---- offline --------------------------------------------------------------------------- */
+/* ---- folders --------------------------------------------------------------------------- */
 
-/* tally_gate_verify(), the gate whose only source is one status proof. */
+/* Reads a folder once, for everything that a plain check needs. */
+enum tally_err tally_gate_read(const char *directory, tally_manifest_progress *progress,
+                               void *context, struct tally_manifest *ret_manifest,
+                               struct tally_hash *ret_behaviour, struct tally_diag *diag)
+{
+    struct weight_digests weights;
+    const enum tally_err err =
+        weights_read_folder(directory, progress, context, ret_manifest, &weights, diag);
 
-static enum tally_err offline_decide(const void *context, const struct tally_gate *gate,
-                                     const struct tally_question *question,
-                                     struct gate_result **ret_result, struct tally_diag *diag)
+    if (err == TALLY_OK)
+        behaviour_key(&weights.behaviour, weights.digests, weights.primary_count,
+                      ret_behaviour);
+    return err;
+}
+
+/* ---- a gate whose only source is one proof --------------------------------------------- */
+
+static enum tally_err decide_from_proof(const void *context, const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag)
 {
     const struct bytes *proof = context;
     struct tally_status *status = NULL;
@@ -93,9 +113,9 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
     if (gate->trust == NULL)
         return fail(diag, TALLY_E_INVALID,
                     "a status proof can be verified only with a trust file");
-    const enum tally_err err =
-        gate_prompts_decide((struct gate_source){.decide = offline_decide, .context = &bytes},
-                            gate, question, &result, diag);
+    const enum tally_err err = gate_prompts_decide(
+        (struct gate_source){.decide = decide_from_proof, .context = &bytes}, gate, question,
+        &result, diag);
 
     if (err != TALLY_OK) return err;
     gate_result_refuse_mismatch(result);
@@ -103,25 +123,7 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
     return TALLY_OK;
 }
 
-/* ---- read ------------------------------------------------------------------------------ */
-
-/* tally_gate_read(), which reads a folder once for everything that a plain check needs. */
-
-enum tally_err tally_gate_read(const char *directory, tally_manifest_progress *progress,
-                               void *context, struct tally_manifest *ret_manifest,
-                               struct tally_hash *ret_behaviour, struct tally_diag *diag)
-{
-    struct weight_digests weights;
-    const enum tally_err err =
-        weights_read_folder(directory, progress, context, ret_manifest, &weights, diag);
-
-    if (err == TALLY_OK)
-        behaviour_key(&weights.behaviour, weights.digests, weights.primary_count,
-                      ret_behaviour);
-    return err;
-}
-
-/* ---- gate ------------------------------------------------------------------------------ */
+/* ---- a gate that asks the nodes -------------------------------------------------------- */
 
 static enum tally_err check_arguments(const struct tally_gate *gate,
                                       const struct tally_question *question,
@@ -178,9 +180,10 @@ static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_
 }
 
 /* Answers one question, from the nodes or from the cache. */
-static enum tally_err decide(const void *context, const struct tally_gate *gate,
-                             const struct tally_question *question,
-                             struct gate_result **ret_result, struct tally_diag *diag)
+static enum tally_err decide_from_nodes(const void *context, const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag)
 {
     const struct cluster cluster = *(const struct cluster *)context;
     struct gate_memory none = {0};
@@ -193,7 +196,7 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
                             const struct tally_question *question,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    const struct gate_source source = {decide, &cluster, .has_nodes = true};
+    const struct gate_source source = {decide_from_nodes, &cluster, .has_nodes = true};
     struct tally_question asked = *question;
     struct gate_result *result = NULL;
 
@@ -226,17 +229,33 @@ enum tally_err tally_gate_check(struct tally_client *client, const struct tally_
                       ret_result, diag);
 }
 
+/* Copies an answer, which the caller then frees like that of a node. */
+static enum tally_err copy_answer(const struct tally_answer *answer,
+                                  const struct tally_answer **ret_copy, struct tally_diag *diag)
+{
+    const struct rpc_response response = {.kind = RPC_CHECK, .answer = *answer};
+    struct buffer *encoded = NULL;
+    struct result *copy = NULL;
+    enum tally_err err = rpc_response_encode(&response, &encoded, diag);
+
+    if (err == TALLY_OK) err = client_result_new(buffer_bytes(encoded), &copy, diag);
+    if (err == TALLY_OK) *ret_copy = &copy->response.answer;
+    buffer_release(encoded);
+    return err;
+}
+
 enum tally_err gate_take_no(const struct tally_gate *gate,
                             const struct tally_question *question,
                             const struct tally_answer *no,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
     const struct cache cache = {gate, question};
-    struct gate_reply reply = {no, tally_client_result_free};
+    struct gate_reply reply = {NULL, tally_client_result_free};
     struct gate_result *result = NULL;
-    enum tally_err err =
-        gate->cache != NULL ? cache_forget(&cache, no->check.environment, diag) : TALLY_OK;
+    enum tally_err err = copy_answer(no, &reply.answer, diag);
 
+    if (err == TALLY_OK && gate->cache != NULL)
+        err = cache_forget(&cache, no->check.environment, diag);
     if (err == TALLY_OK)
         err = gate_result_of_reply(question, &reply, TALLY_E_PROOF,
                                    "a node reported this no without waiting for a proof",
@@ -259,19 +278,13 @@ enum tally_err tally_client_answer_witnessed(struct tally_client *client, const 
     const struct tally_gate gate = {.trust = trust != NULL ? trust : "",
                                     .trust_size = trust_size};
     struct tally_gate_result *found = NULL;
-    struct buffer *encoded = NULL;
-    struct result *result = NULL;
     enum tally_err err = tally_gate_check(client, &gate, question, &found, diag);
 
     if (err != TALLY_OK) return err;
-    /* The caller frees the answer like that of a node. */
-    struct rpc_response response = {.kind = RPC_CHECK, .answer = *found->answer};
+    struct tally_answer answer = *found->answer;
 
-    if (question->check.proof) response.answer.check.proof = found->proof;
-    err = rpc_response_encode(&response, &encoded, diag);
-    if (err == TALLY_OK) err = client_result_new(buffer_bytes(encoded), &result, diag);
-    if (err == TALLY_OK) *ret_answer = &result->response.answer;
-    buffer_release(encoded);
+    if (question->check.proof) answer.check.proof = found->proof;
+    err = copy_answer(&answer, ret_answer, diag);
     tally_gate_result_free(found);
     return err;
 }

@@ -1,5 +1,5 @@
 /* gate - tally_gate_check() for a cluster whose functions a test may have replaced, and what a
- * watch needs of the gate. The client's rules for threads apply. */
+ * watch and `tally check` need of the gate. The client's rules for threads apply. */
 #ifndef GATE_GATE_H
 #define GATE_GATE_H
 
@@ -20,8 +20,8 @@ TALLY_NODISCARD enum tally_err gate_confirm(struct cluster cluster,
                                             struct tally_diag *diag);
 
 /* Turns a no from tally_client_answer() into an unverified result, and removes every cached yes
- * for its artifact and environment. It takes over `no`, even if it fails. Errors: TALLY_E_IO (a
- * yes may remain cached), TALLY_E_NO_MEMORY. */
+ * for its artifact and environment. The caller keeps `no`. Errors: TALLY_E_IO (a yes may remain
+ * cached), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err gate_take_no(const struct tally_gate *gate,
                                             const struct tally_question *question,
                                             const struct tally_answer *no,

@@ -1,3 +1,12 @@
+/* The part of a gate that looks at the files behind a yes.
+ *
+ * Invariant: a gate that has the files never says yes to barred weights only because their
+ * registration lists no digests; and a strict one not because it lists the wrong ones. If the
+ * digests cannot be proven, the yes is unverified or an error. No such gate says yes to a
+ * version whose behaviour key is not that of the files.
+ *
+ * The gate therefore repeats its question with each digest that a registration lacks, until a
+ * yes covers them all. It reads the files only after a first yes. */
 #include <string.h>
 
 #include "artifact/leftovers.h"
@@ -13,7 +22,7 @@
 #include "formats/event/prompts.h"
 #include "formats/receipt/trust_chain.h"
 
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- comparing a folder with its registration ------------------------------------------ */
 
 /* The files of the artifact or of its base, during one call. Set `files` and `behaviour`. */
 struct gate_folder {
@@ -90,8 +99,7 @@ static enum tally_err read_files(struct gate_folder *folder, struct weight_diges
 
 /* Reads the files to set `behaviour`, unless it is known or there are no files. Errors: those
  * of weights_read(). */
-static enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
-                                                 struct tally_diag *diag)
+static enum tally_err find_behaviour(struct gate_folder *folder, struct tally_diag *diag)
 {
     struct weight_digests weights;
 
@@ -103,9 +111,8 @@ static enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
 /* Compares the folder with the contents in a yes, and sets *ret_unlisted if `weights` has a
  * digest that they lack. It reads the files once at most, and only if `strict` is set or the
  * registration has no digests. Errors: those of weights_read(). */
-static enum tally_err gate_folder_compare(struct gate_folder *folder,
-                                          struct tally_contents listed, bool strict,
-                                          bool *ret_unlisted, struct tally_diag *diag)
+static enum tally_err compare_folder(struct gate_folder *folder, struct tally_contents listed,
+                                     bool strict, bool *ret_unlisted, struct tally_diag *diag)
 {
     const struct tally_manifest *manifest = folder->files->manifest;
     struct weight_digests *weights = &folder->weights;
@@ -145,7 +152,7 @@ const char *gate_unchecked_file(const struct tally_gate_files *files)
     return NULL;
 }
 
-/* ---- gate files ------------------------------------------------------------------------ */
+/* ---- the state of a call --------------------------------------------------------------- */
 
 enum { ARTIFACT, BASE, FOLDERS };
 
@@ -159,7 +166,7 @@ struct checking {
     struct gate_result *result; /* the last answer, or NULL */
 };
 
-/* ---- the digests in the question ---- */
+/* ---- the digests in the question ------------------------------------------------------- */
 
 /* Returns the position of the zeros that precede the digests of the base, or their count. */
 static size_t artifact_end(const struct tally_question *question)
@@ -170,7 +177,7 @@ static size_t artifact_end(const struct tally_question *question)
     return end;
 }
 
-static bool insert(struct checking *checking, size_t at, const struct tally_hash *digest)
+static bool insert_digest(struct checking *checking, size_t at, const struct tally_hash *digest)
 {
     size_t *count = &checking->question.weights_count;
 
@@ -189,12 +196,13 @@ static bool add_digest(struct checking *checking, int folder, const struct tally
     const size_t middle = artifact_end(&checking->question);
 
     if (hash_is_zero(digest)) return true;
-    if (folder == BASE && middle == *count && !insert(checking, middle, &zeros)) return false;
+    if (folder == BASE && middle == *count && !insert_digest(checking, middle, &zeros))
+        return false;
     const size_t end = folder == BASE ? *count : middle;
 
     for (size_t i = folder == BASE ? middle : 0; i < end; i++)
         if (hash_equal(&checking->weights[i], digest)) return true;
-    return insert(checking, end, digest);
+    return insert_digest(checking, end, digest);
 }
 
 /* All digests of the folder are added, because another version may give the next yes. */
@@ -203,8 +211,8 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
 {
     const struct weight_digests *weights = &checking->folders[folder].weights;
     bool unlisted = false;
-    const enum tally_err err = gate_folder_compare(&checking->folders[folder], listed,
-                                                   checking->question.strict, &unlisted, diag);
+    const enum tally_err err = compare_folder(&checking->folders[folder], listed,
+                                              checking->question.strict, &unlisted, diag);
 
     if (err != TALLY_OK || !unlisted) return err;
     bool fits = add_digest(checking, folder, &weights->name);
@@ -217,7 +225,7 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
                 TALLY_QUESTION_WEIGHTS_MAX);
 }
 
-/* ---- asking ---- */
+/* ---- asking ---------------------------------------------------------------------------- */
 
 static enum tally_err decide(struct checking *checking, const struct tally_gate *gate,
                              const struct tally_question *question, struct tally_diag *diag)
@@ -286,7 +294,7 @@ static enum tally_err ask_with_fewer(struct checking *checking, enum tally_err d
     return gate_question_copy(&fewer, result->arena, &result->question);
 }
 
-static enum tally_err ask(struct checking *checking, struct tally_diag *diag)
+static enum tally_err ask_with_digests(struct checking *checking, struct tally_diag *diag)
 {
     struct tally_diag why = {""};
     const enum tally_err err = decide(checking, &checking->gate, &checking->question, &why);
@@ -312,7 +320,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
     for (;;) {
         const size_t asked = checking->question.weights_count;
         const int read = folders_read(checking);
-        enum tally_err err = ask(checking, diag);
+        enum tally_err err = ask_with_digests(checking, diag);
 
         if (err != TALLY_OK || !gate_is_yes(checking->result)) return err;
         const struct tally_answer *yes = &checking->result->answer;
@@ -320,7 +328,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
         err = add_unlisted(checking, ARTIFACT, yes->contents, diag);
         if (err == TALLY_OK) err = add_unlisted(checking, BASE, yes->base_contents, diag);
         if (err == TALLY_OK && !hash_is_zero(&yes->behaviour))
-            err = gate_folder_find_behaviour(&checking->folders[ARTIFACT], diag);
+            err = find_behaviour(&checking->folders[ARTIFACT], diag);
         const bool added = checking->question.weights_count != asked;
 
         if (err != TALLY_OK || (!added && folders_read(checking) == read)) return err;
@@ -331,7 +339,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
     }
 }
 
-/* ---- the behaviour key ---- */
+/* ---- the behaviour key ----------------------------------------------------------------- */
 
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
@@ -371,7 +379,7 @@ static void judge_hosted(struct gate_result *result, const struct tally_hash *di
     gate_result_doubt(result, TALLY_E_NOT_APPROVED, "the node's yes was for another artifact");
 }
 
-/* ---- a strict check ---- */
+/* ---- a strict check -------------------------------------------------------------------- */
 
 static enum tally_err add_warning(struct gate_result *result, const char *type,
                                   const char *text)
@@ -419,7 +427,7 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
     return add_warning(result, "unchecked_file", text.text);
 }
 
-/* ---- the call ---- */
+/* ---- the call -------------------------------------------------------------------------- */
 
 static struct tally_hash hash_at(const uint8_t *bytes)
 {
@@ -431,9 +439,9 @@ static struct tally_hash hash_at(const uint8_t *bytes)
 
 /* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
  * if it is. */
-static bool gate_prompts_are_asked(const struct tally_gate_files *files,
-                                   const struct tally_question *question,
-                                   struct tally_hash *ret_weights)
+static bool are_prompts_asked(const struct tally_gate_files *files,
+                              const struct tally_question *question,
+                              struct tally_hash *ret_weights)
 {
     struct tally_hash root;
 
@@ -458,7 +466,7 @@ static bool is_behind(const struct tally_gate_files *files, const uint8_t *root)
 /* Answers the question, and repeats it with the weight digests that the registrations lack.
  * Errors: those of `decide` and of weights_read(); TALLY_E_INVALID if the files are not those
  * of the question. */
-static enum tally_err gate_files_decide(struct gate_source source,
+static enum tally_err decide_with_files(struct gate_source source,
                                         const struct tally_gate *gate,
                                         const struct tally_question *question,
                                         struct gate_result **ret_result,
@@ -474,8 +482,8 @@ static enum tally_err gate_files_decide(struct gate_source source,
             {.files = &gate->artifact, .behaviour = gate->artifact.behaviour, .hosted = hosted},
             {.files = &gate->base}}};
 
-    const bool are_prompts = gate_prompts_are_asked(&gate->artifact, question,
-                                                    &checking.folders[ARTIFACT].prompts_for);
+    const bool are_prompts =
+        are_prompts_asked(&gate->artifact, question, &checking.folders[ARTIFACT].prompts_for);
 
     if (!(are_prompts ||
           is_behind(&gate->artifact,
@@ -540,7 +548,7 @@ enum tally_err gate_prompts_decide(struct gate_source source, const struct tally
                                    struct gate_result **ret_result, struct tally_diag *diag)
 {
     struct gate_result *plain = NULL, *prompts = NULL;
-    enum tally_err err = gate_files_decide(source, gate, question, &plain, diag);
+    enum tally_err err = decide_with_files(source, gate, question, &plain, diag);
 
     if (may_be_prompts(source, gate, question, plain, err)) {
         const struct tally_hash weights = hash_at(question->base_root);
@@ -554,7 +562,7 @@ enum tally_err gate_prompts_decide(struct gate_source source, const struct tally
         bound.check.manifest_root = root.bytes;
         /* Do not wait for the nodes a second time. */
         if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
-        const enum tally_err second = gate_files_decide(source, &again, &bound, &prompts, &why);
+        const enum tally_err second = decide_with_files(source, &again, &bound, &prompts, &why);
 
         if (second == TALLY_OK && !is_unknown(prompts)) {
             gate_result_free(plain);

@@ -29,9 +29,9 @@ void tally_gate_result_free(struct tally_gate_result *result)
     gate_result_free((struct gate_result *)result);
 }
 
-/* ---- the question ---- */
+/* ---- the question ---------------------------------------------------------------------- */
 
-static const void *copy(struct arena *arena, const void *data, size_t size, bool *failed)
+static const void *copy_bytes(struct arena *arena, const void *data, size_t size, bool *failed)
 {
     const void *copied = data == NULL ? NULL : arena_copy(arena, bytes_of(data, size)).data;
 
@@ -41,7 +41,8 @@ static const void *copy(struct arena *arena, const void *data, size_t size, bool
 
 static const char *copy_name(struct arena *arena, const char *name, bool *failed)
 {
-    return name == NULL || name[0] == '\0' ? NULL : copy(arena, name, strlen(name), failed);
+    return name == NULL || name[0] == '\0' ? NULL
+                                           : copy_bytes(arena, name, strlen(name), failed);
 }
 
 enum tally_err gate_question_copy(const struct tally_question *question, struct arena *arena,
@@ -51,14 +52,14 @@ enum tally_err gate_question_copy(const struct tally_question *question, struct 
     struct tally_question to = *question;
     bool failed = false;
 
-    to.check.manifest_root = copy(arena, query->manifest_root, TALLY_HASH_BYTES, &failed);
+    to.check.manifest_root = copy_bytes(arena, query->manifest_root, TALLY_HASH_BYTES, &failed);
     to.check.environment = copy_name(arena, query->environment, &failed);
     to.check.endpoint = copy_name(arena, query->endpoint, &failed);
     to.check.model = copy_name(arena, query->model, &failed);
     to.check.version = copy_name(arena, query->version, &failed);
-    to.base_root = copy(arena, question->base_root, TALLY_HASH_BYTES, &failed);
-    to.weights =
-        copy(arena, question->weights, question->weights_count * sizeof *to.weights, &failed);
+    to.base_root = copy_bytes(arena, question->base_root, TALLY_HASH_BYTES, &failed);
+    to.weights = copy_bytes(arena, question->weights,
+                            question->weights_count * sizeof *to.weights, &failed);
     *ret_copy = to;
     return failed ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
@@ -76,7 +77,7 @@ struct tally_question gate_question_looked_up(const struct tally_question *quest
     return looked_up;
 }
 
-/* ---- results ---- */
+/* ---- results --------------------------------------------------------------------------- */
 
 static enum tally_err open_result(const struct tally_question *question,
                                   const struct tally_answer *reply,
@@ -152,9 +153,9 @@ enum tally_err gate_result_keep_proof(struct gate_result *result, struct bytes p
     return kept.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static enum tally_err verify(struct gate_result *to, const struct tally_answer *reply,
-                             struct bytes trust, struct trust_memo *memo, uint64_t now_ms,
-                             struct tally_diag *diag)
+static enum tally_err verify_proof(struct gate_result *to, const struct tally_answer *reply,
+                                   struct bytes trust, struct trust_memo *memo, uint64_t now_ms,
+                                   struct tally_diag *diag)
 {
     const struct bytes proof = bytes_of(to->public.proof.data, to->public.proof.size);
     struct tally_question question = to->question;
@@ -189,7 +190,7 @@ enum tally_err gate_result_of_proof(const struct tally_question *question,
 
     if (err != TALLY_OK) return err;
     err = gate_result_keep_proof(to, proof);
-    if (err == TALLY_OK) err = verify(to, reply, trust, memo, now_ms, diag);
+    if (err == TALLY_OK) err = verify_proof(to, reply, trust, memo, now_ms, diag);
     if (err == TALLY_OK) to->answer = *to->status->details;
     /* Like the endpoint's lookups, a mismatch is the node's statement below this level. */
     if (err == TALLY_OK && to->status->feature_level < LEVEL_ENDPOINTS && reply != NULL &&

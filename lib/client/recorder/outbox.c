@@ -25,6 +25,7 @@
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum {
@@ -50,10 +51,9 @@ struct outbox {
     char path[PATH_MAX];
 };
 
-static enum tally_err refuse(const char *path, const char *why, enum tally_err err,
-                             struct tally_diag *diag)
+static enum tally_err fail_at(const char *path, struct tally_diag *diag)
 {
-    return fail(diag, err, "%s: %s", path, why);
+    return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
 }
 
 static void check_of(const void *data, size_t size, uint8_t ret_check[CHECK_SIZE])
@@ -64,7 +64,7 @@ static void check_of(const void *data, size_t size, uint8_t ret_check[CHECK_SIZE
     memcpy(ret_check, hash.bytes, CHECK_SIZE);
 }
 
-/* ---- the head ------------------------------------------------------------------------ */
+/* ---- the head -------------------------------------------------------------------------- */
 
 static void head_encode(const struct head *head, uint8_t to[HEAD_SIZE])
 {
@@ -104,7 +104,7 @@ static bool head_decode(const uint8_t from[HEAD_SIZE], struct head *ret_head)
     return true;
 }
 
-/* ---- reading ------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 /* Returns whether the file still has this header. If not, the process that uses the file has
  * advanced in the meantime. */
@@ -167,11 +167,11 @@ static enum tally_err read_head(int fd, const char *path, struct head *ret_head,
     uint8_t bytes[HEAD_SIZE];
     struct stat status;
 
-    if (fstat(fd, &status) != 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
+    if (fstat(fd, &status) != 0) return fail_at(path, diag);
     *ret_size = (uint64_t)status.st_size;
     if (!S_ISREG(status.st_mode) || !file_read_at(fd, bytes, sizeof bytes, 0) ||
         !head_decode(bytes, ret_head))
-        return refuse(path, "the file is not a Tally outbox", TALLY_E_MALFORMED, diag);
+        return fail(diag, TALLY_E_MALFORMED, "%s: the file is not a Tally outbox", path);
     if (ret_head->first >= *ret_size) ret_head->first = ret_head->sure = HEAD_SIZE;
     return TALLY_OK;
 }
@@ -180,13 +180,13 @@ enum tally_err outbox_read(const char *path, struct tally_hash *ret_ledger_id,
                            struct outbox_seen *ret_seen, outbox_visit *visit, void *context,
                            struct tally_diag *diag)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC), error = errno;
     uint64_t size = 0, end = 0;
     struct head head;
 
     if (fd < 0)
-        return refuse(path, strerror(errno), errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO,
-                      diag);
+        return fail(diag, error == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s: %s", path,
+                    strerror(error));
     enum tally_err err = read_head(fd, path, &head, &size, diag);
     if (err == TALLY_OK) err = read_frames(fd, path, &head, size, visit, context, &end, diag);
     if (err == TALLY_OK && ret_ledger_id != NULL) *ret_ledger_id = head.ledger_id;
@@ -195,7 +195,7 @@ enum tally_err outbox_read(const char *path, struct tally_hash *ret_ledger_id,
     return err;
 }
 
-/* ---- writing ------------------------------------------------------------------------- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 static bool write_at(int fd, const uint8_t *data, size_t size, uint64_t at)
 {
@@ -226,18 +226,20 @@ static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_di
         const int fd = own_file_open(path, O_RDWR | O_CREAT, 0600);
         struct stat own, named;
 
-        if (fd < 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
+        if (fd < 0) return fail_at(path, diag);
         if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
             const bool held = errno == EWOULDBLOCK;
 
             own_file_close(fd);
             if (!held)
-                return refuse(path,
-                              "this file system cannot lock the outbox; put it on a local disk",
-                              TALLY_E_IO, diag);
-            return refuse(
-                path, "another process is using this outbox; give each process its own file",
-                TALLY_E_BUSY, diag);
+                return fail(
+                    diag, TALLY_E_IO,
+                    "%s: this file system cannot lock the outbox; put it on a local disk",
+                    path);
+            return fail(
+                diag, TALLY_E_BUSY,
+                "%s: another process is using this outbox; give each process its own file",
+                path);
         }
         if (fstat(fd, &own) == 0 && stat(path, &named) == 0 && own.st_ino == named.st_ino &&
             own.st_dev == named.st_dev) {
@@ -248,8 +250,8 @@ static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_di
     }
 }
 
-static enum tally_err begin(struct outbox *outbox, const struct tally_hash *ledger_id,
-                            struct tally_diag *diag)
+static enum tally_err init_if_empty(struct outbox *outbox, const struct tally_hash *ledger_id,
+                                    struct tally_diag *diag)
 {
     struct stat status;
 
@@ -257,7 +259,7 @@ static enum tally_err begin(struct outbox *outbox, const struct tally_hash *ledg
     outbox->head =
         (struct head){.ledger_id = *ledger_id, .first = HEAD_SIZE, .sure = HEAD_SIZE};
     if (!write_head(outbox->fd, &outbox->head) || fsync(outbox->fd) != 0)
-        return refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+        return fail_at(outbox->path, diag);
     return file_sync_directory(outbox->path, diag);
 }
 
@@ -273,18 +275,17 @@ enum tally_err outbox_open(const char *path, const struct tally_hash *ledger_id,
     outbox->size_max = size_max;
     enum tally_err err = open_locked(path, &outbox->fd, diag);
     /* Resolve the path, so that symbolic links and a later chdir() do not affect it. */
-    if (err == TALLY_OK && realpath(path, outbox->path) == NULL)
-        err = refuse(path, strerror(errno), TALLY_E_IO, diag);
-    if (err == TALLY_OK) err = begin(outbox, ledger_id, diag);
+    if (err == TALLY_OK && realpath(path, outbox->path) == NULL) err = fail_at(path, diag);
+    if (err == TALLY_OK) err = init_if_empty(outbox, ledger_id, diag);
     if (err == TALLY_OK) err = read_head(outbox->fd, path, &outbox->head, &size, diag);
     if (err == TALLY_OK && !hash_equal(&outbox->head.ledger_id, ledger_id))
-        err = refuse(path, "this outbox belongs to a different ledger", TALLY_E_WRONG_LEDGER,
-                     diag);
+        err = fail(diag, TALLY_E_WRONG_LEDGER, "%s: this outbox belongs to a different ledger",
+                   path);
     if (err == TALLY_OK)
         err =
             read_frames(outbox->fd, path, &outbox->head, size, NULL, NULL, &outbox->end, diag);
     if (err == TALLY_OK && outbox->end < size && ftruncate(outbox->fd, (off_t)outbox->end) != 0)
-        err = refuse(path, strerror(errno), TALLY_E_IO, diag);
+        err = fail_at(path, diag);
     if (err != TALLY_OK) {
         outbox_close(outbox);
         return err;
@@ -324,7 +325,7 @@ static bool copy_waiting(const struct outbox *outbox, int to)
 }
 
 /* Rewrites the file without the batches that are recorded. An error leaves it unchanged. */
-static enum tally_err write_again(struct outbox *outbox, struct tally_diag *diag)
+static enum tally_err compact(struct outbox *outbox, struct tally_diag *diag)
 {
     char path[PATH_SIZE];
     struct head head = outbox->head;
@@ -335,7 +336,7 @@ static enum tally_err write_again(struct outbox *outbox, struct tally_diag *diag
     head.sure = HEAD_SIZE + outbox_waiting(outbox);
     if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) != 0 || !write_head(fd, &head) ||
         !copy_waiting(outbox, fd) || fsync(fd) != 0 || rename(path, outbox->path) != 0) {
-        const enum tally_err err = refuse(path, strerror(errno), TALLY_E_IO, diag);
+        const enum tally_err err = fail_at(path, diag);
 
         own_file_close(fd);
         (void)unlink(path);
@@ -355,7 +356,7 @@ static enum tally_err make_space(struct outbox *outbox, uint64_t size, struct ta
 
     if (outbox_waiting(outbox) == 0 || outbox->end + size <= outbox->size_max) return TALLY_OK;
     if (done >= outbox_waiting(outbox) && outbox->end + size - done <= outbox->size_max)
-        return write_again(outbox, diag);
+        return compact(outbox, diag);
     return fail(diag, TALLY_E_BUSY,
                 "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
                 outbox->path, (unsigned long long)outbox_waiting(outbox));
@@ -379,7 +380,7 @@ enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batc
     outbox->head.sure = outbox->end;
     if (!write_at(outbox->fd, frame, size, outbox->end) ||
         !write_head(outbox->fd, &outbox->head) || fdatasync(outbox->fd) != 0) {
-        err = refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+        err = fail_at(outbox->path, diag);
         (void)!ftruncate(outbox->fd, (off_t)outbox->end);
     } else {
         outbox->end += size;
@@ -411,13 +412,10 @@ enum tally_err outbox_refuse(struct outbox *outbox, const struct outbox_batch *b
                              struct tally_diag *diag)
 {
     static const char ending[] = ".refused";
-    const size_t length = strlen(outbox->path);
     struct outbox *refused = NULL;
     char path[PATH_SIZE];
 
-    if (length >= sizeof ending &&
-        strcmp(outbox->path + length + 1 - sizeof ending, ending) == 0)
-        return outbox_add(outbox, batch, diag);
+    if (text_ends(outbox->path, ending)) return outbox_add(outbox, batch, diag);
     (void)snprintf(path, sizeof path, "%s%s", outbox->path, ending);
     enum tally_err err = outbox_open(path, &outbox->head.ledger_id, UINT64_MAX, &refused, diag);
     if (err == TALLY_OK) err = outbox_add(refused, batch, diag);
@@ -430,5 +428,5 @@ enum tally_err outbox_forget(struct outbox *outbox, struct tally_diag *diag)
     outbox->head.seen = (struct outbox_seen){0};
     return write_head(outbox->fd, &outbox->head) && fdatasync(outbox->fd) == 0
                ? TALLY_OK
-               : refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+               : fail_at(outbox->path, diag);
 }

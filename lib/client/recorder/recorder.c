@@ -1,10 +1,16 @@
-/* Opens and closes a service, and reports its state. */
+/* The part of tally/service.h that runs in the caller's threads: opening, posting and waiting.
+ * recorder_work.c has the service's own threads.
+ *
+ * An accepted event is in the list from `oldest` to `newest` until it ends or is cancelled. Its
+ * callback runs at most once, and never under the lock. With an outbox, a post returns only
+ * after the event is on disk. A forked child has none of the threads, so it cannot post. */
 #include "client/recorder/recorder.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -14,9 +20,7 @@
 #include "formats/event/draft.h"
 #include "formats/record/batch.h"
 
-/* ---- queued event ---------------------------------------------------------------------- */
-
-/* Creates, lists, completes and frees queued events and their batches. */
+/* ---- queued events and their batches --------------------------------------------------- */
 
 void batch_queue_push(struct batch_queue *batches, struct outgoing_batch *outgoing)
 {
@@ -73,6 +77,14 @@ struct outgoing_batch *batch_queue_pop_many(struct batch_queue *batches)
     return outgoing;
 }
 
+void recorder_trouble(struct tally_service *service, const struct tally_diag *diag)
+{
+    pthread_mutex_lock(&service->lock);
+    if (service->refused == TALLY_OK) /* keep the reason for a refusal */
+        memcpy(service->trouble, diag->text, TROUBLE_SIZE);
+    pthread_mutex_unlock(&service->lock);
+}
+
 void recorder_space_freed(struct tally_service *service)
 {
     service->space_freed++;
@@ -102,6 +114,7 @@ static void queued_event_unlink(struct tally_service *service, struct queued_eve
         service->newest = queued->older;
     else
         queued->newer->older = queued->older;
+    ASSERT(service->queued_events_count > 0);
     service->queued_events_count--;
     if (service->queued_events_count == 0 && service->refused == TALLY_OK)
         service->trouble[0] = '\0';
@@ -117,7 +130,6 @@ static void queued_event_free(struct queued_event *queued)
     free(queued);
 }
 
-/* Frees the batch's events too, without calling their callbacks. */
 void outgoing_free(struct outgoing_batch *outgoing)
 {
     while (outgoing->first != NULL) {
@@ -130,7 +142,7 @@ void outgoing_free(struct outgoing_batch *outgoing)
     free(outgoing);
 }
 
-/* ---- completing an event ---- */
+/* ---- completing an event --------------------------------------------------------------- */
 
 void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_diag *diag)
 {
@@ -265,23 +277,13 @@ static enum tally_err outgoing_from_batch(const struct tally_service *service,
     return err;
 }
 
-/* ---- recorder -------------------------------------------------------------------------- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
     QUEUED_EVENTS_MAX_DEFAULT = 16384,
     OUTBOX_MAX_DEFAULT = 64 * 1024 * 1024,
 };
-
-void recorder_trouble(struct tally_service *service, const struct tally_diag *diag)
-{
-    pthread_mutex_lock(&service->lock);
-    if (service->refused == TALLY_OK) /* keep the reason for a refusal */
-        memcpy(service->trouble, diag->text, TROUBLE_SIZE);
-    pthread_mutex_unlock(&service->lock);
-}
-
-/* ---- opening and closing ------------------------------------------------------------- */
 
 static void recorder_free(struct tally_service *service)
 {
@@ -396,7 +398,7 @@ static enum tally_err open_outbox(struct tally_service *service,
     return err;
 }
 
-static enum tally_err start(struct tally_service *service)
+static enum tally_err start_threads(struct tally_service *service)
 {
     void *(*const mains[])(void *) = {recorder_send, recorder_prove,
                                       service->outbox == NULL ? NULL : recorder_pack,
@@ -413,7 +415,7 @@ static enum tally_err start(struct tally_service *service)
 }
 
 /* Stops the threads, and reports an unknown outcome for each remaining event. */
-static void stop(struct tally_service *service)
+static void stop_threads(struct tally_service *service)
 {
     static const struct tally_diag why = {
         "the service was closed before the outcome of the event was known"};
@@ -461,14 +463,14 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
     if (err == TALLY_OK) err = take_signers(service, options, diag);
     if (err == TALLY_OK) err = open_clients(service, options, certificate, diag);
     if (err == TALLY_OK) err = open_outbox(service, options, diag);
-    if (err == TALLY_OK) err = start(service);
+    if (err == TALLY_OK) err = start_threads(service);
     if (err != TALLY_OK) {
         struct outgoing_batch *outgoing;
 
         while (service->threads_count == 0 &&
                (outgoing = batch_queue_pop(&service->packed)) != NULL)
             outgoing_free(outgoing); /* it stays in the outbox */
-        stop(service);
+        stop_threads(service);
         recorder_free(service);
         return err;
     }
@@ -487,7 +489,7 @@ void tally_service_close(struct tally_service *service)
            service->refused == TALLY_OK)
         if (pthread_cond_timedwait(&service->space, &service->lock, &until) != 0) break;
     pthread_mutex_unlock(&service->lock);
-    stop(service);
+    stop_threads(service);
     recorder_free(service);
 }
 
@@ -522,11 +524,54 @@ void tally_service_status(struct tally_service *service,
     pthread_mutex_unlock(&service->outbox_lock);
 }
 
-/* ---- post ------------------------------------------------------------------------------ */
+/* ---- posting --------------------------------------------------------------------------- */
 
-/* Accepts events into the queue, and lets callers wait for their outcomes. */
+/* The state of a tally_service_record() call. The call or the event's callback frees it,
+ * whichever finishes last. */
+struct recording {
+    struct waiter waiter;
+    struct tally_service *service;
+    struct tally_recorded *recorded;
+    bool left; /* the call has stopped waiting */
+};
 
-/* ---- posting ------------------------------------------------------------------------- */
+struct tally_recorded *recorder_copy_recorded(const struct tally_recorded *from)
+{
+    const size_t rules = from->failed_rules_count * sizeof *from->failed_rules;
+    const size_t why = strlen(from->why) + 1;
+    struct tally_recorded *to = malloc(sizeof *to + rules + from->receipt.size + why);
+
+    if (to == NULL) return NULL;
+    uint8_t *at = (uint8_t *)(to + 1);
+    *to = *from;
+    if (rules > 0) to->failed_rules = memcpy(at, from->failed_rules, rules);
+    at += rules;
+    if (from->receipt.size > 0)
+        to->receipt.data = memcpy(at, from->receipt.data, from->receipt.size);
+    to->why = memcpy(at + from->receipt.size, from->why, why);
+    return to;
+}
+
+static void recording_free(struct recording *recording)
+{
+    pthread_cond_destroy(&recording->waiter.changed);
+    free(recording->recorded);
+    free(recording);
+}
+
+static void recording_done(void *context, const struct tally_recorded *recorded)
+{
+    struct recording *recording = context;
+    struct tally_service *service = recording->service;
+
+    recording->recorded = recorder_copy_recorded(recorded);
+    pthread_mutex_lock(&service->lock);
+    const bool left = recording->left;
+    waiter_end(&recording->waiter,
+               recording->recorded == NULL ? TALLY_E_NO_MEMORY : recorded->err, NULL);
+    pthread_mutex_unlock(&service->lock);
+    if (left) recording_free(recording);
+}
 
 static enum tally_err check_process(const struct tally_service *service,
                                     struct tally_diag *diag)
@@ -555,11 +600,9 @@ static enum tally_err check_capacity(const struct tally_service *service, uint32
                 service->trouble);
 }
 
-static tally_done recording_done;
-
 /* Passes a batch to the threads. With an outbox, waits until the batch is on disk. */
-static enum tally_err post(struct tally_service *service, struct outgoing_batch *outgoing,
-                           struct tally_diag *diag)
+static enum tally_err post_outgoing(struct tally_service *service,
+                                    struct outgoing_batch *outgoing, struct tally_diag *diag)
 {
     struct waiter waiter = {.over = service->outbox == NULL};
 
@@ -636,7 +679,7 @@ enum tally_err recorder_post_event(struct tally_service *service, const struct e
     }
     outgoing->loose = true;
     outgoing_add(outgoing, queued);
-    return post(service, outgoing, diag);
+    return post_outgoing(service, outgoing, diag);
 }
 
 enum tally_err tally_service_post(struct tally_service *service, const char *event,
@@ -673,7 +716,7 @@ enum tally_err tally_service_post_batch(struct tally_service *service,
     if (err == TALLY_OK)
         err = outgoing_from_batch(service, bytes_of(batch->data, batch->size), false, done,
                                   context, &outgoing, diag);
-    return err == TALLY_OK ? post(service, outgoing, diag) : err;
+    return err == TALLY_OK ? post_outgoing(service, outgoing, diag) : err;
 }
 
 bool tally_service_cancel(struct tally_service *service, const uint8_t event_hash[32])
@@ -698,54 +741,7 @@ bool tally_service_cancel(struct tally_service *service, const uint8_t event_has
     return found != NULL;
 }
 
-/* ---- recording ----------------------------------------------------------------------- */
-
-/* The state of a tally_service_record() call. The call or the event's callback frees it,
- * whichever finishes last. */
-struct recording {
-    struct waiter waiter;
-    struct tally_service *service;
-    struct tally_recorded *recorded;
-    bool left; /* the call has stopped waiting */
-};
-
-struct tally_recorded *recorder_copy_recorded(const struct tally_recorded *from)
-{
-    const size_t rules = from->failed_rules_count * sizeof *from->failed_rules;
-    const size_t why = strlen(from->why) + 1;
-    struct tally_recorded *to = malloc(sizeof *to + rules + from->receipt.size + why);
-
-    if (to == NULL) return NULL;
-    uint8_t *at = (uint8_t *)(to + 1);
-    *to = *from;
-    if (rules > 0) to->failed_rules = memcpy(at, from->failed_rules, rules);
-    at += rules;
-    if (from->receipt.size > 0)
-        to->receipt.data = memcpy(at, from->receipt.data, from->receipt.size);
-    to->why = memcpy(at + from->receipt.size, from->why, why);
-    return to;
-}
-
-static void recording_free(struct recording *recording)
-{
-    pthread_cond_destroy(&recording->waiter.changed);
-    free(recording->recorded);
-    free(recording);
-}
-
-static void recording_done(void *context, const struct tally_recorded *recorded)
-{
-    struct recording *recording = context;
-    struct tally_service *service = recording->service;
-
-    recording->recorded = recorder_copy_recorded(recorded);
-    pthread_mutex_lock(&service->lock);
-    const bool left = recording->left;
-    waiter_end(&recording->waiter,
-               recording->recorded == NULL ? TALLY_E_NO_MEMORY : recorded->err, NULL);
-    pthread_mutex_unlock(&service->lock);
-    if (left) recording_free(recording);
-}
+/* ---- posting and waiting for the receipt ----------------------------------------------- */
 
 /* Posts an event. If the queue or the outbox is full, waits for space until `until`. */
 static enum tally_err post_in_time(struct tally_service *service, const char *event,

@@ -1,4 +1,5 @@
-/* recorder - Queues events that are already encoded. Thread-safe. */
+/* recorder - What the gateway needs of a service (tally/service.h) beyond its public functions:
+ * posting encoded events in groups, and replacing a service. Thread-safe. */
 #ifndef RECORDER_RECORDER_H
 #define RECORDER_RECORDER_H
 

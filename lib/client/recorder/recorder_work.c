@@ -1,4 +1,11 @@
-/* The service's threads that sign, send and prove events; see service_internal.h. */
+/* The service's threads, which recorder_internal.h lists.
+ *
+ * A batch whose outcome is unknown is sent again, which is safe because the ledger records an
+ * event at most once. An event succeeds only with a receipt that verifies, and whose checkpoint
+ * extends the previous one. After a split view, the service stops trusting the ledger for good.
+ *
+ * A frame leaves the outbox only after each of its events has a receipt or was saved as
+ * refused, so a crash can send an event again, but cannot lose it. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,8 +18,6 @@
 #include "crypto/hash.h"
 
 /* ---- witness --------------------------------------------------------------------------- */
-
-/* The service's thread that waits for outside witnesses; see service_internal.h. */
 
 enum { POLL_MS = 250, REQUEST_MS_MAX = 5000 };
 
@@ -36,7 +41,7 @@ void tally_service_set_witness_wait(struct tally_service *service, uint32_t wait
 }
 
 /* The caller holds the lock. */
-static void push(struct tally_service *service, struct awaited *awaited)
+static void push_awaited(struct tally_service *service, struct awaited *awaited)
 {
     if (service->awaited_first == NULL) {
         service->awaited_first = awaited;
@@ -48,10 +53,10 @@ static void push(struct tally_service *service, struct awaited *awaited)
     service->awaited_count += awaited->queued != NULL ? 1 : 0;
 }
 
-/* The caller of these three functions does not hold the lock. The first takes ownership of an
- * event and its verified receipt, and ends the event now or once it is witnessed. */
-static void recorder_take_receipt(struct tally_service *service, struct queued_event *queued,
-                                  struct tally_receipt *receipt, struct bytes file)
+/* Takes ownership of an event and its verified receipt, and ends the event now or once it is
+ * witnessed. The caller does not hold the lock. */
+static void end_or_await(struct tally_service *service, struct queued_event *queued,
+                         struct tally_receipt *receipt, struct bytes file)
 {
     struct awaited *awaited =
         receipt->unwitnessed && queued->done != NULL ? calloc(1, sizeof *awaited) : NULL;
@@ -63,7 +68,7 @@ static void recorder_take_receipt(struct tally_service *service, struct queued_e
         awaited->queued = queued;
         awaited->receipt = receipt;
         awaited->deadline_ms = queued->taken_ms + service->witness_wait_ms;
-        if (waits) push(service, awaited);
+        if (waits) push_awaited(service, awaited);
         pthread_mutex_unlock(&service->lock);
         if (waits) return;
         buffer_release(awaited->file);
@@ -85,7 +90,7 @@ static void leave_outbox(struct tally_service *service, uint32_t kept,
 }
 
 /* Removes `kept` frames from the outbox, once all receipts so far have been reported. */
-static void recorder_batch_proven(struct tally_service *service, uint32_t kept)
+static void release_frames(struct tally_service *service, uint32_t kept)
 {
     struct awaited *awaited = service->renewer == NULL ? NULL : calloc(1, sizeof *awaited);
 
@@ -96,7 +101,7 @@ static void recorder_batch_proven(struct tally_service *service, uint32_t kept)
     awaited->kept = kept;
     awaited->seen = service->seen;
     pthread_mutex_lock(&service->lock);
-    push(service, awaited);
+    push_awaited(service, awaited);
     pthread_mutex_unlock(&service->lock);
 }
 
@@ -194,7 +199,7 @@ void *recorder_witness(void *context)
     return NULL;
 }
 
-/* ---- recorder work --------------------------------------------------------------------- */
+/* ---- what the other threads share ------------------------------------------------------ */
 
 enum {
     PROOF_WAIT_MS = 1000, /* how long a node may wait for a checkpoint */
@@ -223,9 +228,9 @@ static bool too_late(const struct tally_service *service, const struct queued_ev
 }
 
 /* Signs `count` events as one batch. Returns NULL on error. */
-static struct buffer *sign(const struct tally_service *service,
-                           const struct queued_event *queued, uint32_t count,
-                           enum tally_err *ret_err, struct tally_diag *diag)
+static struct buffer *sign_events(const struct tally_service *service,
+                                  const struct queued_event *queued, uint32_t count,
+                                  enum tally_err *ret_err, struct tally_diag *diag)
 {
     struct buffer *signed_batch = NULL;
     struct arena *arena = NULL;
@@ -246,7 +251,7 @@ static struct buffer *sign(const struct tally_service *service,
     return signed_batch;
 }
 
-/* ---- pack ---------------------------------------------------------------------------- */
+/* ---- pack ------------------------------------------------------------------------------ */
 
 static enum tally_err pack(struct tally_service *service, struct outgoing_batch *outgoing,
                            struct tally_diag *diag)
@@ -254,7 +259,7 @@ static enum tally_err pack(struct tally_service *service, struct outgoing_batch 
     enum tally_err err = TALLY_OK;
 
     if (outgoing->batch == NULL)
-        outgoing->batch = sign(service, outgoing->first, outgoing->count, &err, diag);
+        outgoing->batch = sign_events(service, outgoing->first, outgoing->count, &err, diag);
     if (err != TALLY_OK) return err;
     const struct outbox_batch batch = {.bytes = buffer_bytes(outgoing->batch),
                                        .time_ms = clock_wall_ms(),
@@ -309,7 +314,7 @@ void *recorder_pack(void *context)
     return NULL;
 }
 
-/* ---- send ---------------------------------------------------------------------------- */
+/* ---- send ------------------------------------------------------------------------------ */
 
 /* The events of a batch that are sent in one request: all of them, or a part. */
 struct part {
@@ -328,8 +333,8 @@ static bool is_verdict(const struct tally_service *service, enum tally_err err)
            (err == TALLY_E_WRONG_LEDGER && service->outbox == NULL);
 }
 
-static enum tally_err append(struct tally_service *service, const struct part *part,
-                             struct tally_diag *diag)
+static enum tally_err append_part(struct tally_service *service, const struct part *part,
+                                  struct tally_diag *diag)
 {
     const struct tally_append_result *result = NULL;
     struct queued_event *queued = part->first;
@@ -357,9 +362,9 @@ static enum tally_err deliver(struct tally_service *service, struct part *part,
         enum tally_err err = TALLY_OK;
 
         if (part->batch == NULL)
-            part->batch = sign(service, part->first, part->count, &err, diag);
+            part->batch = sign_events(service, part->first, part->count, &err, diag);
         if (part->batch != NULL) {
-            err = append(service, part, diag);
+            err = append_part(service, part, diag);
             if (err == TALLY_OK || is_verdict(service, err)) return err;
             /* A refusal does not settle the outcome of an earlier attempt. */
             if (err == TALLY_E_ACCESS && first && service->outbox == NULL) return err;
@@ -456,7 +461,7 @@ void *recorder_send(void *context)
     return NULL;
 }
 
-/* ---- prove --------------------------------------------------------------------------- */
+/* ---- prove ----------------------------------------------------------------------------- */
 
 /* Stops trusting the ledger. The service accepts no more events. */
 static void refuse_ledger(struct tally_service *service, enum tally_err err,
@@ -526,7 +531,7 @@ static enum tally_err take_receipt(struct tally_service *service,
         return err;
     }
     outgoing->first = queued->next;
-    recorder_take_receipt(service, queued, receipt, proof);
+    end_or_await(service, queued, receipt, proof);
     return TALLY_OK;
 }
 
@@ -664,7 +669,7 @@ void *recorder_prove(void *context)
         pthread_mutex_unlock(&service->lock);
         const uint32_t kept = outgoing->kept;
         const bool over = prove_outgoing(service, outgoing);
-        if (over && kept > 0) recorder_batch_proven(service, kept);
+        if (over && kept > 0) release_frames(service, kept);
         if (over) outgoing_end(service, outgoing, TALLY_OK, NULL);
         pthread_mutex_lock(&service->lock);
     }

@@ -1,5 +1,11 @@
-/* Implements tally_replica_record(), which compares a replica's artifacts with its recorded
- * observations and appends the differences. */
+/* Implements tally/replica.h, which names a replica and records what it serves.
+ *
+ * A call compares the replica's artifacts with its recorded observations, and appends the
+ * differences as one batch, so repeating it is harmless. A process with a memory stops only the
+ * observations that it recorded itself, apart from its first call, which takes over the name.
+ * A server that ends late therefore cannot end the observations of its successor.
+ *
+ * A default name is claimed by binding an abstract socket, which ends with the process. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,9 +27,7 @@
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 
-/* ---- name ------------------------------------------------------------------------------ */
-
-/* The names of a replica and of its endpoint (tally/replica.h). Thread-safe. */
+/* ---- names ----------------------------------------------------------------------------- */
 
 enum {
     CLAIMS_MAX = 1024,
@@ -33,9 +37,9 @@ enum {
 
 /* Expand a bare name or a full subject (NULL is accepted) to endpoint/<name>. Errors:
  * TALLY_E_INVALID. */
-static enum tally_err replica_endpoint(const char *text,
-                                       char ret_subject[LIMIT_SUBJECT_SIZE + 1],
-                                       struct tally_diag *diag)
+static enum tally_err expand_endpoint(const char *text,
+                                      char ret_subject[LIMIT_SUBJECT_SIZE + 1],
+                                      struct tally_diag *diag)
 {
     static const char prefix[] = "endpoint/";
     const char *name = text == NULL ? "" : text;
@@ -92,7 +96,7 @@ enum tally_err tally_replica_name_claim(const char *endpoint,
 {
     char subject[LIMIT_SUBJECT_SIZE + 1], host[LIMIT_NAME_SIZE + 1];
     struct tally_replica_name name = {.claim = 0};
-    enum tally_err err = replica_endpoint(endpoint, subject, diag);
+    enum tally_err err = expand_endpoint(endpoint, subject, diag);
 
     *ret_name = name;
     if (err == TALLY_OK) err = host_name(host, diag);
@@ -126,9 +130,7 @@ void tally_replica_name_release(struct tally_replica_name *name)
     name->claim = 0;
 }
 
-/* ---- replica --------------------------------------------------------------------------- */
-
-enum { EVENT_TEXT_SIZE = 768 };
+/* ---- the plan -------------------------------------------------------------------------- */
 
 /* The events that bring the ledger up to date. */
 struct plan {
@@ -159,11 +161,11 @@ static enum tally_err check_arguments(struct plan *plan, struct tally_diag *diag
         tally_diag_set(diag, "replica %s has %zu artifacts, but at most %d can be recorded",
                        replica->name, replica->roots_count, TALLY_REPLICA_ROOTS_MAX);
     else
-        return replica_endpoint(replica->endpoint, plan->endpoint, diag);
+        return expand_endpoint(replica->endpoint, plan->endpoint, diag);
     return TALLY_E_INVALID;
 }
 
-/* ---- reading ---- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 /* The fresh read comes first, so that the node's level is not older than this call. */
 static enum tally_err read_ledger(struct tally_client *client, struct plan *plan,
@@ -209,7 +211,7 @@ static bool is_among(const uint8_t *root, const struct tally_hash *roots, size_t
     return false;
 }
 
-/* ---- the memory ---- */
+/* ---- the memory ------------------------------------------------------------------------ */
 
 /* A server that stops before its start was recorded must not take the name from a successor. */
 static bool takes_over(const struct plan *plan)
@@ -248,7 +250,7 @@ static void remember(const struct plan *plan, const struct tally_append_result *
     *plan->memory = next;
 }
 
-/* ---- the differences ---- */
+/* ---- the differences ------------------------------------------------------------------- */
 
 /* The names need no escaping, because they are valid segments. */
 static void add_event(struct plan *plan, const uint8_t *root, bool stopped)
@@ -257,18 +259,18 @@ static void add_event(struct plan *plan, const uint8_t *root, bool stopped)
     const char *change = plan->level < LEVEL_ELIGIBILITY ? ""
                          : stopped                       ? ",\"stopped\":true"
                                                          : ",\"mode\":\"SERVING_MODE_ADD\"";
-    char *text = arena_alloc(plan->arena, EVENT_TEXT_SIZE), hex[2 * TALLY_HASH_BYTES + 1];
+    char hex[2 * TALLY_HASH_BYTES + 1];
+
+    bytes_hex(root, TALLY_HASH_BYTES, hex);
+    const char *text = arena_printf(
+        plan->arena,
+        "{\"ledger_id\":\"%s\",\"subject\":\"%s\",\"deployment_observed\":{"
+        "\"manifest_root\":\"%s\",\"method\":\"OBSERVATION_METHOD_FILES\","
+        "\"observed_ms\":%llu%s%s%s%s}}",
+        plan->ledger_id, plan->endpoint, hex, (unsigned long long)clock_wall_ms(), change,
+        named ? ",\"replica\":\"" : "", named ? plan->replica->name : "", named ? "\"" : "");
 
     plan->no_memory |= text == NULL;
-    if (text == NULL) return;
-    bytes_hex(root, TALLY_HASH_BYTES, hex);
-    (void)snprintf(text, EVENT_TEXT_SIZE,
-                   "{\"ledger_id\":\"%s\",\"subject\":\"%s\",\"deployment_observed\":{"
-                   "\"manifest_root\":\"%s\",\"method\":\"OBSERVATION_METHOD_FILES\","
-                   "\"observed_ms\":%llu%s%s%s%s}}",
-                   plan->ledger_id, plan->endpoint, hex, (unsigned long long)clock_wall_ms(),
-                   change, named ? ",\"replica\":\"" : "", named ? plan->replica->name : "",
-                   named ? "\"" : "");
     plan->events[plan->count++] = text;
     *(stopped ? &plan->result.stopped : &plan->result.started) += 1;
 }
@@ -316,7 +318,7 @@ static void note_level(struct plan *plan)
                    LEVEL_ENDPOINTS);
 }
 
-/* ---- appending ---- */
+/* ---- appending ------------------------------------------------------------------------- */
 
 static enum tally_err find_denial(const struct plan *plan,
                                   const struct tally_append_result *appended,
@@ -336,9 +338,9 @@ static enum tally_err find_denial(const struct plan *plan,
     return TALLY_OK;
 }
 
-static enum tally_err append(struct tally_client *client, const struct plan *plan,
-                             const struct tally_append_result **ret_appended,
-                             struct tally_diag *diag)
+static enum tally_err append_plan(struct tally_client *client, const struct plan *plan,
+                                  const struct tally_append_result **ret_appended,
+                                  struct tally_diag *diag)
 {
     const struct tally_replica *replica = plan->replica;
     struct tally_batch *batch = NULL;
@@ -370,7 +372,7 @@ enum tally_err tally_replica_record_own(struct tally_client *client,
     if (err == TALLY_OK) err = read_ledger(client, &plan, diag);
     if (err == TALLY_OK) err = arena_open(0, &plan.arena);
     if (err == TALLY_OK) err = add_differences(&plan);
-    if (err == TALLY_OK && plan.count > 0) err = append(client, &plan, &appended, diag);
+    if (err == TALLY_OK && plan.count > 0) err = append_plan(client, &plan, &appended, diag);
     if (err == TALLY_OK) {
         if (memory != NULL && plan.level >= LEVEL_ENDPOINTS) remember(&plan, appended);
         note_level(&plan);

@@ -34,10 +34,9 @@ struct lease_position {
 /* What a lease needs to know about a yes. */
 struct lease_yes {
     bool proven; /* it has a valid status proof, which may cover only a part of the question */
-    struct lease_position
-        position;              /* unless it is proven, only the size that the node claims */
-    uint64_t valid_until_ms;   /* wall time; 0: none */
-    struct tally_hash summary; /* differs if the watcher must be told */
+    struct lease_position position; /* if unproven, only the size that the node claims */
+    uint64_t valid_until_ms;        /* wall time; 0: none */
+    struct tally_hash summary;      /* differs if the watcher must be told */
 };
 struct lease_yes lease_yes_of(const struct tally_gate_result *yes);
 

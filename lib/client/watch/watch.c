@@ -1,5 +1,12 @@
-/* The functions of tally/watch.h. They wait for no node and no file, so a thread that is stuck
- * cannot extend a yes. */
+/* Implements tally/watch.h, which keeps confirming a yes and waits for its end.
+ *
+ * The public functions wait for no node and no file. They only read the lease (lease.h), which
+ * the watch's threads renew, so a thread that is stuck cannot extend a yes. The first end
+ * counts, and no later yes reverses it.
+ *
+ * Usually one thread alternates between confirming the yes and waiting for a no. If the trust
+ * file requires outside witnesses when the watch opens, each job has its own thread and client,
+ * so that a slow tile server cannot delay a node's no. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -10,6 +17,8 @@
 #include <tally/client.h>
 #include <tally/watch.h>
 
+#include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -35,7 +44,7 @@
  *
  * The URLs that nodes supply are unverified, like those of redirects. They get turns only if
  * the caller named fewer than three nodes, or most of the named ones are unreachable. A faulty
- * minority therefore cannot lengthen a round. The client's rules for threads apply. */
+ * minority therefore cannot lengthen a round. */
 
 struct rotation {
     struct tally_client *client; /* borrowed */
@@ -120,13 +129,7 @@ static bool rotation_is_alone(const struct rotation *rotation)
     return reach_named(reach) == 1;
 }
 
-/* The state that a watch shares with its threads.
- *   watch.c        the functions of tally/watch.h
- *   watch_turns.c  the threads
- *
- * Usually one thread alternates between confirming the yes and waiting for a no. If the trust
- * file requires outside witnesses when the watch opens, each job has its own thread and client,
- * so that a slow tile server cannot delay a node's no. */
+/* ---- the state that a watch shares with its threads ------------------------------------ */
 
 struct watch_worker {
     struct tally_watch *watch;
@@ -162,35 +165,41 @@ struct tally_watch {
     bool abandoned; /* tally_watch_close() has returned, so the last thread frees the watch */
 };
 
-/* ---- turns ----------------------------------------------------------------------------- */
+static void watch_free(struct tally_watch *watch)
+{
+    tally_client_close(watch->workers[0].client);
+    tally_client_close(watch->workers[1].client);
+    tally_gate_result_free(watch->news);
+    buffer_release(watch->trust);
+    arena_close(watch->arena);
+    (void)pthread_cond_destroy(&watch->changed);
+    (void)pthread_mutex_destroy(&watch->lock);
+    free(watch);
+}
 
-/* The threads of a watch. A turn at a node has three steps:
- *   1. Ask for the answer in the node's own state.
- *   2. Confirm the yes with gate_confirm().
- *   3. Have the node hold a check until the turn ends.
- * The first and the last step can only end the watch; their yes confirms nothing. */
+/* Makes the threads stop soon. The caller holds the lock. */
+static void watch_stop(struct tally_watch *watch)
+{
+    watch->stopping = true;
+    for (size_t i = 0; i < 2; i++)
+        if (watch->workers[i].client != NULL)
+            reach_interrupt(client_reach(watch->workers[i].client));
+    pthread_cond_broadcast(&watch->changed);
+}
 
-enum {
-    ANSWER_MS = 1000,      /* the timeout of a check without a proof, in addition to its wait */
-    POLL_MS = 1000,        /* between checks at a node that does not hold them */
-    CLEARING_MS = 500,     /* how long a no waits for the removal of a cached yes */
-    ALONE_AFTER_TURNS = 3, /* other members have had time to connect */
-};
+/* The last call of a thread. */
+static void watch_leave(struct tally_watch *watch)
+{
+    pthread_mutex_lock(&watch->lock);
+    ASSERT(watch->running > 0);
+    const bool last = --watch->running == 0 && watch->abandoned;
 
-/* The state of one thread. */
-struct turns {
-    struct tally_watch *watch;
-    struct tally_client *client;
-    struct rotation rotation;
-    uint64_t count;
-    bool trust_was_valid; /* when the file was last read */
-    bool has_others;      /* the ledger may have other members than the node that was asked */
-    bool told_alone, told_cache;
-};
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->lock);
+    if (last) watch_free(watch);
+}
 
-/* ---- shared state ---- */
-
-static void note(struct tally_watch *watch, const char *what, const char *why)
+static void add_note(struct tally_watch *watch, const char *what, const char *why)
 {
     pthread_mutex_lock(&watch->lock);
     lease_note(&watch->lease, what, why);
@@ -232,11 +241,9 @@ static struct tally_gate gate_of(struct tally_watch *watch, struct buffer **ret_
     return gate;
 }
 
-static void watch_stop(struct tally_watch *watch);
-
 /* Ends the watch with a no, which it takes, or else with an error. The first end counts. */
-static void finish(struct tally_watch *watch, struct tally_gate_result *no, enum tally_err err,
-                   const struct tally_diag *why, uint32_t clearing_ms)
+static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
+                      enum tally_err err, const struct tally_diag *why, uint32_t clearing_ms)
 {
     struct tally_gate_result *unused = no;
 
@@ -254,7 +261,33 @@ static void finish(struct tally_watch *watch, struct tally_gate_result *no, enum
     tally_gate_result_free(unused);
 }
 
-/* ---- confirming ---- */
+/* ---- turns ----------------------------------------------------------------------------- */
+
+/* The threads of a watch. A turn at a node has three steps:
+ *   1. Ask for the answer in the node's own state.
+ *   2. Confirm the yes with gate_confirm().
+ *   3. Have the node hold a check until the turn ends.
+ * The first and the last step can only end the watch; their yes confirms nothing. */
+
+enum {
+    ANSWER_MS = 1000,      /* the timeout of a check without a proof, in addition to its wait */
+    POLL_MS = 1000,        /* between checks at a node that does not hold them */
+    CLEARING_MS = 500,     /* how long a no waits for the removal of a cached yes */
+    ALONE_AFTER_TURNS = 3, /* other members have had time to connect */
+};
+
+/* The state of one thread. */
+struct turns {
+    struct tally_watch *watch;
+    struct tally_client *client;
+    struct rotation rotation;
+    uint64_t count;
+    bool trust_was_valid; /* when the file was last read */
+    bool has_others;      /* the ledger may have other members than the node that was asked */
+    bool told_alone, told_cache;
+};
+
+/* ---- confirming ------------------------------------------------------------------------ */
 
 /* Another trust file may date the ledger's history differently, so the lease forgets the newest
  * position. */
@@ -275,7 +308,7 @@ static void adopt_trust(struct tally_watch *watch, struct bytes content)
 
 /* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
  * lock. Errors: those of file_read() and trust_chain_open(). */
-static enum tally_err watch_read_trust(struct tally_watch *watch, struct tally_diag *diag)
+static enum tally_err load_trust(struct tally_watch *watch, struct tally_diag *diag)
 {
     struct trust_chain *chain = NULL;
     uint8_t *data = NULL;
@@ -290,20 +323,20 @@ static enum tally_err watch_read_trust(struct tally_watch *watch, struct tally_d
     return err;
 }
 
-static void read_trust(struct turns *turns)
+static void reload_trust(struct turns *turns)
 {
     struct tally_diag why = {""};
-    const bool valid = watch_read_trust(turns->watch, &why) == TALLY_OK;
+    const bool valid = load_trust(turns->watch, &why) == TALLY_OK;
 
     if (!valid && turns->trust_was_valid)
-        note(turns->watch, "the trust file is unusable, so its last content stays in use",
-             why.text);
+        add_note(turns->watch, "the trust file is unusable, so its last content stays in use",
+                 why.text);
     turns->trust_was_valid = valid;
 }
 
 /* Passes a yes, which it takes, or a failure to the lease. Returns true if that renews it. */
-static bool report(struct tally_watch *watch, struct tally_gate_result *yes, enum tally_err err,
-                   const struct tally_diag *why, uint64_t sent_ms)
+static bool report_to_lease(struct tally_watch *watch, struct tally_gate_result *yes,
+                            enum tally_err err, const struct tally_diag *why, uint64_t sent_ms)
 {
     const struct lease_yes facts = err == TALLY_OK ? lease_yes_of(yes) : (struct lease_yes){0};
     enum lease_news news = LEASE_REFUSED;
@@ -336,7 +369,7 @@ static void uncache_if_ended(struct tally_watch *watch, const struct tally_gate 
 
     pthread_mutex_unlock(&watch->lock);
     if (ended && gate->cache != NULL && cache_forget(&cache, NULL, &why) != TALLY_OK)
-        note(watch, "the cache could not be cleared", why.text);
+        add_note(watch, "the cache could not be cleared", why.text);
 }
 
 /* Returns true if a node has confirmed the yes. */
@@ -347,7 +380,7 @@ static bool confirm(struct turns *turns)
     struct tally_diag why = {""};
     struct buffer *trust = NULL;
 
-    if (watch->trust_file != NULL) read_trust(turns);
+    if (watch->trust_file != NULL) reload_trust(turns);
     const struct tally_gate gate = gate_of(watch, &trust);
     const uint64_t sent_ms = clock_boot_ms();
 
@@ -358,35 +391,18 @@ static bool confirm(struct turns *turns)
 
     uncache_if_ended(watch, &gate);
     buffer_release(trust);
-    if (err != TALLY_OK) return report(watch, NULL, err, &why, sent_ms);
+    if (err != TALLY_OK) return report_to_lease(watch, NULL, err, &why, sent_ms);
     if (result->answer->check.answer != TALLY_OK) {
-        finish(watch, result, TALLY_OK, &why, 0);
+        end_watch(watch, result, TALLY_OK, &why, 0);
         return false;
     }
     if (result->warning[0] != '\0' && !turns->told_cache)
-        note(watch, "the cache is not being updated", result->warning);
+        add_note(watch, "the cache is not being updated", result->warning);
     turns->told_cache = result->warning[0] != '\0';
-    return report(watch, result, TALLY_OK, &why, sent_ms);
+    return report_to_lease(watch, result, TALLY_OK, &why, sent_ms);
 }
 
-/* ---- listening ---- */
-
-/* Works like gate_take_no(), but the caller keeps the answer. */
-static enum tally_err result_of_no(const struct tally_watch *watch,
-                                   const struct tally_gate *gate,
-                                   const struct tally_answer *answer,
-                                   struct tally_gate_result **ret_no, struct tally_diag *diag)
-{
-    const struct rpc_response response = {.kind = RPC_CHECK, .answer = *answer};
-    struct buffer *encoded = NULL;
-    struct result *copy = NULL;
-    enum tally_err err = rpc_response_encode(&response, &encoded, diag);
-
-    if (err == TALLY_OK) err = client_result_new(buffer_bytes(encoded), &copy, diag);
-    buffer_release(encoded);
-    if (err != TALLY_OK) return err;
-    return gate_take_no(gate, &watch->question, &copy->response.answer, ret_no, diag);
-}
+/* ---- listening ------------------------------------------------------------------------- */
 
 static void clear_cache(struct tally_watch *watch, const struct tally_answer *answer)
 {
@@ -394,7 +410,7 @@ static void clear_cache(struct tally_watch *watch, const struct tally_answer *an
     const struct tally_gate gate = gate_of(watch, &trust);
     struct tally_gate_result *no = NULL;
     struct tally_diag why = {""};
-    const enum tally_err err = result_of_no(watch, &gate, answer, &no, &why);
+    const enum tally_err err = gate_take_no(&gate, &watch->question, answer, &no, &why);
 
     tally_gate_result_free(no);
     buffer_release(trust);
@@ -414,9 +430,9 @@ static void take_no(struct tally_watch *watch, const struct tally_answer *answer
     static const struct tally_gate uncached;
     struct tally_gate_result *no = NULL;
     struct tally_diag why = {""};
-    const enum tally_err err = result_of_no(watch, &uncached, answer, &no, &why);
+    const enum tally_err err = gate_take_no(&uncached, &watch->question, answer, &no, &why);
 
-    finish(watch, no, err, &why, watch->cache == NULL ? 0 : CLEARING_MS);
+    end_watch(watch, no, err, &why, watch->cache == NULL ? 0 : CLEARING_MS);
     if (watch->cache != NULL) clear_cache(watch, answer);
 }
 
@@ -495,7 +511,7 @@ static void listen_until(struct turns *turns, uint64_t until_ms)
         const uint64_t again_ms = now_ms + POLL_MS;
 
         listen_once(turns, (uint32_t)(until_ms - now_ms));
-        if (!sleep_until(turns->watch, again_ms < until_ms ? again_ms : until_ms)) return;
+        if (!sleep_until(turns->watch, min_u64(again_ms, until_ms))) return;
     }
 }
 
@@ -505,11 +521,11 @@ static void tell_if_alone(struct turns *turns)
         !rotation_is_alone(&turns->rotation))
         return;
     turns->told_alone = true;
-    note(turns->watch, "the watch reaches only one URL, whose node could hide a revocation",
-         "name all nodes, unless the URL belongs to a load balancer");
+    add_note(turns->watch, "the watch reaches only one URL, whose node could hide a revocation",
+             "name all nodes, unless the URL belongs to a load balancer");
 }
 
-/* ---- turns ---- */
+/* ---- the loop of a thread -------------------------------------------------------------- */
 
 /* With a single URL the first turn is short, because its end supplies the other members. */
 static uint32_t turn_ms(struct turns *turns)
@@ -522,10 +538,8 @@ static uint32_t turn_ms(struct turns *turns)
     return ms;
 }
 
-static void watch_leave(struct tally_watch *watch);
-
 /* The pthread function of a struct watch_worker. */
-static void *watch_worker_main(void *context)
+static void *run_worker(void *context)
 {
     const struct watch_worker *worker = context;
     struct turns turns = {.watch = worker->watch,
@@ -551,47 +565,12 @@ static void *watch_worker_main(void *context)
     return NULL;
 }
 
-/* ---- watch ----------------------------------------------------------------------------- */
+/* ---- closing --------------------------------------------------------------------------- */
 
 enum {
     LOOK_MS = 500,  /* how soon a wait notices a suspension or a step of the wall clock */
     CLOSE_MS = 500, /* how long to wait for a thread that cannot be interrupted */
 };
-
-/* ---- closing ---- */
-
-static void watch_free(struct tally_watch *watch)
-{
-    tally_client_close(watch->workers[0].client);
-    tally_client_close(watch->workers[1].client);
-    tally_gate_result_free(watch->news);
-    buffer_release(watch->trust);
-    arena_close(watch->arena);
-    (void)pthread_cond_destroy(&watch->changed);
-    (void)pthread_mutex_destroy(&watch->lock);
-    free(watch);
-}
-
-/* Makes the threads stop soon. The caller holds the lock. */
-static void watch_stop(struct tally_watch *watch)
-{
-    watch->stopping = true;
-    for (size_t i = 0; i < 2; i++)
-        if (watch->workers[i].client != NULL)
-            reach_interrupt(client_reach(watch->workers[i].client));
-    pthread_cond_broadcast(&watch->changed);
-}
-
-/* The last call of a thread. */
-static void watch_leave(struct tally_watch *watch)
-{
-    pthread_mutex_lock(&watch->lock);
-    const bool last = --watch->running == 0 && watch->abandoned;
-
-    pthread_cond_broadcast(&watch->changed);
-    pthread_mutex_unlock(&watch->lock);
-    if (last) watch_free(watch);
-}
 
 void tally_watch_close(struct tally_watch *watch)
 {
@@ -614,7 +593,7 @@ void tally_watch_close(struct tally_watch *watch)
     watch_free(watch);
 }
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 /* Replaces a pointer with one to a copy. NULL stays. Returns false if out of memory. */
 static bool keep_text(struct arena *arena, const char **text)
@@ -670,7 +649,7 @@ static enum tally_err start_workers(struct tally_watch *watch,
     while (watch->started < count && err == TALLY_OK) {
         struct watch_worker *worker = &watch->workers[watch->started];
 
-        if (pthread_create(&worker->thread, NULL, watch_worker_main, worker) == 0) {
+        if (pthread_create(&worker->thread, NULL, run_worker, worker) == 0) {
             watch->running = ++watch->started;
         } else {
             err = fail(diag, TALLY_E_NO_MEMORY,
@@ -705,7 +684,7 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the threads inherit the mask */
     if (!keep_inputs(watch, options, yes->question)) err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK && watch->trust == NULL && watch->trust_file != NULL)
-        err = watch_read_trust(watch, diag);
+        err = load_trust(watch, diag);
     if (err == TALLY_OK) err = start_workers(watch, options, diag);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (err != TALLY_OK) {
@@ -716,11 +695,11 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     return TALLY_OK;
 }
 
-/* ---- waiting ---- */
+/* ---- waiting --------------------------------------------------------------------------- */
 
 /* Returns 0 if tally_watch_next() has something to return, and otherwise how long it may wait
  * before it looks again. The caller holds the lock. */
-static uint64_t look(struct tally_watch *watch, uint64_t now_ms)
+static uint64_t next_pause_ms(struct tally_watch *watch, uint64_t now_ms)
 {
     uint64_t left_ms = 0;
 
@@ -729,7 +708,7 @@ static uint64_t look(struct tally_watch *watch, uint64_t now_ms)
     watch->end = lease_check(&watch->lease, now_ms, clock_wall_ms(), &left_ms, &watch->end_why);
     if (watch->end != TALLY_OK) watch_stop(watch);
     if (watch->stopping || watch->news != NULL || watch->lease.notes_count > 0) return 0;
-    return left_ms < LOOK_MS ? left_ms : LOOK_MS;
+    return min_u64(left_ms, LOOK_MS);
 }
 
 enum tally_err tally_watch_next(struct tally_watch *watch, uint32_t wait_ms,
@@ -743,11 +722,10 @@ enum tally_err tally_watch_next(struct tally_watch *watch, uint32_t wait_ms,
     if (diag != NULL) diag->text[0] = '\0';
     pthread_mutex_lock(&watch->lock);
     for (;;) {
-        const uint64_t now_ms = clock_boot_ms(), pause_ms = look(watch, now_ms);
+        const uint64_t now_ms = clock_boot_ms(), pause_ms = next_pause_ms(watch, now_ms);
 
         if (pause_ms == 0 || now_ms >= until_ms) break;
-        const struct timespec until =
-            clock_deadline(pause_ms < until_ms - now_ms ? pause_ms : until_ms - now_ms);
+        const struct timespec until = clock_deadline(min_u64(pause_ms, until_ms - now_ms));
 
         (void)pthread_cond_timedwait(&watch->changed, &watch->lock, &until);
     }

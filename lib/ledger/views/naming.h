@@ -14,7 +14,8 @@
 #include "formats/event/event_documents.h"
 
 /* A zeroed struct is an empty index, to which the caller adds the events of the whole log. A
- * caller that has a record index sets `load` instead, and only what a question needs is read. */
+ * caller that has a record index sets `load` instead, and only what a question needs is
+ * read. */
 struct naming_index {
     /* Passes the allowed events about this subject to naming_add(). */
     enum tally_err (*load)(void *context, struct naming_index *index, const char *subject);

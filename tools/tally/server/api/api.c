@@ -226,7 +226,7 @@ enum tally_err api_trust(struct api *api, struct arena *arena, struct bytes *ret
     return ret_trust->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- the pool of clients ---- */
+/* ---- the pool of clients --------------------------------------------------------------- */
 
 /* Adds a new client to the pool as a lent one. If it is of a newer generation, the pool closes
  * its idle clients, and forgets the lent ones so that they are closed on their return. */
@@ -294,7 +294,7 @@ void api_return_client(struct api *api, struct tally_client *client)
     if (!kept) cluster_calls->close(client);
 }
 
-/* ---- opening and closing ---- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 struct api *api_open(struct output *output, const struct api_settings *settings)
 {
@@ -312,6 +312,17 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
     api->log_watch = log_watch_open(api);
     ALLOCATED(sign_init() == TALLY_OK && arena_open(0, &api->trust_arena) == TALLY_OK);
     return api;
+}
+
+struct source_options api_log_source(const struct api_settings *settings)
+{
+    const struct cluster_options *cluster = &settings->cluster;
+
+    return (struct source_options){.location = cluster->urls,
+                                   .trust_file = cluster->trust_file,
+                                   .ca_file = cluster->ca_file,
+                                   .timeout_ms = cluster->timeout_ms,
+                                   .certificate = cluster->certificate};
 }
 
 enum tally_err api_check(struct api *api)

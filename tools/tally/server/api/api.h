@@ -17,6 +17,7 @@
 #include "client/documents/documents.h"
 #include "http_server/server.h"
 #include "log/cluster.h"
+#include "log/source/source.h"
 #include "output/output.h"
 
 enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
@@ -26,6 +27,9 @@ struct api_settings {
     struct cluster_options cluster; /* proofs are verified against its trust file, if any */
     const char *documents;          /* the folder of the document store to serve, or NULL */
 };
+
+/* Returns the options with which the server reads the nodes' log. */
+struct source_options api_log_source(const struct api_settings *settings);
 
 /* A file on which connections or verification depend. */
 struct api_file {

@@ -18,16 +18,10 @@ void api_mirror_share(struct mirror *mirror, struct follower *follower)
     the_follower = follower;
 }
 
-static enum tally_err start(const struct api *api, struct tally_diag *diag)
+static enum tally_err start_mirror(const struct api *api, struct tally_diag *diag)
 {
-    const struct cluster_options *cluster = &api->settings.cluster;
-    const struct follower_options options = {.log = {.location = cluster->urls,
-                                                     .trust_file = cluster->trust_file,
-                                                     .ca_file = cluster->ca_file,
-                                                     .timeout_ms = cluster->timeout_ms,
-                                                     .certificate = cluster->certificate},
-                                             .interval_ms = INTERVAL_MS,
-                                             .renew = true};
+    const struct follower_options options = {
+        .log = api_log_source(&api->settings), .interval_ms = INTERVAL_MS, .renew = true};
     const struct mirror_options folder = {.output = api->output};
     const enum tally_err err =
         the_mirror == NULL ? mirror_open(&folder, &the_mirror, diag) : TALLY_OK;
@@ -39,7 +33,7 @@ enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
                           struct tally_diag *diag)
 {
     (void)pthread_mutex_lock(&lock);
-    enum tally_err err = the_follower == NULL ? start(api, diag) : TALLY_OK;
+    enum tally_err err = the_follower == NULL ? start_mirror(api, diag) : TALLY_OK;
     (void)pthread_mutex_unlock(&lock);
 
     if (err == TALLY_OK) err = follower_catch_up(the_follower, WAIT_MS, diag);

@@ -230,7 +230,7 @@ enum tally_err call_client(struct call *call, struct tally_client **ret_client)
     return TALLY_OK;
 }
 
-/* ---- input ---- */
+/* ---- input ----------------------------------------------------------------------------- */
 
 static const json_t *value_of(const struct call *call, const char *name)
 {
@@ -289,7 +289,7 @@ enum tally_err call_environment(struct call *call, const char **ret_name)
     return err;
 }
 
-/* ---- output ---- */
+/* ---- output ---------------------------------------------------------------------------- */
 
 static enum tally_err set_response(struct call *call, struct http_response response)
 {

@@ -1,5 +1,5 @@
-/* A request passes these checks in order, and no handler runs unless all of them pass: the path,
- * the method, the caller's access, the parameters, the type and size of the body, and its
+/* A request passes these checks in order, and no handler runs unless all of them pass: the
+ * path, the method, the caller's access, the parameters, the type and size of the body, and its
  * schema. A route therefore cannot forget one. The checks before the body need only the head
  * and do not block, so the listener also applies them before it reads a body. */
 #include "server/api/routes.h"

@@ -124,7 +124,7 @@ SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
                    .max = WRITE_BATCH_EVENTS_MAX),
               SKIP_EFFECTS);
 
-/* ---- commands ------------------------------------------------------------------------ */
+/* ---- commands -------------------------------------------------------------------------- */
 
 static const struct workflow *row_at(size_t n)
 {
@@ -230,7 +230,7 @@ static enum tally_err take_id(const char *text, uint8_t ret_id[EVENT_ID_BYTES],
         "'event_id' must be a UUID of version 7, such as 019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37");
 }
 
-/* ---- artifacts ----------------------------------------------------------------------- */
+/* ---- artifacts ------------------------------------------------------------------------- */
 
 static enum tally_err take_files(const json_t *list, struct arena *arena,
                                  struct tally_manifest *ret_manifest, struct tally_diag *diag)
@@ -303,7 +303,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                : err;
 }
 
-/* ---- signers ------------------------------------------------------------------------- */
+/* ---- signers --------------------------------------------------------------------------- */
 
 static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
                                struct tally_diag *diag)
@@ -348,7 +348,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
     return TALLY_OK;
 }
 
-/* ---- requests ------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------- */
 
 enum tally_err write_request_decode(const char *command, json_t *body, struct arena *arena,
                                     struct write_request *ret_request, struct tally_diag *diag)
@@ -413,7 +413,7 @@ void write_request_fingerprint(const struct write_request *request,
     hash_finish(&state, ret_hash);
 }
 
-/* ---- batches ------------------------------------------------------------------------- */
+/* ---- batches --------------------------------------------------------------------------- */
 
 /* The schema has checked that the text is base64. NULL gives no bytes. The result has no data
  * if memory runs out. */

@@ -132,7 +132,7 @@ void writer_excuse(struct call *call, json_t *notes, const char *note)
     ALLOCATED(json_array_append_new(notes, json_string(note)) == 0);
 }
 
-/* ---- documents ----------------------------------------------------------------------- */
+/* ---- documents ------------------------------------------------------------------------- */
 
 static bool commits_to(const struct event *event, const struct document *document)
 {
@@ -213,7 +213,7 @@ static void store_documents(struct sending *sending, const struct event *event)
     }
 }
 
-/* ---- responses ----------------------------------------------------------------------- */
+/* ---- responses ------------------------------------------------------------------------- */
 
 enum tally_err writer_deny(struct call *call, bool recorded, json_t *members)
 {
@@ -340,7 +340,7 @@ static void on_recorded(void *context, const struct tally_recorded *recorded)
         conclude(sending);
 }
 
-/* ---- sending ------------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------------- */
 
 static void on_synced(struct sidecar_waiter *waiters, enum tally_err synced)
 {
@@ -435,7 +435,7 @@ enum tally_err writer_check_batch(struct call *call, struct bytes batch,
         call, &(struct sending){.events = ret_batch->events, .count = ret_batch->events_count});
 }
 
-/* ---- opening and closing ------------------------------------------------------------- */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 static void close_service(void *service)
 {

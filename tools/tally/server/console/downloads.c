@@ -1,6 +1,6 @@
-/* A job is one pack, which a thread of its own writes and then keeps until it expires or a newer
- * job takes its slot. Jobs start in the order of their requests, and at most RUNNING_MAX run at
- * once. No request waits for a job: `lock` is never held while a pack is written.
+/* A job is one pack, which a thread of its own writes and then keeps until it expires or a
+ * newer job takes its slot. Jobs start in the order of their requests, and at most RUNNING_MAX
+ * run at once. No request waits for a job: `lock` is never held while a pack is written.
  *
  * A pack reads the server's mirror. If the trust file requires outside witnesses, it instead
  * reads a private mirror of the witnessed log, and such packs wait for each other. */
@@ -70,14 +70,10 @@ static pthread_mutex_t in_use = PTHREAD_MUTEX_INITIALIZER;     /* while a pack r
 static struct mirror *mirror; /* of the witnessed log, or NULL */
 
 /* A pack's receipts must satisfy the whole trust file, so they need the witnessed log. */
-static enum tally_err open_source(const struct cluster_options *cluster, struct output *output,
+static enum tally_err open_source(const struct api *api, struct output *output,
                                   char url[TRUST_URL_MAX + 1], struct source *source)
 {
-    struct source_options options = {.location = cluster->urls,
-                                     .trust_file = cluster->trust_file,
-                                     .ca_file = cluster->ca_file,
-                                     .timeout_ms = cluster->timeout_ms,
-                                     .certificate = cluster->certificate};
+    struct source_options options = api_log_source(&api->settings);
     enum tally_err err = source_open(output, &options, source);
 
     if (err != TALLY_OK || !source->found.unwitnessed) return err;
@@ -177,7 +173,7 @@ static enum tally_err attempt_pack(struct job *job, struct output *output, const
     if (err == TALLY_OK && !name_version(job->subject, report.subject_buffer))
         err = output_failf(output, TALLY_E_INVALID, "'%s' is not a version; use MODEL/VERSION",
                            job->subject);
-    if (err == TALLY_OK) err = open_source(&api->settings.cluster, output, url, &source);
+    if (err == TALLY_OK) err = open_source(api, output, url, &source);
     if (err == TALLY_OK) {
         const bool witnessed = source.remote != NULL;
 

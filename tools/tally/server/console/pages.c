@@ -61,7 +61,7 @@ static const char *const parts[] = {"event.proto",
                                     "ui/proof.js",
                                     "verifier.js"};
 
-static void put(FILE *file, const char *name)
+static void put_page(FILE *file, const char *name)
 {
     const struct page *page = page_named(name);
 
@@ -70,7 +70,7 @@ static void put(FILE *file, const char *name)
 }
 
 /* Writes verify.html, replacing the two lines that refer to other files with their contents. */
-static void put_all(FILE *file)
+static void put_verifier(FILE *file)
 {
     const struct page *page = page_named("verify.html");
     const char *at = (const char *)page->text.data, *end = at + page->text.size;
@@ -84,16 +84,16 @@ static void put_all(FILE *file)
                         "'none'; script-src 'unsafe-inline' blob:; style-src 'unsafe-inline'\">"
                         "\n<style>\n",
                         file);
-            put(file, "style/style.css");
+            put_page(file, "style/style.css");
             (void)fputs("</style>\n", file);
         } else if (strncmp(at, "<script ", 8) == 0) {
             for (size_t i = 0; i < COUNT(parts); i++) {
                 (void)fprintf(file, "<script type=\"text/plain\" id=\"%s\">\n", parts[i]);
-                put(file, parts[i]);
+                put_page(file, parts[i]);
                 (void)fputs("</script>\n", file);
             }
             (void)fputs("<script>\n", file);
-            put(file, "inline.js");
+            put_page(file, "inline.js");
             (void)fputs("</script>\n", file);
         } else {
             (void)fwrite(at, 1, size, file);
@@ -109,7 +109,7 @@ enum tally_err page_save_verifier(const char *path, struct tally_diag *diag)
     FILE *file = open_memstream(&text, &size);
 
     if (file == NULL) return TALLY_E_NO_MEMORY;
-    put_all(file);
+    put_verifier(file);
     const enum tally_err err = fclose(file) == 0
                                    ? file_write(path, bytes_of(text, size), 0644, diag)
                                    : TALLY_E_NO_MEMORY;

@@ -1,3 +1,6 @@
+/* The server stores nothing about a link. Its text has an expiry, the reader's name and a
+ * signature of both and of the host, and the cookie is that same text. Each request verifies it
+ * against the keys as their files are now, so removing a key ends all of its links at once. */
 #include "server/console/readers.h"
 
 #include <pthread.h>
@@ -16,7 +19,7 @@
 #include "crypto/pubkey.h"
 #include "wire/http/url.h"
 
-/* ---- link ------------------------------------------------------------------------------ */
+/* ---- signing and verifying a link ------------------------------------------------------ */
 
 enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
 
@@ -66,7 +69,7 @@ bool link_verify(const char *text, const char *host,
     return true;
 }
 
-/* ---- readers --------------------------------------------------------------------------- */
+/* ---- admitting readers ----------------------------------------------------------------- */
 
 /* Browsers accept a cookie with this prefix only over HTTPS, and only from this host. */
 #define COOKIE "__Host-tally="
@@ -85,7 +88,7 @@ struct console_readers {
     struct linker linkers[READERS_LINKERS_MAX];
 };
 
-static enum tally_err load(struct linker *linker, struct tally_diag *diag)
+static enum tally_err load_key(struct linker *linker, struct tally_diag *diag)
 {
     enum tally_err err = keyfile_user_public_load(linker->path, &linker->key, diag);
 
@@ -113,7 +116,7 @@ enum tally_err console_readers_open(const char *files, struct output *output,
 
         linker->file.path = memcpy(linker->path, file, sizeof file);
         (void)watched_file_changed(&linker->file);
-        err = load(linker, diag);
+        err = load_key(linker, diag);
     }
     if (err != TALLY_OK) {
         free(readers);
@@ -140,7 +143,7 @@ static bool key_of(struct console_readers *readers, size_t n, struct vkey *ret_k
     const bool was_usable = linker->usable;
 
     if (!S_ISFIFO(linker->file.seen.st_mode) && watched_file_changed(&linker->file) &&
-        load(linker, &diag) != TALLY_OK) {
+        load_key(linker, &diag) != TALLY_OK) {
         linker->file.settled = false;
         if (was_usable)
             output_note(readers->output, "the links of one key are not accepted: %s",
@@ -154,8 +157,9 @@ static bool key_of(struct console_readers *readers, size_t n, struct vkey *ret_k
 }
 
 /* Verifies a link's text, which ends at the next separator of a URL or a cookie. */
-static enum tally_err check(struct console_readers *readers, const char *from, const char *host,
-                            char ret_text[LINK_TEXT_SIZE], struct link *ret_link)
+static enum tally_err check_link(struct console_readers *readers, const char *from,
+                                 const char *host, char ret_text[LINK_TEXT_SIZE],
+                                 struct link *ret_link)
 {
     struct vkey key;
 
@@ -166,7 +170,8 @@ static enum tally_err check(struct console_readers *readers, const char *from, c
     return TALLY_E_SIGNATURE;
 }
 
-static struct http_response enter(const char *base, const char *text, const struct link *link)
+static struct http_response redirect_with_cookie(const char *base, const char *text,
+                                                 const struct link *link)
 {
     struct http_response answer = http_response_text(303, "");
     char cookie[LINK_TEXT_SIZE + 128];
@@ -180,8 +185,8 @@ static struct http_response enter(const char *base, const char *text, const stru
 }
 
 /* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
-static struct http_response refuse(struct console_readers *readers, enum tally_err err,
-                                   const struct link *link, bool page)
+static struct http_response explain_refusal(struct console_readers *readers, enum tally_err err,
+                                            const struct link *link, bool page)
 {
     char buffer[2048 + READERS_LINKERS_MAX * LIMIT_KEY_NAME_SIZE], until[OUT_TIME_SIZE];
     struct text text = text_begin(buffer, sizeof buffer);
@@ -221,7 +226,7 @@ static enum tally_err check_cookie(struct console_readers *readers,
 
     return cookie == NULL
                ? TALLY_E_NOT_FOUND
-               : check(readers, cookie + strlen(COOKIE), request->host, text, ret_link);
+               : check_link(readers, cookie + strlen(COOKIE), request->host, text, ret_link);
 }
 
 void console_readers_identify(struct console_readers *readers,
@@ -240,10 +245,10 @@ struct http_response console_readers_enter(struct console_readers *readers,
     char text[LINK_TEXT_SIZE];
     struct link link = {.until_s = 0};
     const enum tally_err err =
-        check(readers, http_query(request, "link"), request->host, text, &link);
+        check_link(readers, http_query(request, "link"), request->host, text, &link);
 
-    return err == TALLY_OK ? enter(request->base, text, &link)
-                           : refuse(readers, err, &link, true);
+    return err == TALLY_OK ? redirect_with_cookie(request->base, text, &link)
+                           : explain_refusal(readers, err, &link, true);
 }
 
 struct http_response console_readers_refuse(struct console_readers *readers,
@@ -257,5 +262,5 @@ struct http_response console_readers_refuse(struct console_readers *readers,
                  "operator can allow them with the key 'links_by'.\n");
     const enum tally_err err = check_cookie(readers, request, &link);
 
-    return refuse(readers, err, &link, strcmp(request->path, "/") == 0);
+    return explain_refusal(readers, err, &link, strcmp(request->path, "/") == 0);
 }

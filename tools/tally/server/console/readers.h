@@ -1,4 +1,4 @@
-/* readers - Admits only readers who have an access link signed by an authorised key.
+/* readers - Signs access links, and admits only readers whose link an authorised key signed.
  *
  * The first visit moves the link into a cookie, so that it does not stay in the address bar.
  * The keys are read again when their files change, and a file that cannot be read admits
@@ -38,13 +38,10 @@ struct http_response console_readers_enter(struct console_readers *readers,
 struct http_response console_readers_refuse(struct console_readers *readers,
                                             const struct http_request *request);
 
-/* ---- link ------------------------------------------------------------------------------ */
+/* ---- links ----------------------------------------------------------------------------- */
 
-/* Signs and verifies access links, which let a person read a console until they expire.
- *
- * A link's text is valid in a URL and in a cookie (docs/reference/formats.md, "Links to a
- * console"). Thread-safe. */
-
+/* A link lets a person read a console until it expires. Its text is valid in a URL and in a
+ * cookie (docs/reference/formats.md, "Links to a console"). */
 enum { LINK_TEXT_SIZE = DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3 };
 
 struct link {

@@ -21,7 +21,8 @@ static bool is_punctuation(uint32_t character, bool after_space, struct bytes re
     return (character == ':' || character == ';') && rest.size > 0 && rest.data[0] == ' ';
 }
 
-static void put(struct text *text, const char *before, const char *value, bool is_sentence)
+static void put_inert(struct text *text, const char *before, const char *value,
+                      bool is_sentence)
 {
     const size_t used = text->at + strlen(before) + sizeof "`...`";
     struct bytes rest = bytes_of(value, strlen(value));
@@ -43,10 +44,10 @@ static void put(struct text *text, const char *before, const char *value, bool i
 
 void delivery_put_quoted(struct text *text, const char *before, const char *value)
 {
-    put(text, before, value, false);
+    put_inert(text, before, value, false);
 }
 
 void delivery_put_sentence(struct text *text, const char *before, const char *sentence)
 {
-    put(text, before, sentence, true);
+    put_inert(text, before, sentence, true);
 }

@@ -1,3 +1,9 @@
+/* The state is one static struct, because a signal handler needs it. stop() touches only
+ * atomics and a semaphore, and runtime_open() sets the other members before any thread starts.
+ *
+ * The monitoring listener has its own thread and one worker, so it answers probes while the
+ * main listener is busy. It outlives runtime_run(), but then no longer asks for the readiness
+ * or the metrics of the server's parts, which are being stopped. */
 #include "server/runtime/runtime.h"
 
 #include <errno.h>
@@ -13,16 +19,22 @@
 #include "base/os/clock.h"
 #include "server/runtime/metrics.h"
 
-/* ---- monitoring ------------------------------------------------------------------------ */
-
-enum { WORKERS = 1, CONNECTIONS = 64 };
+enum { MONITORING_WORKERS = 1, MONITORING_CONNECTIONS = 64, EXPIRY_INTERVAL_S = 600 };
 
 static struct {
-    pthread_mutex_t mutex; /* held during a call of `monitored` */
-    struct monitored monitored;
-    bool detached;
-    const atomic_bool *stopping;
-} monitoring = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+    struct output *output;
+    const struct monitored *monitored;
+    bool access_log;
+    struct http_server *_Atomic listener;
+    struct http_server *monitoring;
+    atomic_bool stopping;
+    _Atomic int err; /* the first enum tally_err of runtime_fail() */
+    sem_t stopped;
+    pthread_mutex_t lock; /* held during a call of `monitored` */
+    bool detached;        /* `monitored` must not be called any more */
+} runtime = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* ---- the monitoring listener ----------------------------------------------------------- */
 
 static void put_expiries(const struct expiring *expiring, FILE *out)
 {
@@ -61,14 +73,14 @@ struct http_response monitoring_metrics(const struct monitored *monitored, const
 
 static const char *unready(void)
 {
-    return *monitoring.stopping ? "the server is stopping"
-                                : monitoring.monitored.unready(monitoring.monitored.context);
+    return runtime.stopping ? "the server is stopping"
+                            : runtime.monitored->unready(runtime.monitored->context);
 }
 
 static void put_metrics(void *context, FILE *out)
 {
     metrics_put(out, "tally_server_ready", "1 if /readyz succeeds.", unready() == NULL);
-    if (!monitoring.detached) monitoring.monitored.metrics(context, out);
+    if (!runtime.detached) runtime.monitored->metrics(context, out);
 }
 
 static struct http_response readiness(void)
@@ -80,26 +92,26 @@ static struct http_response readiness(void)
     return http_response_text(reason == NULL ? 200 : 503, line);
 }
 
-static struct http_response handle(void *context, const struct http_request *request)
+static struct http_response handle_probe(void *context, const struct http_request *request)
 {
     const struct monitored all = {.metrics = put_metrics,
-                                  .context = monitoring.monitored.context,
-                                  .expiring = monitoring.monitored.expiring};
+                                  .context = runtime.monitored->context,
+                                  .expiring = runtime.monitored->expiring};
 
     (void)context;
-    (void)pthread_mutex_lock(&monitoring.mutex);
+    (void)pthread_mutex_lock(&runtime.lock);
     const struct http_response response =
         strcmp(request->path, "/readyz") == 0
             ? readiness()
             : monitoring_metrics(&all, "text/plain; version=0.0.4");
 
-    (void)pthread_mutex_unlock(&monitoring.mutex);
+    (void)pthread_mutex_unlock(&runtime.lock);
     return response;
 }
 
 /* A liveness probe must succeed even while the worker waits for the nodes. */
-static bool screen(void *context, struct http_request *request,
-                   struct http_response *ret_response)
+static bool screen_probe(void *context, struct http_request *request,
+                         struct http_response *ret_response)
 {
     (void)context;
     if (strcmp(request->path, "/readyz") == 0 || strcmp(request->path, "/metrics") == 0)
@@ -111,49 +123,7 @@ static bool screen(void *context, struct http_request *request,
     return true;
 }
 
-/* Binds the listener; the caller runs it. `monitored` is copied. Readiness fails once
- * `stopping` is set. Errors: those of http_server_open(). */
-static enum tally_err monitoring_open(const char *address, const struct monitored *monitored,
-                                      const atomic_bool *stopping,
-                                      struct http_server **ret_server, struct tally_diag *diag)
-{
-    const struct http_server_options options = {.address = address,
-                                                .any_site = true,
-                                                .plain_anywhere = true,
-                                                .workers = WORKERS,
-                                                .connections = CONNECTIONS,
-                                                .screen = screen,
-                                                .handle = handle};
-
-    monitoring.monitored = *monitored;
-    monitoring.stopping = stopping;
-    return http_server_open(&options, ret_server, diag);
-}
-
-/* Waits for a running function of `monitored`, and calls none afterwards. */
-static void monitoring_detach(void)
-{
-    (void)pthread_mutex_lock(&monitoring.mutex);
-    monitoring.detached = true;
-    (void)pthread_mutex_unlock(&monitoring.mutex);
-}
-
-/* ---- runtime --------------------------------------------------------------------------- */
-
-enum { EXPIRY_INTERVAL_S = 600 };
-
-static struct {
-    struct output *output;
-    const struct monitored *monitored;
-    bool access_log;
-    struct http_server *_Atomic listener;
-    struct http_server *monitoring;
-    atomic_bool stopping;
-    _Atomic int err; /* the first enum tally_err of runtime_fail() */
-    sem_t stopped;
-} runtime;
-
-/* ---- stopping ---- */
+/* ---- stopping -------------------------------------------------------------------------- */
 
 /* Async-signal-safe. */
 static void stop(int signal_number)
@@ -187,7 +157,7 @@ noreturn void runtime_exit(enum tally_err err)
     _Exit((int)err);
 }
 
-/* ---- threads ---- */
+/* ---- threads --------------------------------------------------------------------------- */
 
 struct task {
     enum tally_err (*run)(void *context);
@@ -215,7 +185,7 @@ void runtime_start(enum tally_err (*task)(void *context), void *context)
     (void)pthread_detach(thread);
 }
 
-/* ---- listeners ---- */
+/* ---- listeners ------------------------------------------------------------------------- */
 
 void runtime_log(void *context, const char *text)
 {
@@ -268,13 +238,20 @@ static enum tally_err serve(void *server)
     return err == TALLY_OK ? err : output_fail(runtime.output, err, &diag);
 }
 
-/* ---- the runtime ---- */
+/* ---- the runtime ----------------------------------------------------------------------- */
 
 enum tally_err runtime_open(struct output *output, const struct runtime_settings *settings,
                             const struct monitored *monitored, struct tally_diag *diag)
 {
     const struct sigaction action = {.sa_handler = stop,
                                      .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
+    const struct http_server_options options = {.address = settings->monitoring,
+                                                .any_site = true,
+                                                .plain_anywhere = true,
+                                                .workers = MONITORING_WORKERS,
+                                                .connections = MONITORING_CONNECTIONS,
+                                                .screen = screen_probe,
+                                                .handle = handle_probe};
 
     runtime.output = output;
     runtime.monitored = monitored;
@@ -282,9 +259,8 @@ enum tally_err runtime_open(struct output *output, const struct runtime_settings
     (void)sem_init(&runtime.stopped, 0, 0);
     (void)sigaction(SIGTERM, &action, NULL);
     (void)sigaction(SIGINT, &action, NULL);
-    if (settings->monitoring == NULL) return TALLY_OK;
-    return monitoring_open(settings->monitoring, monitored, &runtime.stopping,
-                           &runtime.monitoring, diag);
+    return options.address == NULL ? TALLY_OK
+                                   : http_server_open(&options, &runtime.monitoring, diag);
 }
 
 static enum tally_err warn_of_expiry(void *context)
@@ -309,6 +285,8 @@ enum tally_err runtime_run(void)
 
         if (err != TALLY_OK) runtime_exit(err); /* handlers may still be running */
     }
-    monitoring_detach();
+    (void)pthread_mutex_lock(&runtime.lock);
+    runtime.detached = true;
+    (void)pthread_mutex_unlock(&runtime.lock);
     return (enum tally_err)runtime.err;
 }

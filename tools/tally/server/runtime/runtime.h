@@ -1,5 +1,5 @@
-/* runtime - What every server of `tally` shares: signals, listeners, threads and the access
- * log.
+/* runtime - What every server of `tally` shares: signals, the main and the monitoring
+ * listener, threads and the access log.
  *
  * Signals belong to the process, so there is one runtime. SIGTERM or SIGINT ends runtime_run()
  * once the open requests are answered, and repeating the signal ends the process at once.

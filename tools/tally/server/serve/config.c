@@ -26,7 +26,7 @@ enum {
     HOUR_MS = 60 * 60 * 1000,
 };
 
-/* ---- the keys ---- */
+/* ---- the keys -------------------------------------------------------------------------- */
 
 struct tls_keys {
     struct config_location location;
@@ -147,7 +147,7 @@ struct server_config {
     struct notifier_options notifier;
 };
 
-/* ---- values ---- */
+/* ---- values ---------------------------------------------------------------------------- */
 
 static uint64_t number_or(const struct config_number *number, uint64_t otherwise)
 {
@@ -170,14 +170,6 @@ static uint64_t duration_or(struct server_config *config, const struct config_te
     return ms;
 }
 
-static char *allocate(struct server_config *config, size_t size)
-{
-    char *text = arena_alloc(config->arena, size);
-
-    ALLOCATED(text != NULL);
-    return text;
-}
-
 /* Returns the items with commas between them, or NULL if there are none. */
 static const char *joined(struct server_config *config, const struct config_texts *list)
 {
@@ -185,7 +177,10 @@ static const char *joined(struct server_config *config, const struct config_text
 
     for (uint32_t i = 0; i < list->count; i++) size += strlen(list->items[i].text) + 1;
     if (size == 0) return NULL;
-    struct text text = text_begin(allocate(config, size), size);
+    char *to = arena_alloc(config->arena, size);
+
+    ALLOCATED(to != NULL);
+    struct text text = text_begin(to, size);
 
     for (uint32_t i = 0; i < list->count; i++) {
         if (strchr(list->items[i].text, ',') != NULL)
@@ -201,24 +196,17 @@ static const char *joined(struct server_config *config, const struct config_text
 static const char *folder_or(struct server_config *config, const char *given, const char *name)
 {
     if (given != NULL) return given;
-    const size_t size = strlen(config->keys.state.text) + strlen(name) + 2;
-    char *path = allocate(config, size);
+    const char *path = arena_printf(config->arena, "%s/%s", config->keys.state.text, name);
 
-    (void)snprintf(path, size, "%s/%s", config->keys.state.text, name);
+    ALLOCATED(path != NULL);
     return path;
-}
-
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-
-    return value == NULL || value[0] == '\0' ? NULL : value;
 }
 
 static struct tally_certificate reader_certificate(const struct keys *keys)
 {
     if (keys->reader_certificate.text == NULL)
-        return (struct tally_certificate){variable("TALLY_CERT"), variable("TALLY_CERT_KEY")};
+        return (struct tally_certificate){text_or_null(getenv("TALLY_CERT")),
+                                          text_or_null(getenv("TALLY_CERT_KEY"))};
     return (struct tally_certificate){keys->reader_certificate.text, keys->reader_key.text};
 }
 
@@ -258,14 +246,9 @@ static void take_notify(struct server_config *config)
 static void take_copy(struct server_config *config)
 {
     struct server_settings *settings = &config->settings;
-    const struct cluster_options *cluster = &settings->api.cluster;
 
     settings->copy.follower = (struct follower_options){
-        .log = {.location = cluster->urls,
-                .trust_file = cluster->trust_file,
-                .ca_file = cluster->ca_file,
-                .timeout_ms = cluster->timeout_ms,
-                .certificate = cluster->certificate},
+        .log = api_log_source(&settings->api),
         .interval_ms = duration_or(config, &config->keys.tiles.interval, INTERVAL_MS),
         .renew = true};
     if (settings->console || !settings->gateway || settings->tiles != NULL ||
@@ -274,7 +257,7 @@ static void take_copy(struct server_config *config)
             .directory = folder_or(config, NULL, "log"), .shared = true};
 }
 
-static void take(struct server_config *config)
+static void take_settings(struct server_config *config)
 {
     const struct keys *keys = &config->keys;
     const struct access_keys *access = &keys->access;
@@ -324,7 +307,7 @@ static void take(struct server_config *config)
         settings->listen.address = NULL;
 }
 
-/* ---- checks ---- */
+/* ---- checks ---------------------------------------------------------------------------- */
 
 static void check_address(struct config *file, const struct config_text *text)
 {
@@ -426,7 +409,7 @@ static void check_access(struct config *file, const struct keys *keys,
             "and 'tokens' for programs, or with 'anonymous: full' for a trial on one machine");
 }
 
-/* ---- the configuration ---- */
+/* ---- the configuration ----------------------------------------------------------------- */
 
 enum tally_err server_config_load(struct output *output, const char *path,
                                   struct server_config **ret_config)
@@ -440,7 +423,7 @@ enum tally_err server_config_load(struct output *output, const char *path,
     if (err == TALLY_OK) err = config_open(path, &config->file, &diag);
     if (err == TALLY_OK) err = config_read(config->file, &keys_table, &config->keys);
     if (err == TALLY_OK) {
-        take(config);
+        take_settings(config);
         check_listeners(config->file, &config->keys);
         check_paths(config->file, &config->keys);
         check_access(config->file, &config->keys, &config->settings);

@@ -1,3 +1,10 @@
+/* Each request is screened by its head, and only then read and handled by a worker. Screening
+ * does not block. It serves the console's files, and refuses a body before it is read if its
+ * caller lacks access. The API's dispatcher checks the access level of every route itself.
+ *
+ * The first of these that a request has decides who its caller is: a bearer token, a listed
+ * client certificate, the proxy's secret. An invalid token therefore gets no access, whatever
+ * else it has of these. The console also accepts the cookie of an access link. */
 #include "server/serve/dispatch.h"
 
 #include <string.h>
@@ -59,8 +66,8 @@ static const char *token_in(const struct http_request *request)
     return request->proxied && !text_begins(text, TOKEN_PREFIX) ? NULL : text;
 }
 
-static struct caller callers_identify(const struct callers *callers,
-                                      const struct http_request *request)
+static struct caller caller_by_credentials(const struct callers *callers,
+                                           const struct http_request *request)
 {
     struct caller caller = caller_of(ACCESS_NONE, "an anonymous caller", "");
     const struct access_settings *settings = callers->settings;
@@ -86,34 +93,10 @@ static struct caller callers_identify(const struct callers *callers,
     return caller;
 }
 
-/* ---- dispatch -------------------------------------------------------------------------- */
-
-enum {
-    GATEWAY_WORKERS = 64,
-    CONSOLE_BODY_MAX = 256 * 1024, /* enough for the largest event, or comment, as JSON */
-    TILES_BODY_MAX = 64 * 1024,    /* no path takes a body, but a POST should get status 405 */
-};
-
-enum part { PART_API, PART_TILES, PART_CONSOLE };
-
-static bool reads(const struct http_request *request)
-{
-    return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
-}
-
-static enum part part_of(const struct server *server, const char *path)
-{
-    if (server->tiles != NULL && (server->api == NULL || tile_server_owns(path)))
-        return PART_TILES;
-    return server->settings->console && !routes_own(path) ? PART_CONSOLE : PART_API;
-}
-
-/* ---- callers ---- */
-
 /* Browsers send the header Origin with every POST. */
 static struct caller identify(const struct server *server, const struct http_request *request)
 {
-    struct caller caller = callers_identify(&server->callers, request);
+    struct caller caller = caller_by_credentials(&server->callers, request);
 
     if (server->settings->console && caller.access < ACCESS_FULL && server->readers != NULL)
         console_readers_identify(server->readers, request, &caller);
@@ -125,7 +108,29 @@ static struct caller identify(const struct server *server, const struct http_req
     return caller;
 }
 
-/* ---- the console ---- */
+/* ---- the parts ------------------------------------------------------------------------- */
+
+enum {
+    GATEWAY_WORKERS = 64,
+    CONSOLE_BODY_MAX = 256 * 1024, /* enough for the largest event, or comment, as JSON */
+    TILES_BODY_MAX = 64 * 1024,    /* no path takes a body, but a POST should get status 405 */
+};
+
+enum part { PART_API, PART_TILES, PART_CONSOLE };
+
+static bool is_read(const struct http_request *request)
+{
+    return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
+}
+
+static enum part part_of(const struct server *server, const char *path)
+{
+    if (server->tiles != NULL && (server->api == NULL || tile_server_owns(path)))
+        return PART_TILES;
+    return server->settings->console && !routes_own(path) ? PART_CONSOLE : PART_API;
+}
+
+/* ---- the console ----------------------------------------------------------------------- */
 
 static bool screen_console(const struct server *server, const struct http_request *request,
                            struct http_response *ret_response)
@@ -133,7 +138,7 @@ static bool screen_console(const struct server *server, const struct http_reques
     const char *path = request->path;
     const bool start = strcmp(path, "/") == 0;
 
-    if (!reads(request)) {
+    if (!is_read(request)) {
         *ret_response =
             http_response_text(405, "the console accepts only GET and HEAD requests\n");
         http_response_header(ret_response, "Allow", "GET, HEAD");
@@ -158,7 +163,7 @@ static bool screen_console(const struct server *server, const struct http_reques
     return true;
 }
 
-/* ---- the API ---- */
+/* ---- the API --------------------------------------------------------------------------- */
 
 /* Without the gateway, the API exists for the console's pages and for documents. */
 static bool screen_api(const struct server *server, const struct http_request *request,
@@ -191,7 +196,7 @@ static bool screen_body(const struct server *server, const struct http_request *
     return routes_screen(server->api, &caller, request, ret_response);
 }
 
-/* ---- tiles ---- */
+/* ---- tiles ----------------------------------------------------------------------------- */
 
 /* A gate may read proofs and hashes, but no records. */
 static bool screen_tiles(const struct server *server, const struct http_request *request,
@@ -213,7 +218,7 @@ static bool screen_tiles(const struct server *server, const struct http_request 
     return true;
 }
 
-/* ---- the listener ---- */
+/* ---- the listener ---------------------------------------------------------------------- */
 
 /* A balancer probes by IP address and without credentials, even while every worker is busy. */
 static bool probe(void *context, const struct http_request *request,
@@ -249,7 +254,7 @@ static struct http_response handle(void *context, const struct http_request *req
     const struct server *server = context;
 
     if (part_of(server, request->path) == PART_TILES)
-        return reads(request) && strcmp(request->path, "/metrics") == 0
+        return is_read(request) && strcmp(request->path, "/metrics") == 0
                    ? monitoring_metrics(&server->monitored, TILES_TEXT)
                    : tile_server_handle(server->tiles, request);
     const struct caller caller = identify(server, request);

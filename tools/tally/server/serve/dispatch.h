@@ -13,13 +13,7 @@
 #include "log/mirror/follow.h"
 #include "server/serve/settings.h"
 
-/* ---- callers --------------------------------------------------------------------------- */
-
-/* Decides who made a request, and which access level it has. Thread-safe.
- *
- * The first of these that a request has decides: a bearer token, a listed client certificate,
- * the proxy's secret. An invalid token therefore gets no access, whatever else is present. */
-
+/* The credentials that the server accepts. */
 struct callers {
     const struct access_settings *settings;
     struct tokens *tokens;             /* or NULL */
@@ -33,14 +27,8 @@ TALLY_NODISCARD enum tally_err callers_open(const struct access_settings *settin
                                             struct tally_diag *diag);
 void callers_close(struct callers *callers);
 
-/* ---- readiness ------------------------------------------------------------------------- */
-
-/* Finds out whether the nodes serve this server, and its copy is usable, for
- * /readyz.
- *
- * It asks only when it is called, and at most once a second. One thread at a time. */
-
-/* Set the first two members, and zero the others. */
+/* The state of /readyz. Set the first two members, and zero the others. One thread at a
+ * time. */
 struct readiness {
     struct cluster_options cluster;
     bool reads_log; /* the server needs full access; otherwise gate access is enough */
@@ -50,12 +38,9 @@ struct readiness {
     const char *reason;
 };
 
-/* ---- parts ----------------------------------------------------------------------------- */
-
 /* The open parts of a server, which server.c owns and dispatch.c routes requests to.
  *
  * A part that is switched off is NULL. The members do not change while requests are served. */
-
 struct server {
     struct output *output;
     const struct server_settings *settings;
@@ -71,8 +56,6 @@ struct server {
     struct tile_server *tiles;
     struct notifier *notifier;
 };
-
-/* ---- dispatch -------------------------------------------------------------------------- */
 
 /* Returns the options of the main listener. */
 struct http_server_options dispatch_options(struct server *server);

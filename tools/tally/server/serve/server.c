@@ -98,7 +98,7 @@ static const char *readiness_of_copy(struct follower *follower)
     return health.caught_up ? NULL : "the server has not copied and verified the log yet";
 }
 
-/* ---- monitoring ---- */
+/* ---- monitoring ------------------------------------------------------------------------ */
 
 static const char *unready(void *context)
 {
@@ -155,7 +155,7 @@ static void put_metrics(void *context, FILE *out)
     if (server->notifier != NULL) notifier_metrics(server->notifier, out);
 }
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 static enum tally_err open_access(struct server *server)
 {
@@ -213,7 +213,6 @@ static enum tally_err open_api(struct server *server)
     return err;
 }
 
-/* An unusable trust file is reported before the folder is created. */
 /* Several `tally notify` with different targets may share a state folder. All but the first
  * then keep a temporary copy. */
 static enum tally_err open_mirror(struct server *server, struct tally_diag *diag)
@@ -229,6 +228,7 @@ static enum tally_err open_mirror(struct server *server, struct tally_diag *diag
     return mirror_open(&folder, &server->mirror, diag);
 }
 
+/* An unusable trust file is reported before the folder is created. */
 static enum tally_err open_copy(struct server *server)
 {
     const struct server_settings *settings = server->settings;
@@ -275,7 +275,7 @@ static void close_parts(struct server *server)
     callers_close(&server->callers);
 }
 
-/* ---- running ---- */
+/* ---- running --------------------------------------------------------------------------- */
 
 enum { URL_SIZE = 1024 };
 

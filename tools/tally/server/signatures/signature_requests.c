@@ -117,8 +117,8 @@ static void insert_in_order(json_t *entries, json_t *entry)
     ALLOCATED(json_array_insert_new(entries, at, entry) == 0);
 }
 
-static enum tally_err load(struct signature_requests *store, json_t **ret_entries,
-                           struct tally_diag *diag)
+static enum tally_err load_entries(struct signature_requests *store, json_t **ret_entries,
+                                   struct tally_diag *diag)
 {
     DIR *folder = store->folder == NULL ? NULL : opendir(store->folder);
     const char *hash;
@@ -146,7 +146,7 @@ static enum tally_err load(struct signature_requests *store, json_t **ret_entrie
 }
 
 /* Anybody who has seen an entry can send it again, and must not be able to reduce it. */
-static void merge(json_t *entry, json_t *stored)
+static void merge_stored(json_t *entry, json_t *stored)
 {
     const bool adds = json_array_size(json_object_get(entry, "signed_by")) >
                       json_array_size(json_object_get(stored, "signed_by"));
@@ -154,7 +154,7 @@ static void merge(json_t *entry, json_t *stored)
     ALLOCATED((adds ? json_object_update_missing : json_object_update)(entry, stored) == 0);
 }
 
-static enum tally_err admit(const json_t *entries, json_t *entry, struct tally_diag *diag)
+static enum tally_err admit_entry(const json_t *entries, json_t *entry, struct tally_diag *diag)
 {
     const char *actor = out_text_in(entry, "actor");
     size_t own = 0;
@@ -164,7 +164,7 @@ static enum tally_err admit(const json_t *entries, json_t *entry, struct tally_d
 
         own += out_is(stored, "actor", actor);
         if (strcmp(hash_of(stored), hash_of(entry)) != 0) continue;
-        merge(entry, stored);
+        merge_stored(entry, stored);
         return TALLY_OK;
     }
     if (own >= SIGNATURE_REQUESTS_PER_ACTOR)
@@ -188,7 +188,7 @@ enum tally_err signature_requests_list(struct signature_requests *store, json_t 
                                        struct tally_diag *diag)
 {
     (void)pthread_mutex_lock(&store->lock);
-    const enum tally_err err = load(store, ret_entries, diag);
+    const enum tally_err err = load_entries(store, ret_entries, diag);
     (void)pthread_mutex_unlock(&store->lock);
     return err;
 }
@@ -199,9 +199,9 @@ enum tally_err signature_requests_put(struct signature_requests *store, json_t *
     json_t *entries = NULL;
 
     (void)pthread_mutex_lock(&store->lock);
-    enum tally_err err = load(store, &entries, diag);
+    enum tally_err err = load_entries(store, &entries, diag);
 
-    if (err == TALLY_OK) err = admit(entries, entry, diag);
+    if (err == TALLY_OK) err = admit_entry(entries, entry, diag);
     if (err == TALLY_OK) err = write_entry(store, entry, diag);
     (void)pthread_mutex_unlock(&store->lock);
     json_decref(entries);
