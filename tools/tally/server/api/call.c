@@ -2,7 +2,7 @@
  * gets a problem, whatever was written before. problem_status() is the only mapping from errors
  * to statuses. A status below 500 blames the request, so an unknown error has status 502.
  *
- * The detail of status 500 is only logged, because it can name the server's files. */
+ * Under /v1, the detail of status 500 is only logged, because it can name server files. */
 #include "server/api/call.h"
 
 #include <jansson.h>
@@ -17,6 +17,7 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
+#include "server/api/routes.h"
 #include "server/api/schemas.h"
 
 /* ---- problems -------------------------------------------------------------------------- */
@@ -347,7 +348,8 @@ enum tally_err call_problem(struct call *call, unsigned status, enum tally_err e
     if (status == 500 || status == 502)
         output_note(call->api->output, "a request of %s failed with %s: %s", call->caller.name,
                     tally_err_name(err), call->diag.text);
-    const char *detail =
-        status == 500 ? "the server failed; its log has the cause" : call->diag.text;
+    const bool hidden = status == 500 && (call->route == NULL || !call->route->of_console);
+    const char *detail = hidden ? "the server failed; its log has the cause" : call->diag.text;
+
     return set_response(call, problem_response(status, err, detail, members));
 }

@@ -139,7 +139,7 @@ static enum tally_err take_parameters(struct call *call)
         while (k < route->parameters_count &&
                strcmp(route->parameters[k].name, given->name) != 0)
             k++;
-        if (route->lenient && (k == route->parameters_count || given->value[0] == '\0'))
+        if (route->of_console && (k == route->parameters_count || given->value[0] == '\0'))
             continue;
         err = k < route->parameters_count
                   ? take_parameter(call, &route->parameters[k], given->value)

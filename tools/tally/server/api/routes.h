@@ -29,8 +29,10 @@ struct route {
     bool takes_keys; /* an enrolled key gives access; see key_callers.h */
     bool dry_run;    /* its handler must neither record nor store anything */
     bool asks_nodes; /* call->client is set before its handler runs */
-    bool lenient;    /* it ignores unknown and empty parameters, like every console query */
     bool slashes;    /* the parameter of its path may contain slashes */
+    /* It ignores unknown and empty parameters. Its problems name the cause even with the status
+     * 500, because only callers with full access get them, and the pages show them. */
+    bool of_console;
     const struct api_field *parameters;
     size_t parameters_count;
     const struct api_schema *request; /* of a JSON body, or NULL */

@@ -321,7 +321,7 @@ static enum tally_err answer_trust(struct call *call)
 /* ---- the table ------------------------------------------------------------------------- */
 
 #define QUERY(at, ...)                                                                         \
-    {"GET", at, .access = ACCESS_FULL, .lenient = true, .handle = __VA_ARGS__}
+    {"GET", at, .access = ACCESS_FULL, .of_console = true, .handle = __VA_ARGS__}
 #define OF_NODES(...)          QUERY(__VA_ARGS__, .asks_nodes = true)
 #define WITH(...)              ROUTE_PARAMETERS(((const struct api_field[]){__VA_ARGS__}))
 #define NEEDS(parameter, kind) {parameter, .type = (kind)}
