@@ -1,115 +1,41 @@
-#include "client/gate/gate_files.h"
-
+/* The part of a gate that looks at the files behind a yes.
+ *
+ * Invariant: a gate that has the files never says yes to barred weights only because their
+ * registration lists no digests; and a strict one not because it lists the wrong ones. If the
+ * digests cannot be proven, the yes is unverified or an error. No such gate says yes to a
+ * version whose behaviour key is not that of the files.
+ *
+ * The gate therefore repeats its question with each digest that a registration lacks, until a
+ * yes covers them all. It reads the files only after a first yes. */
 #include <string.h>
 
 #include "artifact/leftovers.h"
+#include "artifact/weights.h"
 #include "base/fail.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
+#include "client/gate/gate.h"
+#include "client/gate/gate_internal.h"
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
 #include "formats/event/prompts.h"
 #include "formats/receipt/trust_chain.h"
 
-/* ---- prompts --------------------------------------------------------------------------- */
+/* ---- comparing a folder with its registration ------------------------------------------ */
 
-static struct tally_hash hash_at(const uint8_t *bytes)
-{
-    struct tally_hash hash;
-
-    memcpy(hash.bytes, bytes, sizeof hash.bytes);
-    return hash;
-}
-
-/* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
- * if it is. */
-static bool gate_prompts_are_asked(const struct tally_gate_files *files,
-                                   const struct tally_question *question,
-                                   struct tally_hash *ret_weights)
-{
-    struct tally_hash root;
-
-    if (files->manifest == NULL || files->directory == NULL || question->base_root == NULL ||
-        question->check.manifest_root == NULL)
-        return false;
-    const struct tally_hash weights = hash_at(question->base_root);
-
-    prompts_root(&weights, &files->manifest->root, &root);
-    if (memcmp(root.bytes, question->check.manifest_root, sizeof root.bytes) != 0) return false;
-    *ret_weights = weights;
-    return true;
-}
-
-static bool is_unknown(const struct gate_result *result)
-{
-    return result->answer.check.answer == TALLY_E_ABSENT;
-}
-
-/* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
- * proof may have an answer about the version only. */
-static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
-                           const struct tally_question *question,
-                           const struct gate_result *plain, enum tally_err err)
-{
-    const struct tally_manifest *manifest = gate->artifact.manifest;
-
-    if (question->base_root == NULL || question->check.manifest_root == NULL ||
-        hosted_is_asked(question->check.manifest_root, question->weights,
-                        question->weights_count) ||
-        (manifest != NULL && prompts_weights_file(manifest) != NULL))
-        return false;
-    if (plain == NULL)
-        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
-    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
-}
-
-static enum tally_err gate_files_decide(struct gate_source source,
-                                        const struct tally_gate *gate,
-                                        const struct tally_question *question,
-                                        struct gate_result **ret_result,
-                                        struct tally_diag *diag);
-
-enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
-                                   const struct tally_question *question,
-                                   struct gate_result **ret_result, struct tally_diag *diag)
-{
-    struct gate_result *plain = NULL, *prompts = NULL;
-    enum tally_err err = gate_files_decide(source, gate, question, &plain, diag);
-
-    if (may_be_prompts(source, gate, question, plain, err)) {
-        const struct tally_hash weights = hash_at(question->base_root);
-        const struct tally_hash files = hash_at(question->check.manifest_root);
-        struct tally_question bound = *question;
-        struct tally_gate again = *gate;
-        struct tally_diag why = {""};
-        struct tally_hash root;
-
-        prompts_root(&weights, &files, &root);
-        bound.check.manifest_root = root.bytes;
-        /* Do not wait for the nodes a second time. */
-        if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
-        const enum tally_err second = gate_files_decide(source, &again, &bound, &prompts, &why);
-
-        if (second == TALLY_OK && !is_unknown(prompts)) {
-            gate_result_free(plain);
-            *ret_result = prompts;
-            return TALLY_OK;
-        }
-        gate_result_free(prompts);
-        /* Without the second answer, it is not known that the files are unregistered. */
-        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
-            !plain->public.cached) {
-            gate_result_free(plain);
-            tally_diag_set(diag, "%s", why.text);
-            return second;
-        }
-    }
-    if (err == TALLY_OK) *ret_result = plain;
-    return err;
-}
-
-/* ---- folder ---------------------------------------------------------------------------- */
+/* The files of the artifact or of its base, during one call. Set `files` and `behaviour`. */
+struct gate_folder {
+    const struct tally_gate_files *files;
+    bool hosted; /* they belong to a hosted model, whose digests do not come from files */
+    bool read;   /* `weights` has every digest, and not only `name` */
+    struct weight_digests weights;
+    struct tally_hash behaviour; /* the key of the files; zeros: it is not known */
+    /* The manifest root of the weights, if the files are prompts for them; otherwise zeros. */
+    struct tally_hash prompts_for;
+    /* The most digests that a registration omitted, and that it listed but the files lack. */
+    size_t omitted, invented;
+};
 
 /* Returns 1 if the contents list this key, and otherwise 0. */
 static size_t count_key(struct tally_contents listed, const struct tally_hash *key)
@@ -173,8 +99,7 @@ static enum tally_err read_files(struct gate_folder *folder, struct weight_diges
 
 /* Reads the files to set `behaviour`, unless it is known or there are no files. Errors: those
  * of weights_read(). */
-static enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
-                                                 struct tally_diag *diag)
+static enum tally_err find_behaviour(struct gate_folder *folder, struct tally_diag *diag)
 {
     struct weight_digests weights;
 
@@ -186,9 +111,8 @@ static enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
 /* Compares the folder with the contents in a yes, and sets *ret_unlisted if `weights` has a
  * digest that they lack. It reads the files once at most, and only if `strict` is set or the
  * registration has no digests. Errors: those of weights_read(). */
-static enum tally_err gate_folder_compare(struct gate_folder *folder,
-                                          struct tally_contents listed, bool strict,
-                                          bool *ret_unlisted, struct tally_diag *diag)
+static enum tally_err compare_folder(struct gate_folder *folder, struct tally_contents listed,
+                                     bool strict, bool *ret_unlisted, struct tally_diag *diag)
 {
     const struct tally_manifest *manifest = folder->files->manifest;
     struct weight_digests *weights = &folder->weights;
@@ -217,18 +141,18 @@ static enum tally_err gate_folder_compare(struct gate_folder *folder,
     return err;
 }
 
-const char *gate_folder_unchecked_file(const struct gate_folder *folder)
+const char *gate_unchecked_file(const struct tally_gate_files *files)
 {
-    const struct tally_manifest *manifest = folder->files->manifest;
+    const struct tally_manifest *manifest = files->manifest;
 
-    if (manifest == NULL || folder->files->copied) return NULL;
+    if (manifest == NULL || files->copied) return NULL;
     for (size_t i = 0; i < manifest->ignored_count; i++)
         if (leftover_runs(manifest->ignored[i]) || leftover_loads(manifest->ignored[i]))
             return manifest->ignored[i];
     return NULL;
 }
 
-/* ---- gate files ------------------------------------------------------------------------ */
+/* ---- the state of a call --------------------------------------------------------------- */
 
 enum { ARTIFACT, BASE, FOLDERS };
 
@@ -242,7 +166,7 @@ struct checking {
     struct gate_result *result; /* the last answer, or NULL */
 };
 
-/* ---- the digests in the question ---- */
+/* ---- the digests in the question ------------------------------------------------------- */
 
 /* Returns the position of the zeros that precede the digests of the base, or their count. */
 static size_t artifact_end(const struct tally_question *question)
@@ -253,7 +177,7 @@ static size_t artifact_end(const struct tally_question *question)
     return end;
 }
 
-static bool insert(struct checking *checking, size_t at, const struct tally_hash *digest)
+static bool insert_digest(struct checking *checking, size_t at, const struct tally_hash *digest)
 {
     size_t *count = &checking->question.weights_count;
 
@@ -272,12 +196,13 @@ static bool add_digest(struct checking *checking, int folder, const struct tally
     const size_t middle = artifact_end(&checking->question);
 
     if (hash_is_zero(digest)) return true;
-    if (folder == BASE && middle == *count && !insert(checking, middle, &zeros)) return false;
+    if (folder == BASE && middle == *count && !insert_digest(checking, middle, &zeros))
+        return false;
     const size_t end = folder == BASE ? *count : middle;
 
     for (size_t i = folder == BASE ? middle : 0; i < end; i++)
         if (hash_equal(&checking->weights[i], digest)) return true;
-    return insert(checking, end, digest);
+    return insert_digest(checking, end, digest);
 }
 
 /* All digests of the folder are added, because another version may give the next yes. */
@@ -286,8 +211,8 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
 {
     const struct weight_digests *weights = &checking->folders[folder].weights;
     bool unlisted = false;
-    const enum tally_err err = gate_folder_compare(&checking->folders[folder], listed,
-                                                   checking->question.strict, &unlisted, diag);
+    const enum tally_err err = compare_folder(&checking->folders[folder], listed,
+                                              checking->question.strict, &unlisted, diag);
 
     if (err != TALLY_OK || !unlisted) return err;
     bool fits = add_digest(checking, folder, &weights->name);
@@ -300,7 +225,7 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
                 TALLY_QUESTION_WEIGHTS_MAX);
 }
 
-/* ---- asking ---- */
+/* ---- asking ---------------------------------------------------------------------------- */
 
 static enum tally_err decide(struct checking *checking, const struct tally_gate *gate,
                              const struct tally_question *question, struct tally_diag *diag)
@@ -369,7 +294,7 @@ static enum tally_err ask_with_fewer(struct checking *checking, enum tally_err d
     return gate_question_copy(&fewer, result->arena, &result->question);
 }
 
-static enum tally_err ask(struct checking *checking, struct tally_diag *diag)
+static enum tally_err ask_with_digests(struct checking *checking, struct tally_diag *diag)
 {
     struct tally_diag why = {""};
     const enum tally_err err = decide(checking, &checking->gate, &checking->question, &why);
@@ -395,7 +320,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
     for (;;) {
         const size_t asked = checking->question.weights_count;
         const int read = folders_read(checking);
-        enum tally_err err = ask(checking, diag);
+        enum tally_err err = ask_with_digests(checking, diag);
 
         if (err != TALLY_OK || !gate_is_yes(checking->result)) return err;
         const struct tally_answer *yes = &checking->result->answer;
@@ -403,7 +328,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
         err = add_unlisted(checking, ARTIFACT, yes->contents, diag);
         if (err == TALLY_OK) err = add_unlisted(checking, BASE, yes->base_contents, diag);
         if (err == TALLY_OK && !hash_is_zero(&yes->behaviour))
-            err = gate_folder_find_behaviour(&checking->folders[ARTIFACT], diag);
+            err = find_behaviour(&checking->folders[ARTIFACT], diag);
         const bool added = checking->question.weights_count != asked;
 
         if (err != TALLY_OK || (!added && folders_read(checking) == read)) return err;
@@ -414,7 +339,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
     }
 }
 
-/* ---- the behaviour key ---- */
+/* ---- the behaviour key ----------------------------------------------------------------- */
 
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
@@ -454,7 +379,7 @@ static void judge_hosted(struct gate_result *result, const struct tally_hash *di
     gate_result_doubt(result, TALLY_E_NOT_APPROVED, "the node's yes was for another artifact");
 }
 
-/* ---- a strict check ---- */
+/* ---- a strict check -------------------------------------------------------------------- */
 
 static enum tally_err add_warning(struct gate_result *result, const char *type,
                                   const char *text)
@@ -480,7 +405,7 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
                                    const char *subject)
 {
-    const char *file = gate_folder_unchecked_file(folder);
+    const char *file = gate_unchecked_file(folder->files);
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
@@ -502,7 +427,34 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
     return add_warning(result, "unchecked_file", text.text);
 }
 
-/* ---- the call ---- */
+/* ---- the call -------------------------------------------------------------------------- */
+
+static struct tally_hash hash_at(const uint8_t *bytes)
+{
+    struct tally_hash hash;
+
+    memcpy(hash.bytes, bytes, sizeof hash.bytes);
+    return hash;
+}
+
+/* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
+ * if it is. */
+static bool are_prompts_asked(const struct tally_gate_files *files,
+                              const struct tally_question *question,
+                              struct tally_hash *ret_weights)
+{
+    struct tally_hash root;
+
+    if (files->manifest == NULL || files->directory == NULL || question->base_root == NULL ||
+        question->check.manifest_root == NULL)
+        return false;
+    const struct tally_hash weights = hash_at(question->base_root);
+
+    prompts_root(&weights, &files->manifest->root, &root);
+    if (memcmp(root.bytes, question->check.manifest_root, sizeof root.bytes) != 0) return false;
+    *ret_weights = weights;
+    return true;
+}
 
 static bool is_behind(const struct tally_gate_files *files, const uint8_t *root)
 {
@@ -514,7 +466,7 @@ static bool is_behind(const struct tally_gate_files *files, const uint8_t *root)
 /* Answers the question, and repeats it with the weight digests that the registrations lack.
  * Errors: those of `decide` and of weights_read(); TALLY_E_INVALID if the files are not those
  * of the question. */
-static enum tally_err gate_files_decide(struct gate_source source,
+static enum tally_err decide_with_files(struct gate_source source,
                                         const struct tally_gate *gate,
                                         const struct tally_question *question,
                                         struct gate_result **ret_result,
@@ -530,8 +482,8 @@ static enum tally_err gate_files_decide(struct gate_source source,
             {.files = &gate->artifact, .behaviour = gate->artifact.behaviour, .hosted = hosted},
             {.files = &gate->base}}};
 
-    const bool are_prompts = gate_prompts_are_asked(&gate->artifact, question,
-                                                    &checking.folders[ARTIFACT].prompts_for);
+    const bool are_prompts =
+        are_prompts_asked(&gate->artifact, question, &checking.folders[ARTIFACT].prompts_for);
 
     if (!(are_prompts ||
           is_behind(&gate->artifact,
@@ -560,5 +512,72 @@ static enum tally_err gate_files_decide(struct gate_source source,
         *ret_result = result;
     else
         gate_result_free(result);
+    return err;
+}
+
+/* ---- a version that consists of prompts ------------------------------------------------ */
+
+/* The manifest root of such a version follows from those of its files and of the weights, which
+ * a question gives as its artifact and its base. */
+
+static bool is_unknown(const struct gate_result *result)
+{
+    return result->answer.check.answer == TALLY_E_ABSENT;
+}
+
+/* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
+ * proof may have an answer about the version only. */
+static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
+                           const struct tally_question *question,
+                           const struct gate_result *plain, enum tally_err err)
+{
+    const struct tally_manifest *manifest = gate->artifact.manifest;
+
+    if (question->base_root == NULL || question->check.manifest_root == NULL ||
+        hosted_is_asked(question->check.manifest_root, question->weights,
+                        question->weights_count) ||
+        (manifest != NULL && prompts_weights_file(manifest) != NULL))
+        return false;
+    if (plain == NULL)
+        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
+    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
+}
+
+enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
+                                   const struct tally_question *question,
+                                   struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct gate_result *plain = NULL, *prompts = NULL;
+    enum tally_err err = decide_with_files(source, gate, question, &plain, diag);
+
+    if (may_be_prompts(source, gate, question, plain, err)) {
+        const struct tally_hash weights = hash_at(question->base_root);
+        const struct tally_hash files = hash_at(question->check.manifest_root);
+        struct tally_question bound = *question;
+        struct tally_gate again = *gate;
+        struct tally_diag why = {""};
+        struct tally_hash root;
+
+        prompts_root(&weights, &files, &root);
+        bound.check.manifest_root = root.bytes;
+        /* Do not wait for the nodes a second time. */
+        if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
+        const enum tally_err second = decide_with_files(source, &again, &bound, &prompts, &why);
+
+        if (second == TALLY_OK && !is_unknown(prompts)) {
+            gate_result_free(plain);
+            *ret_result = prompts;
+            return TALLY_OK;
+        }
+        gate_result_free(prompts);
+        /* Without the second answer, it is not known that the files are unregistered. */
+        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
+            !plain->public.cached) {
+            gate_result_free(plain);
+            tally_diag_set(diag, "%s", why.text);
+            return second;
+        }
+    }
+    if (err == TALLY_OK) *ret_result = plain;
     return err;
 }

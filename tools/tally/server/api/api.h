@@ -1,5 +1,5 @@
 /* api - The state that all requests of one HTTP API share: connections to the nodes, the trust
- * file and the document store. 'tally gateway' and 'tally console' each have one.
+ * file, the document store and the log watch. A server has one.
  *
  * The trust file, the nodes' certificates and the reader certificate may change. A request that
  * begins after a change uses the new files. While new certificates are unusable, as between the
@@ -17,6 +17,7 @@
 #include "client/documents/documents.h"
 #include "http_server/server.h"
 #include "log/cluster.h"
+#include "log/source/source.h"
 #include "output/output.h"
 
 enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
@@ -27,6 +28,9 @@ struct api_settings {
     const char *documents;          /* the folder of the document store to serve, or NULL */
 };
 
+/* Returns the options with which the server reads the nodes' log. */
+struct source_options api_log_source(const struct api_settings *settings);
+
 /* A file on which connections or verification depend. */
 struct api_file {
     struct watched_file watched; /* its path is NULL if the settings name no such file */
@@ -36,10 +40,11 @@ struct api_file {
 struct api {
     struct output *output; /* the server's log */
     struct api_settings settings;
-    bool read_only;                    /* routes that write do not exist */
-    const struct documents *documents; /* NULL: there is no store */
-    struct uploads *uploads;           /* must be set if there is a store */
-    struct key_callers *key_callers;   /* NULL: enrolled keys give no access to documents */
+    bool read_only;                      /* routes that write do not exist */
+    const struct documents *documents;   /* NULL: there is no store */
+    struct uploads *uploads;             /* must be set if there is a store */
+    struct key_callers *key_callers;     /* NULL: enrolled keys give no access to documents */
+    const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased *erased;
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */
@@ -91,16 +96,9 @@ bool api_has_trust(struct api *api);
 enum tally_err api_generation(struct api *api, uint64_t *ret_generation,
                               struct tally_diag *diag);
 
-/* ---- log watch ------------------------------------------------------------------------- */
-
-/* A thread that waits at a node for new records, on behalf of all requests that
- * are parked for long polling. It wakes them when the log grows, and is idle while none waits.
- * Thread-safe. */
-
-struct log_watch;
-
-/* Keeps the watch active for at least `wait_ms`, and starts its thread if necessary. Errors:
- * TALLY_E_IO (it cannot be started). */
+/* The log watch is a thread that waits at a node for new records, on behalf of all requests
+ * that are parked for long polling, and wakes them when the log grows. This function keeps it
+ * active for at least `wait_ms`. Errors: TALLY_E_IO (the thread cannot be started). */
 TALLY_NODISCARD enum tally_err log_watch_extend(struct log_watch *watch, uint32_t wait_ms,
                                                 struct tally_diag *diag);
 

@@ -1,3 +1,8 @@
+/* A call fails closed: unless its handler returns TALLY_OK and has set a response, the caller
+ * gets a problem, whatever was written before. problem_status() is the only mapping from errors
+ * to statuses. A status below 500 blames the request, so an unknown error has status 502.
+ *
+ * Under /v1, the detail of status 500 is only logged, because it can name server files. */
 #include "server/api/call.h"
 
 #include <jansson.h>
@@ -12,13 +17,14 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
-#include "server/api/read_schemas.h"
+#include "server/api/routes.h"
+#include "server/api/schemas.h"
 
-/* ---- response -------------------------------------------------------------------------- */
+/* ---- problems -------------------------------------------------------------------------- */
 
-static const struct {
+static const struct status_row {
     unsigned status;
-    enum tally_err err;
+    enum tally_err err; /* of a refusal that has only this status */
     const char *title;
 } statuses[] = {
     {400, TALLY_E_MALFORMED, "Bad Request"},
@@ -43,18 +49,11 @@ static const struct {
     {507, TALLY_E_IO, "Insufficient Storage"},
 };
 
-static const char *problem_title(unsigned status)
+static struct status_row status_row(unsigned status)
 {
     for (size_t i = 0; i < COUNT(statuses); i++)
-        if (statuses[i].status == status) return statuses[i].title;
-    return "Error";
-}
-
-static enum tally_err problem_error(unsigned status)
-{
-    for (size_t i = 0; i < COUNT(statuses); i++)
-        if (statuses[i].status == status) return statuses[i].err;
-    return TALLY_E_INVALID;
+        if (statuses[i].status == status) return statuses[i];
+    return (struct status_row){status, TALLY_E_INVALID, "Error"};
 }
 
 unsigned problem_status(enum tally_err err)
@@ -124,8 +123,8 @@ struct http_response problem_response(unsigned status, enum tally_err err, const
     (void)snprintf(text, sizeof text, "%s", detail[0] == '\0' ? tally_err_text(err) : detail);
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     json_t *problem = json_pack("{s:s, s:s, s:i, s:s, s:s, s:i}", "type", "about:blank",
-                                "title", problem_title(status), "status", (int)status, "detail",
-                                text, "error", tally_err_name(err), "code", (int)err);
+                                "title", status_row(status).title, "status", (int)status,
+                                "detail", text, "error", tally_err_name(err), "code", (int)err);
     (void)json_object_update_missing(problem, members);
     json_decref(members);
     struct http_response response = json_response(status, problem);
@@ -138,26 +137,20 @@ struct http_response problem_response(unsigned status, enum tally_err err, const
 struct http_response problem_refuse(void *context, unsigned status, const char *text)
 {
     (void)context;
-    return problem_response(status, problem_error(status), text, NULL);
+    return problem_response(status, status_row(status).err, text, NULL);
 }
 
-static const struct api_field fields[] = {
-    {"type", API_TEXT,
-     .text = "This is always about:blank. Programs distinguish problems by `error`."},
-    {"title", API_TEXT, .text = "The reason phrase of the HTTP status."},
-    {"status", API_NUMBER, .text = "The HTTP status.", .min = 400, .max = 599},
-    {"detail", API_TEXT, .text = "The cause, for people. Its wording may change."},
-    {"error", API_TEXT, .text = "The name of Tally's error code.", .example = "E_NOT_FOUND"},
-    {"code", API_NUMBER,
-     .text = "The number of that code, which is the exit status of `tally`."},
-    {"remedy", API_TEXT, .text = "What to do, unless `detail` says it.", .optional = true},
-    {"failed_rules", API_OBJECT, .text = "The rules that denied an event.", .optional = true,
-     .list = true, .schema = &rule_schema},
-    {"notes", API_TEXT, .text = "A command's notes and warnings for people.", .optional = true,
-     .list = true},
-};
-const struct api_schema problem_schema = {"Problem", "An error, in the format of RFC 9457.",
-                                          API_FIELDS(fields)};
+SHARED_SCHEMA(problem_schema, "Problem", "An error, in the format of RFC 9457.",
+              TEXT("type",
+                   "This is always about:blank. Programs distinguish problems by `error`."),
+              TEXT("title", "The reason phrase of the HTTP status."),
+              NUMBER("status", "The HTTP status.", .min = 400, .max = 599),
+              TEXT("detail", "The cause, for people. Its wording may change."),
+              TEXT("error", "The name of Tally's error code.", .example = "E_NOT_FOUND"),
+              NUMBER("code", "The number of that code, which is the exit status of `tally`."),
+              TEXT("remedy", "What to do, unless `detail` says it.", MAYBE),
+              LIST("failed_rules", &rule_schema, "The rules that denied an event.", MAYBE),
+              TEXT("notes", "A command's notes and warnings for people.", MAYBE, .list = true));
 
 /* ---- call ------------------------------------------------------------------------------ */
 
@@ -186,8 +179,19 @@ void call_begin(struct call *call, struct api *api, const struct caller *caller,
     ALLOCATED(arena_open(ARENA_SIZE_MAX, &call->arena) == TALLY_OK);
 }
 
+/* Returns false if a write to the call's stream has failed. */
+static bool close_stream(struct call *call)
+{
+    if (call->stream == NULL) return true;
+    const bool complete = ferror(call->stream) == 0, closed = fclose(call->stream) == 0;
+
+    call->stream = NULL;
+    return complete && closed;
+}
+
 struct http_response call_end(struct call *call, enum tally_err err)
 {
+    if (!close_stream(call) && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
     /* A handler that set no response has failed too: nothing may look like a success. */
     if (err != TALLY_OK || (call->response.status == 0 && call->response.park_ms == 0))
         (void)call_problem(call, 0, err, NULL);
@@ -202,6 +206,7 @@ struct call *call_defer(struct call *call)
 {
     struct call *deferred = alloc_or_stop(sizeof *deferred);
 
+    ASSERT(call->stream == NULL); /* it would write to the call's old address */
     api_return_client(call->api, call->client);
     *deferred = *call;
     deferred->client = NULL;
@@ -226,7 +231,7 @@ enum tally_err call_client(struct call *call, struct tally_client **ret_client)
     return TALLY_OK;
 }
 
-/* ---- input ---- */
+/* ---- input ----------------------------------------------------------------------------- */
 
 static const json_t *value_of(const struct call *call, const char *name)
 {
@@ -285,10 +290,11 @@ enum tally_err call_environment(struct call *call, const char **ret_name)
     return err;
 }
 
-/* ---- output ---- */
+/* ---- output ---------------------------------------------------------------------------- */
 
 static enum tally_err set_response(struct call *call, struct http_response response)
 {
+    (void)close_stream(call);
     http_response_free(&call->response);
     call->response = response;
     return TALLY_OK;
@@ -304,6 +310,14 @@ enum tally_err call_bytes(struct call *call, const char *type, struct bytes cont
     return set_response(call, http_response_copy(200, type, content));
 }
 
+FILE *call_stream(struct call *call, const char *type)
+{
+    (void)set_response(call, (struct http_response){.status = 200, .type = type});
+    call->stream = open_memstream(&call->response.body, &call->response.size);
+    ALLOCATED(call->stream != NULL);
+    return call->stream;
+}
+
 enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
 {
     char text[sizeof call->diag.text];
@@ -315,6 +329,17 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
     return fail(&call->diag, err, "%s", text);
 }
 
+enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(call->diag.text, sizeof call->diag.text, format, arguments);
+    va_end(arguments);
+    call->error_status = status;
+    return status_row(status).err;
+}
+
 enum tally_err call_problem(struct call *call, unsigned status, enum tally_err err,
                             json_t *members)
 {
@@ -323,8 +348,8 @@ enum tally_err call_problem(struct call *call, unsigned status, enum tally_err e
     if (status == 500 || status == 502)
         output_note(call->api->output, "a request of %s failed with %s: %s", call->caller.name,
                     tally_err_name(err), call->diag.text);
-    /* These messages name the server's files. */
-    const char *detail =
-        status == 500 ? "the server failed; its log has the cause" : call->diag.text;
+    const bool hidden = status == 500 && (call->route == NULL || !call->route->of_console);
+    const char *detail = hidden ? "the server failed; its log has the cause" : call->diag.text;
+
     return set_response(call, problem_response(status, err, detail, members));
 }

@@ -1,9 +1,8 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
 #include "diff/diff.h"
-#include "server/api/dossier_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
-#include "server/api/schema_rows.h"
+#include "server/api/schemas.h"
 
 #define CHANGE TEXT("change", "This is added, changed or removed.")
 #define UNKNOWN                                                                                \
@@ -20,7 +19,7 @@ SCHEMA(run, "DiffRun", "Consecutive lines of a hunk.",
 SCHEMA(hunk, "DiffHunk", "A changed part of a text, with the lines around it.",
        NUMBER("from_line", "Its first line in the old text, counted from 1."),
        NUMBER("to_line", "Its first line in the new text."),
-       {"coarse", API_FLAG, .text = "Some of its old and new lines may be equal.", MAYBE},
+       FLAG("coarse", "Some of its old and new lines may be equal.", MAYBE),
        LIST("runs", &run, "Its lines."));
 SCHEMA(key, "DiffKey", "A value that differs.", TEXT("key", "Its path, such as a.b[0]."),
        CHANGE, TEXT("from", "The old value as JSON.", MAYBE),
@@ -92,17 +91,13 @@ enum tally_err reads_diff(struct call *call)
 {
     const struct documents *store = call->api->documents;
     const char *from = NULL, *to = NULL;
-    struct tally_client *client = NULL;
     struct json_t *diff = NULL;
     enum tally_err err = call_subject(call, "from", SUBJECT_VERSION, &from);
 
     if (err == TALLY_OK) err = call_subject(call, "to", SUBJECT_VERSION, &to);
-    if (err == TALLY_OK && to == NULL)
-        return call_fail(call, TALLY_E_INVALID,
-                         "the request names no version; add to=MODEL/VERSION");
-    if (err == TALLY_OK) err = call_client(call, &client);
     if (err == TALLY_OK)
-        err = diff_read_versions(client, from, to, store, store == NULL, &diff, &call->diag);
+        err = diff_read_versions(call->client, from, to, store, store == NULL, &diff,
+                                 &call->diag);
     return err == TALLY_OK ? call_json(call, diff) : err;
 }
 
@@ -110,16 +105,8 @@ static const struct api_field parameters[] = {
     TEXT("from", "The old version, given as MODEL/VERSION.", MAYBE),
     TEXT("to", "The new version.", .example = "scorer/1"),
 };
-const struct route route_diff = {
-    "GET",
-    "/v1/diff",
-    "getDiff",
-    "Compare two versions",
-    "Paths, keys and texts are exact, and may contain control characters and markup. If the "
-    "server has no document store, each part that needs one is unknown.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(parameters),
-    .response = &diff_schema,
-    .errors = (const struct route_error[]){{404, .text = "A version is not registered."}, {0}},
-    .handle = reads_diff,
-};
+READ_ROUTE(route_diff, reads_diff, "/v1/diff", "getDiff", "Compare two versions",
+           "Paths, keys and texts are exact, and may contain control characters and markup. If "
+           "the server has no document store, each part that needs one is unknown.",
+           .asks_nodes = true, ROUTE_PARAMETERS(parameters), .response = &diff_schema,
+           ROUTE_ERRORS({404, .text = "A version is not registered."}));

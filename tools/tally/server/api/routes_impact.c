@@ -1,22 +1,12 @@
 /* The route that lists what uses an input, with the schema of report/impact.h. */
 #include <jansson.h>
 
-#include "base/text/moment.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
 #include "report/impact.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
-#include "server/api/read_schemas.h"
-
-#define TEXT(name, ...)   {name, API_TEXT, .text = __VA_ARGS__}
-#define NUMBER(name, ...) {name, API_NUMBER, .text = __VA_ARGS__}
-#define FLAG(name, ...)   {name, API_FLAG, .text = __VA_ARGS__}
-#define LIST(name, of, ...)                                                                    \
-    {name, API_OBJECT, .schema = (of), .list = true, .text = __VA_ARGS__}
-#define SCHEMA(id, name, text, ...)                                                            \
-    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
-    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+#include "server/api/schemas.h"
 
 SCHEMA(edge, "ImpactEdge", "A step from a subject to something that it uses.",
        TEXT("from", "The user."), TEXT("to", "What it uses."),
@@ -38,7 +28,7 @@ SCHEMA(place, "ImpactPlace", "A place at which a version is serving.",
        TEXT("how", "This is live, rollout, observed or alias."));
 SCHEMA(user, "ImpactUser", "A version that uses the subject.", TEXT("version", "The version."),
        TEXT("model", "Its model."), NUMBER("index", "The record that registered it."),
-       {"manifest_root", API_HASH, .text = "The root of its artifact."},
+       HASH("manifest_root", "The root of its artifact."),
        TEXT("link", "This is declared, by_maker (a maker of the weights named the input "
                     "elsewhere, before this registration) or by_others."),
        TEXT("use", "The path as a sentence."),
@@ -47,28 +37,10 @@ SCHEMA(user, "ImpactUser", "A version that uses the subject.", TEXT("version", "
        LIST("answers", &environment_answer_schema,
             "One for each environment in which it is serving or was ever approved."));
 SCHEMA(impact_schema, "Impact", "The versions that use a subject.", LIST_FIELDS(&user),
-       TEXT("subject", "The subject."), {"time", API_TIME, .text = "The time of the answers."},
+       TEXT("subject", "The subject."), TIME("time", "The time of the answers."),
        NUMBER("total", "The number of items on all pages."),
        NUMBER("serving_total", "How many of those are serving."),
-       {"graph", API_OBJECT, .schema = &graph_schema, .text = "The lineage graph."});
-
-/* Moves the cursor of a first page to the parameter `at`. */
-static enum tally_err take_moment(struct call *call, struct mirror_reader *reader,
-                                  struct list_cursor *cursor)
-{
-    const char *at = call_text(call, "at");
-
-    if (at == NULL || call_text(call, "cursor") != NULL) return TALLY_OK;
-    if (!moment_parse(at, &cursor->time_ms))
-        return call_fail(call, TALLY_E_INVALID,
-                         "the parameter 'at' is not a valid date or time; use the form "
-                         "2026-03-01 or 2026-03-01T12:00Z");
-    const enum tally_err err =
-        mirror_count_before(reader, cursor->time_ms, &cursor->size, &call->diag);
-
-    if (cursor->size == 0) cursor->size = 1; /* the genesis, which registers nothing */
-    return err;
-}
+       PART("graph", &graph_schema, "The lineage graph."));
 
 /* An empty list for a mistyped name would look as if nothing used the input. */
 static enum tally_err require_registered(struct call *call, const struct impact_query *query)
@@ -151,7 +123,6 @@ static enum tally_err get_impact(struct call *call)
     enum tally_err err = api_mirror_current(call, &reader);
 
     if (err == TALLY_OK) err = list_cursor_read(call, reader, &cursor);
-    if (err == TALLY_OK) err = take_moment(call, reader, &cursor);
     if (err == TALLY_OK) err = list_users(call, reader, &cursor);
     mirror_reader_close(reader);
     return err;
@@ -164,20 +135,10 @@ static const struct api_field parameters[] = {
          .optional = true),
     LIST_PARAMETERS,
 };
-const struct route route_impact = {
-    "GET",
-    "/v1/impact",
-    "getImpact",
-    "List the versions that use an input",
-    "The list has every other version whose answer a finding against the subject can change. "
-    "The serving versions come first, and each group is ordered newest first.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(parameters),
-    .response = &impact_schema,
-    .errors =
-        (const struct route_error[]){
-            {404, .text = "The subject is not registered."},
-            {409, .text = "A recovery dropped records that the cursor covers."},
-            {0}},
-    .handle = get_impact,
-};
+READ_ROUTE(route_impact, get_impact, "/v1/impact", "getImpact",
+           "List the versions that use an input",
+           "The list has every other version whose answer a finding against the subject can "
+           "change. The serving versions come first, and each group is ordered newest first.",
+           ROUTE_PARAMETERS(parameters), .response = &impact_schema,
+           ROUTE_ERRORS({404, .text = "The subject is not registered."},
+                        {409, .text = "A recovery dropped records that the cursor covers."}));

@@ -4,25 +4,13 @@
 
 #include "output/out.h"
 #include "report/inventory/model_inventory.h"
-#include "report/moment.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
+#include "server/api/schemas.h"
 
 enum { USES_MAX = 100 }; /* of an item in a page */
 
 /* ---- schemas ---- */
-
-#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
-#define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
-#define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
-#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
-#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
-#define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
-#define OR_NULL             .nullable = true
-#define MAYBE               .optional = true
-#define SCHEMA(id, name, text, ...)                                                            \
-    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
-    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
 
 #define INDEX  NUMBER("index", "The index of its record.")
 #define MISSED TEXT("missed_threshold", "The threshold that it missed, or an empty string.")
@@ -151,15 +139,11 @@ static bool is_abandoned(void *context)
 static enum tally_err read_filter(struct request *request)
 {
     struct call *call = request->call;
-    struct report *report = &request->report;
     struct model_filter *filter = &request->filter;
     enum tally_err err = model_filter_read(call->parameters, "", filter, &call->diag);
 
     if (err == TALLY_OK) err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &filter->owner);
-    if (err == TALLY_OK) err = call_environment(call, &filter->environment);
-    if (err != TALLY_OK) return err;
-    return report_moment_read("", call_text(call, "at"), call_text(call, "on"), &report->has_to,
-                              &report->to_ms, &call->diag);
+    return err == TALLY_OK ? call_environment(call, &filter->environment) : err;
 }
 
 /* An empty list for a misspelt environment would look like an answer. */
@@ -191,11 +175,6 @@ static enum tally_err open_state(struct request *request)
 
     if (err == TALLY_OK) err = list_cursor_read(call, report->reader, cursor);
     if (err == TALLY_OK) err = require_environment(request);
-    if (err == TALLY_OK && report->has_to && call_text(call, "cursor") == NULL) {
-        cursor->time_ms = report->to_ms;
-        err = mirror_count_before(report->reader, report->to_ms, &cursor->size, &call->diag);
-        if (cursor->size == 0) cursor->size = 1; /* the genesis */
-    }
     report->has_to = true;
     report->to_ms = cursor->time_ms;
     return err == TALLY_OK ? mirror_replay_at(report->reader, cursor->size, NULL,

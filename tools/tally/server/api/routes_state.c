@@ -5,14 +5,14 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/review.h"
-#include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
+#include "server/api/schemas.h"
 #include "status/overview.h"
 
 #define ENVIRONMENT                                                                            \
-    {"environment", API_TEXT, .text = "List only the environment with this name.",             \
-     .optional = true, .example = "production"}
+    TEXT("environment", "List only the environment with this name.", MAYBE,                    \
+         .example = "production")
 
 /* ---- health and ledger ---- */
 
@@ -21,10 +21,7 @@ static enum tally_err get_health(struct call *call)
     return call_json(call, json_pack("{s:b}", "running", true));
 }
 
-static const struct api_field health_fields[] = {
-    {"running", API_FLAG, .text = "This is always true."}};
-static const struct api_schema health = {"Health", "The server is running.",
-                                         API_FIELDS(health_fields)};
+SCHEMA(health, "Health", "The server is running.", FLAG("running", "This is always true."));
 const struct route route_health = {
     "GET",
     "/v1/health",
@@ -39,10 +36,8 @@ const struct route route_health = {
 static enum tally_err get_ledger(struct call *call)
 {
     const struct tally_status_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = cluster_calls->status(call->client, &result, &call->diag);
 
-    if (err == TALLY_OK) err = cluster_calls->status(client, &result, &call->diag);
     if (err != TALLY_OK) return err;
     err =
         call_json(call, json_pack("{s:s, s:o, s:o, s:o}", "ledger", result->ledger, "ledger_id",
@@ -53,15 +48,12 @@ static enum tally_err get_ledger(struct call *call)
     return err;
 }
 
-static const struct api_field ledger_fields[] = {
-    {"ledger", API_TEXT, .text = "The name of the ledger."},
-    {"ledger_id", API_HASH,
-     .text = "Its id. A client that signs takes the id from its own trust file instead."},
-    {"feature_level", API_NUMBER, .text = "The feature level in force."},
-    {"records", API_NUMBER, .text = "The number of records that the responding node has."},
-};
-static const struct api_schema ledger = {"Ledger", "The identity and size of the ledger.",
-                                         API_FIELDS(ledger_fields)};
+SCHEMA(ledger, "Ledger", "The identity and size of the ledger.",
+       TEXT("ledger", "The name of the ledger."),
+       HASH("ledger_id",
+            "Its id. A client that signs takes the id from its own trust file instead."),
+       NUMBER("feature_level", "The feature level in force."),
+       NUMBER("records", "The number of records that the responding node has."));
 const struct route route_ledger = {
     "GET",
     "/v1/ledger",
@@ -69,125 +61,88 @@ const struct route route_ledger = {
     "Get the name and size of the ledger",
     "Any node may respond. To follow only new records, use `records` as the first `from`.",
     .access = ACCESS_GATE,
+    .asks_nodes = true,
     .response = &ledger,
     .handle = get_ledger,
 };
 
 /* ---- status and live ---- */
 
-enum tally_err reads_status(struct call *call, bool strict)
+enum tally_err reads_status(struct call *call)
 {
-    struct tally_serving_query query = {.strict = strict};
-    struct tally_client *client = NULL;
+    struct tally_serving_query query = {.strict = call_flag(call, "strict")};
     json_t *overview = NULL;
     enum tally_err err = call_environment(call, &query.environment);
 
-    if (err == TALLY_OK) err = call_client(call, &client);
     if (err != TALLY_OK) return err;
     err = call->route == &route_live
-              ? overview_read_serving(&call->output, client, query, &overview)
-              : overview_read(&call->output, client, query, "", &overview);
+              ? overview_read_serving(&call->output, call->client, query, &overview)
+              : overview_read(&call->output, call->client, query, "", &overview);
     return err == TALLY_OK ? call_json(call, overview) : err;
-}
-
-static enum tally_err get_overview(struct call *call)
-{
-    return reads_status(call, call_flag(call, "strict"));
 }
 
 static const struct api_field overview_parameters[] = {
     ENVIRONMENT,
-    {"strict", API_FLAG, .text = "An entry with a warning may not run.", .optional = true},
+    FLAG("strict", "An entry with a warning may not run.", MAYBE),
 };
 static const struct route_error overview_errors[] = {
     {404, .text = "The environment is not registered."}, {0}};
-const struct route route_status = {
-    "GET",
-    "/v1/status",
-    "getStatus",
-    "List what is serving and what needs attention",
-    "The status is 200 even if an entry may not run, so read `may_run`.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(overview_parameters),
-    .response = &status_schema,
-    .errors = overview_errors,
-    .handle = get_overview,
-};
-const struct route route_live = {
-    "GET",
-    "/v1/live",
-    "getLive",
-    "List what is serving",
-    "The result has only the first two members of /v1/status, and needs fewer queries.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(overview_parameters),
-    .response = &live_schema,
-    .errors = overview_errors,
-    .handle = get_overview,
-};
+READ_ROUTE(route_status, reads_status, "/v1/status", "getStatus",
+           "List what is serving and what needs attention",
+           "The status is 200 even if an entry may not run, so read `may_run`.",
+           .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters),
+           .response = &status_schema, .errors = overview_errors);
+READ_ROUTE(route_live, reads_status, "/v1/live", "getLive", "List what is serving",
+           "The result has only the first two members of /v1/status, and needs fewer queries.",
+           .asks_nodes = true, ROUTE_PARAMETERS(overview_parameters), .response = &live_schema,
+           .errors = overview_errors);
 
 /* ---- pending ---- */
 
-enum tally_err reads_pending(struct call *call, bool all, const char *environment,
-                             const struct documents *store)
+enum tally_err reads_review(struct call *call, struct review_query query)
 {
-    struct review_query query = {.environment = environment,
-                                 .all = all,
-                                 .with_documents = store != NULL,
-                                 .documents = store == NULL ? NULL : store->path};
-    struct tally_client *client = NULL;
     json_t *review = NULL;
-    enum tally_err err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
+    enum tally_err err = call_environment(call, &query.environment);
 
+    if (err == TALLY_OK)
+        err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
     if (err == TALLY_OK) err = call_subject(call, "version", SUBJECT_VERSION, &query.version);
-    if (err == TALLY_OK) err = call_client(call, &client);
-    if (err == TALLY_OK) err = review_read(client, &query, &review, &call->diag);
+    if (err == TALLY_OK) err = review_read(call->client, &query, &review, &call->diag);
     return err == TALLY_OK ? call_json(call, review) : err;
 }
 
-static enum tally_err get_pending(struct call *call)
+enum tally_err reads_pending(struct call *call)
 {
-    const char *environment = NULL;
-    const enum tally_err err = call_environment(call, &environment);
+    const struct documents *store = call->api->documents;
 
-    if (err != TALLY_OK) return err;
-    return reads_pending(call, call_flag(call, "all"), environment, call->api->documents);
+    return reads_review(call,
+                        (struct review_query){.all = call_flag(call, "all"),
+                                              .with_documents = store != NULL,
+                                              .documents = store == NULL ? NULL : store->path});
 }
 
 static const struct api_field pending_parameters[] = {
-    {"principal", API_TEXT, .text = "List the items that wait for this principal.",
-     .optional = true, .example = "alice"},
-    {"version", API_TEXT,
-     .text = "List only the requests for this version, given as MODEL/VERSION.",
-     .optional = true},
+    TEXT("principal", "List the items that wait for this principal.", MAYBE,
+         .example = "alice"),
+    TEXT("version", "List only the requests for this version, given as MODEL/VERSION.", MAYBE),
     ENVIRONMENT,
-    {"all", API_FLAG, .text = "Also list requests that do not wait for the principal.",
-     .optional = true},
+    FLAG("all", "Also list requests that do not wait for the principal.", MAYBE),
 };
-const struct route route_pending = {
-    "GET",
-    "/v1/pending",
-    "getPending",
-    "List the open approval requests and tasks",
-    "If the server has a document store, the result includes reasons, comments, model cards "
-    "and names.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(pending_parameters),
-    .response = &pending_schema,
-    .errors =
-        (const struct route_error[]){{404, .text = "The version is not registered."}, {0}},
-    .handle = get_pending,
-};
+READ_ROUTE(route_pending, reads_pending, "/v1/pending", "getPending",
+           "List the open approval requests and tasks",
+           "If the server has a document store, the result includes reasons, comments, model "
+           "cards and names.",
+           .asks_nodes = true, ROUTE_PARAMETERS(pending_parameters),
+           .response = &pending_schema,
+           ROUTE_ERRORS({404, .text = "The version is not registered."}));
 
 /* ---- subjects ---- */
 
 enum tally_err reads_subject(struct call *call, const char *subject)
 {
     const struct tally_subject_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = cluster_calls->subject(call->client, subject, &result, &call->diag);
 
-    if (err == TALLY_OK) err = cluster_calls->subject(client, subject, &result, &call->diag);
     if (err != TALLY_OK) return err;
     err = call_json(call, out_json_subject(subject, result));
     cluster_calls->free_result(result);
@@ -202,19 +157,19 @@ static enum tally_err get_subject(struct call *call)
     return err == TALLY_OK ? reads_subject(call, subject) : err;
 }
 
+SCHEMA(subject_schema, "Subject", "The output of `tally get --subject --json`.",
+       TEXT("subject", "The subject."), HASH("event_hash", "The event that registered it."),
+       HASH("head", "The last event that changed its state."),
+       NUMBER("index", "The record of that event."),
+       NUMBER("events", "The number of events about it."),
+       HASH("manifest_root", "The manifest root of its artifact.", MAYBE));
+
 static const struct api_field subject_parameters[] = {
-    {"name", API_TEXT, .text = "The subject.", .example = "environment/production"},
+    TEXT("name", "The subject.", .example = "environment/production"),
 };
-const struct route route_subject = {
-    "GET",
-    "/v1/subjects",
-    "getSubject",
-    "Get the state of a subject",
-    "The result names the event that registered the subject, and its latest change.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(subject_parameters),
-    .response = &subject_schema,
-    .errors =
-        (const struct route_error[]){{404, .text = "The subject is not registered."}, {0}},
-    .handle = get_subject,
-};
+READ_ROUTE(route_subject, get_subject, "/v1/subjects", "getSubject",
+           "Get the state of a subject",
+           "The result names the event that registered the subject, and its latest change.",
+           .asks_nodes = true, ROUTE_PARAMETERS(subject_parameters),
+           .response = &subject_schema,
+           ROUTE_ERRORS({404, .text = "The subject is not registered."}));

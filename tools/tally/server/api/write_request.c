@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
@@ -16,14 +17,9 @@
 #include "crypto/secret.h"
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
-#include "server/api/write_schemas.h"
+#include "server/api/schemas.h"
 
-enum { NUMBER_SIZE = 24 };
-
-static enum tally_err refuse(const char *text, struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_INVALID, "%s", text);
-}
+enum { WRITE_BATCH_EVENTS_MAX = 64 };
 
 /* Returns no bytes unless the member is hex that fits into `to`. */
 static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, size_t capacity)
@@ -35,7 +31,100 @@ static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, s
                     size <= capacity && bytes_unhex(text, strlen(text), to, size) ? size : 0);
 }
 
-/* ---- commands ------------------------------------------------------------------------ */
+/* ---- schemas --------------------------------------------------------------------------- */
+
+SCHEMA(file_schema, "ArtifactFile", "One file of an artifact.",
+       TEXT("path", "The path below the folder, with / as the separator."),
+       NUMBER("size", "The size in bytes."), HASH("sha256", "The SHA-256 of the content."));
+
+SCHEMA(weights_schema, "WeightDigests",
+       "At most 64 distinct digests, by which findings follow repackaged weights.",
+       HASH("primary", "The digests of the weights that a loader would use.", .list = true,
+            .min = 1, .max = WEIGHTS_DIGESTS_MAX),
+       HASH("secondary", "The digests of other weights in the folder.", MAYBE, .list = true,
+            .max = WEIGHTS_DIGESTS_MAX - 1));
+
+SCHEMA(artifact_schema, "Artifact",
+       "The folder that a command registers. It needs `files` or `manifest_root`.",
+       LIST("files", &file_schema, "The files, in any order.", MAYBE, .min = 1),
+       HASH("manifest_root", "The root, which must agree with `files`.", MAYBE),
+       PART("weights", &weights_schema,
+            "The weight digests of a version or a base, as `tally adapter root --json` prints "
+            "them.",
+            MAYBE),
+       HASH("behaviour",
+            "The behaviour digest of a version or a base, as `tally adapter root --json` "
+            "prints it. It needs `weights`.",
+            MAYBE),
+       FLAG("pickle", "A file of the version can run code when it is loaded.", MAYBE));
+
+#define EVENT_ID(...)                                                                          \
+    TEXT("event_id", "A UUID of version 7, with or without hyphens.",                          \
+         .example = "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37", __VA_ARGS__)
+#define OPTIONS PART("options", &options_schema, "The command's options.")
+#define ARTIFACT                                                                               \
+    PART("artifact", &artifact_schema, "The folder, if the command registers one.", MAYBE)
+#define PUBLIC_KEY                                                                             \
+    TEXT("public_key",                                                                         \
+         "The key in hex: 32 bytes of Ed25519, 01 and a P-256 point, or a passkey as it "      \
+         "was enrolled.")
+#define SKIP_EFFECTS FLAG("skip_effects", "Leave the effects unknown, which is faster.", MAYBE)
+
+SHARED_SCHEMA(command_request_schema, "CommandRequest",
+              "An event for the sidecar to sign and record.", EVENT_ID(.optional = false),
+              OPTIONS, ARTIFACT,
+              FLAG("record_denial", "Record a denial even if only a precondition fails.",
+                   MAYBE),
+              SKIP_EFFECTS);
+
+SCHEMA(signer_schema, "DraftSigner", "A key that must sign the event.", PUBLIC_KEY,
+       TEXT("meaning", "The meaning of its signature, if it is not the default.", MAYBE,
+            .example = "approve"));
+
+/* If the path names the command, the body has all of these members but the first. */
+static const struct api_field draft_fields[] = {
+    TEXT("command", "The command, with a hyphen for a space.", .example = "model-create"),
+    OPTIONS,
+    ARTIFACT,
+    TEXT("actor", "The id of the principal that acts.", .example = "ci"),
+    LIST("signers", &signer_schema, "The keys that must sign. The first is the actor's.",
+         .min = 1, .max = LIMIT_EVENT_SIGNERS),
+    EVENT_ID(.optional = true),
+};
+const struct api_schema draft_request_schema = {
+    "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
+const struct api_schema named_draft_request_schema = {
+    "NamedDraftRequest", "An event for the gateway to build. The path names the command.",
+    .fields = draft_fields + 1, .fields_count = COUNT(draft_fields) - 1};
+
+SHARED_SCHEMA(dry_run_request_schema, "DryRunRequest", "An event to evaluate.",
+              BASE64("event", "The encoded event."), SKIP_EFFECTS);
+
+SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_KEY,
+       TEXT("signature",
+            "The signature in hex: 64 bytes, DER for ECDSA, or 256 bytes for RS256."),
+       BASE64("authenticator_data", "For a passkey: the authenticator data of its assertion.",
+              MAYBE),
+       BASE64("client_data",
+              "For a passkey: the client data JSON of its assertion, whose challenge is the "
+              "SHA-256 of the message to sign.",
+              MAYBE));
+
+SHARED_SCHEMA(attached_schema, "BatchDocument", "A document that an event commits to.",
+              HASH("salt", "The salt of the commitment."),
+              BASE64("content", "The content of the document."));
+
+SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
+              BASE64("events", "Encoded events that require the same signers.", .list = true,
+                     .min = 1, .max = WRITE_BATCH_EVENTS_MAX),
+              LIST("signatures", &signature_schema, "One signature by each required signer.",
+                   .min = 1, .max = LIMIT_EVENT_SIGNERS),
+              LIST("documents", &attached_schema,
+                   "Documents to store once their event is allowed.", MAYBE,
+                   .max = WRITE_BATCH_EVENTS_MAX),
+              SKIP_EFFECTS);
+
+/* ---- commands -------------------------------------------------------------------------- */
 
 static const struct workflow *row_at(size_t n)
 {
@@ -101,11 +190,8 @@ static enum tally_err take_options(json_t *object, struct arena *arena,
 
         if (json_is_false(value)) continue;
         if (json_is_integer(value)) {
-            char *number = arena_alloc(arena, NUMBER_SIZE);
-
-            if (number == NULL) return TALLY_E_NO_MEMORY;
-            (void)snprintf(number, NUMBER_SIZE, "%lld", (long long)json_integer_value(value));
-            text = number;
+            text = arena_printf(arena, "%lld", (long long)json_integer_value(value));
+            if (text == NULL) return TALLY_E_NO_MEMORY;
         } else if (!json_is_true(value) && json_string_length(value) == 0) {
             return fail(diag, TALLY_E_INVALID,
                         "the option '%.60s' must be a string that is not empty, an integer "
@@ -139,12 +225,12 @@ static enum tally_err take_id(const char *text, uint8_t ret_id[EVENT_ID_BYTES],
     if (digits > 0 && bytes_unhex(hex, digits, ret_id, EVENT_ID_BYTES) && ret_id[6] >> 4 == 7 &&
         ret_id[8] >> 6 == 2)
         return TALLY_OK;
-    return refuse(
-        "'event_id' must be a UUID of version 7, such as 019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37",
-        diag);
+    return fail(
+        diag, TALLY_E_INVALID,
+        "'event_id' must be a UUID of version 7, such as 019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37");
 }
 
-/* ---- artifacts ----------------------------------------------------------------------- */
+/* ---- artifacts ------------------------------------------------------------------------- */
 
 static enum tally_err take_files(const json_t *list, struct arena *arena,
                                  struct tally_manifest *ret_manifest, struct tally_diag *diag)
@@ -175,8 +261,8 @@ static enum tally_err take_digests(const json_t *list, struct weight_digests *we
         for (uint32_t k = 0; k < weights->count; k++)
             valid = valid && !hash_equal(&weights->digests[k], &digest);
         if (!valid)
-            return refuse("'weights' must list at most 64 distinct digests that are not zero",
-                          diag);
+            return fail(diag, TALLY_E_INVALID,
+                        "'weights' must list at most 64 distinct digests that are not zero");
         weights->digests[weights->count++] = digest;
     }
     return TALLY_OK;
@@ -194,7 +280,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
     if (artifact == NULL) return TALLY_E_NO_MEMORY;
     const bool has_root = out_hash_in(object, "manifest_root", &root);
     if (files == NULL && !has_root)
-        return refuse("'artifact' needs 'files' or 'manifest_root'", diag);
+        return fail(diag, TALLY_E_INVALID, "'artifact' needs 'files' or 'manifest_root'");
     enum tally_err err =
         files == NULL ? TALLY_OK : take_files(files, arena, &artifact->manifest, diag);
     if (err != TALLY_OK) return err;
@@ -205,9 +291,9 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                     out_hex(artifact->manifest.root.bytes, hex));
     if (out_hash_in(object, "behaviour", &artifact->weights.behaviour) &&
         (weights == NULL || hash_is_zero(&artifact->weights.behaviour)))
-        return refuse("'behaviour' must not be zero, and needs 'weights'; "
-                      "'tally adapter root --json' prints both",
-                      diag);
+        return fail(diag, TALLY_E_INVALID,
+                    "'behaviour' must not be zero, and needs 'weights'; "
+                    "'tally adapter root --json' prints both");
     artifact->pickle = out_true_in(object, "pickle");
     request->artifact = artifact;
     err = take_digests(json_object_get(weights, "primary"), &artifact->weights, diag);
@@ -217,7 +303,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                : err;
 }
 
-/* ---- signers ------------------------------------------------------------------------- */
+/* ---- signers --------------------------------------------------------------------------- */
 
 static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
                                struct tally_diag *diag)
@@ -226,9 +312,9 @@ static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
         (uint16_t)hex_in(object, "public_key", ret_key->data, sizeof ret_key->data).size;
     return pubkey_type(pubkey_bytes(ret_key)) != PUBKEY_UNKNOWN
                ? TALLY_OK
-               : refuse("'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
-                        "an uncompressed P-256 point, or a passkey with its origin",
-                        diag);
+               : fail(diag, TALLY_E_INVALID,
+                      "'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
+                      "an uncompressed P-256 point, or a passkey with its origin");
 }
 
 static enum tally_err take_signers(const json_t *body, struct arena *arena,
@@ -242,7 +328,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
 
     if (signers == NULL || keys == NULL) return TALLY_E_NO_MEMORY;
     if (!event_segment_valid(actor))
-        return refuse("'actor' must be the id of a principal", diag);
+        return fail(diag, TALLY_E_INVALID, "'actor' must be the id of a principal");
     for (size_t i = 0; i < count; i++) {
         const char *meaning = out_text_or_null(json_array_get(list, i), "meaning");
         struct pubkey key;
@@ -250,9 +336,9 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
 
         if (err != TALLY_OK) return err;
         if (meaning != NULL && event_meaning_named(meaning) == 0)
-            return refuse(
-                "'meaning' must be author, review, approve, responsibility, witness or execute",
-                diag);
+            return fail(diag, TALLY_E_INVALID,
+                        "'meaning' must be author, review, approve, responsibility, witness or "
+                        "execute");
         pubkey_wrap(pubkey_bytes(&key), &keys[i]);
         signers[i] = (struct tally_signer){
             .name = actor, .public_key = keys[i].bytes, .meaning = meaning};
@@ -262,7 +348,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
     return TALLY_OK;
 }
 
-/* ---- requests ------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------- */
 
 enum tally_err write_request_decode(const char *command, json_t *body, struct arena *arena,
                                     struct write_request *ret_request, struct tally_diag *diag)
@@ -327,7 +413,7 @@ void write_request_fingerprint(const struct write_request *request,
     hash_finish(&state, ret_hash);
 }
 
-/* ---- batches ------------------------------------------------------------------------- */
+/* ---- batches --------------------------------------------------------------------------- */
 
 /* The schema has checked that the text is base64. NULL gives no bytes. The result has no data
  * if memory runs out. */
@@ -364,12 +450,11 @@ static enum tally_err take_assertion(const json_t *object, struct bytes signatur
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err == TALLY_OK && (signer->assertion != NULL) == pubkey_is_passkey(signer->public_key))
         return TALLY_OK;
-    return refuse(
-        pubkey_is_passkey(signer->public_key)
-            ? "a passkey's signature needs 'authenticator_data' of 37 to 128 bytes and "
-              "'client_data' of 1 to 512 bytes"
-            : "only a passkey's signature has 'authenticator_data' and 'client_data'",
-        diag);
+    return fail(diag, TALLY_E_INVALID, "%s",
+                pubkey_is_passkey(signer->public_key)
+                    ? "a passkey's signature needs 'authenticator_data' of 37 to 128 bytes and "
+                      "'client_data' of 1 to 512 bytes"
+                    : "only a passkey's signature has 'authenticator_data' and 'client_data'");
 }
 
 /* The meaning of a signature is the one that the event requires of its key. */
@@ -388,9 +473,9 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
     if (size == RS256_BYTES
             ? given.size != size
             : pubkey_signature_import(pubkey_bytes(&key), given, buffer) != TALLY_OK)
-        return refuse("'signature' must be lower-case hex: 64 bytes, DER for ECDSA, or 256 "
-                      "bytes for RS256",
-                      diag);
+        return fail(diag, TALLY_E_INVALID,
+                    "'signature' must be lower-case hex: 64 bytes, DER for ECDSA, or 256 "
+                    "bytes for RS256");
     signer->public_key = arena_copy(arena, pubkey_bytes(&key));
     if (signer->public_key.data == NULL) return TALLY_E_NO_MEMORY;
     err = take_assertion(object, bytes_of(buffer, size), arena, signer, diag);
@@ -425,7 +510,8 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
         err = take_signature(json_array_get(signatures, i), &first, arena, &signers[i], diag);
         for (uint32_t k = 0; err == TALLY_OK && k < i; k++)
             if (hash_equal(&signers[k].key_id, &signers[i].key_id))
-                err = refuse("'signatures' contains a key twice; each key signs once", diag);
+                err = fail(diag, TALLY_E_INVALID,
+                           "'signatures' contains a key twice; each key signs once");
     }
     if (err != TALLY_OK) return err;
     *ret_batch = batch_encode(events, count, signers, signers_count, arena);

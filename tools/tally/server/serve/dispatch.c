@@ -1,14 +1,17 @@
+/* Each request is screened by its head, and only then read and handled by a worker. Screening
+ * does not block. It serves the console's files, and refuses a body before it is read if its
+ * caller lacks access. The API's dispatcher checks the access level of every route itself.
+ *
+ * The first of these that a request has decides who its caller is: a bearer token, a listed
+ * client certificate, the proxy's secret. An invalid token therefore gets no access, whatever
+ * else it has of these. The console also accepts the cookie of an access link. */
 #include "server/serve/dispatch.h"
 
 #include <string.h>
 
-#include "base/os/clock.h"
 #include "base/text/text.h"
-#include "server/api/call.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
-#include "server/console/ask.h"
-#include "server/console/downloads.h"
 #include "server/console/pages.h"
 #include "server/console/readers.h"
 #include "server/tiles/read.h"
@@ -63,8 +66,8 @@ static const char *token_in(const struct http_request *request)
     return request->proxied && !text_begins(text, TOKEN_PREFIX) ? NULL : text;
 }
 
-static struct caller callers_identify(const struct callers *callers,
-                                      const struct http_request *request)
+static struct caller caller_by_credentials(const struct callers *callers,
+                                           const struct http_request *request)
 {
     struct caller caller = caller_of(ACCESS_NONE, "an anonymous caller", "");
     const struct access_settings *settings = callers->settings;
@@ -90,103 +93,10 @@ static struct caller callers_identify(const struct callers *callers,
     return caller;
 }
 
-/* ---- readiness ------------------------------------------------------------------------- */
-
-enum { REUSE_MS = 1000, TIMEOUT_MS = 2000 };
-
-/* The read is linearizable, so it fails on a node that is cut off from the others. */
-static enum tally_err read_log(struct tally_client *client)
-{
-    const struct tally_log_query query = {.from = 1, .limit = 1};
-    const struct tally_log_result *result = NULL;
-    const enum tally_err err = tally_client_log(client, &query, &result, NULL);
-
-    tally_client_result_free(result);
-    return err;
-}
-
-static enum tally_err read_status(struct tally_client *client)
-{
-    const struct tally_status_result *result = NULL;
-    const enum tally_err err = tally_client_status(client, &result, NULL);
-
-    tally_client_result_free(result);
-    return err;
-}
-
-static enum tally_err ask_cluster(struct readiness *readiness)
-{
-    struct cluster_options options = readiness->cluster;
-    enum tally_err err = TALLY_OK;
-
-    options.timeout_ms = TIMEOUT_MS;
-    if (readiness->client == NULL)
-        err = cluster_connect(&options, true, &readiness->client, NULL);
-    if (err == TALLY_OK) err = read_log(readiness->client);
-    if (err == TALLY_E_ACCESS && !readiness->reads_log) err = read_status(readiness->client);
-    if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
-        tally_client_close(readiness->client);
-        readiness->client = NULL;
-    }
-    return err;
-}
-
-const char *readiness_of_nodes(struct readiness *readiness)
-{
-    if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
-        return readiness->reason;
-    const enum tally_err err = ask_cluster(readiness);
-
-    readiness->asked_ms = clock_monotonic_ms();
-    readiness->reason =
-        err == TALLY_OK ? NULL
-        : err == TALLY_E_ACCESS
-            ? "the nodes refuse this server; give it a valid reader certificate with full "
-              "access"
-            : "the server cannot reach a majority of the nodes; run 'tally cluster status' on "
-              "its machine";
-    return readiness->reason;
-}
-
-const char *readiness_of_copy(struct follower *follower)
-{
-    const struct follower_health health = follower_health(follower);
-
-    if (health.conflict != TALLY_OK)
-        return "the nodes' log contradicts the server's copy; see the server's messages";
-    if (health.verification != TALLY_OK)
-        return "the server cannot verify its copy of the log; see the server's messages";
-    return health.caught_up ? NULL : "the server has not copied and verified the log yet";
-}
-
-/* ---- dispatch -------------------------------------------------------------------------- */
-
-enum {
-    GATEWAY_WORKERS = 64,
-    CONSOLE_BODY_MAX = 256 * 1024, /* enough for the largest event, or comment, as JSON */
-    TILES_BODY_MAX = 64 * 1024,    /* no path takes a body, but a POST should get status 405 */
-};
-
-enum part { PART_API, PART_TILES, PART_CONSOLE };
-
-static bool reads(const struct http_request *request)
-{
-    return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
-}
-
-static enum part part_of(const struct server *server, const char *path)
-{
-    if (server->tiles != NULL && (server->api == NULL || tile_server_owns(path)))
-        return PART_TILES;
-    return server->settings->console && !routes_own(path) ? PART_CONSOLE : PART_API;
-}
-
-/* ---- callers ---- */
-
 /* Browsers send the header Origin with every POST. */
 static struct caller identify(const struct server *server, const struct http_request *request)
 {
-    struct caller caller = callers_identify(&server->callers, request);
+    struct caller caller = caller_by_credentials(&server->callers, request);
 
     if (server->settings->console && caller.access < ACCESS_FULL && server->readers != NULL)
         console_readers_identify(server->readers, request, &caller);
@@ -198,7 +108,29 @@ static struct caller identify(const struct server *server, const struct http_req
     return caller;
 }
 
-/* ---- the console ---- */
+/* ---- the parts ------------------------------------------------------------------------- */
+
+enum {
+    GATEWAY_WORKERS = 64,
+    CONSOLE_BODY_MAX = 256 * 1024, /* enough for the largest event, or comment, as JSON */
+    TILES_BODY_MAX = 64 * 1024,    /* no path takes a body, but a POST should get status 405 */
+};
+
+enum part { PART_API, PART_TILES, PART_CONSOLE };
+
+static bool is_read(const struct http_request *request)
+{
+    return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
+}
+
+static enum part part_of(const struct server *server, const char *path)
+{
+    if (server->tiles != NULL && (server->api == NULL || tile_server_owns(path)))
+        return PART_TILES;
+    return server->settings->console && !routes_own(path) ? PART_CONSOLE : PART_API;
+}
+
+/* ---- the console ----------------------------------------------------------------------- */
 
 static bool screen_console(const struct server *server, const struct http_request *request,
                            struct http_response *ret_response)
@@ -206,7 +138,7 @@ static bool screen_console(const struct server *server, const struct http_reques
     const char *path = request->path;
     const bool start = strcmp(path, "/") == 0;
 
-    if (!reads(request)) {
+    if (!is_read(request)) {
         *ret_response =
             http_response_text(405, "the console accepts only GET and HEAD requests\n");
         http_response_header(ret_response, "Allow", "GET, HEAD");
@@ -223,13 +155,15 @@ static bool screen_console(const struct server *server, const struct http_reques
         *ret_response = console_readers_refuse(server->readers, request);
         return true;
     }
+    if (text_begins(path, "/api/")) return false;
     const struct page *page = page_named(start ? "index.html" : path + 1);
 
-    if (page != NULL) *ret_response = page_response(page, request);
-    return page != NULL;
+    *ret_response = page != NULL ? page_response(page, request)
+                                 : http_response_text(404, "the console has no such page\n");
+    return true;
 }
 
-/* ---- the API ---- */
+/* ---- the API --------------------------------------------------------------------------- */
 
 /* Without the gateway, the API exists for the console's pages and for documents. */
 static bool screen_api(const struct server *server, const struct http_request *request,
@@ -262,7 +196,7 @@ static bool screen_body(const struct server *server, const struct http_request *
     return routes_screen(server->api, &caller, request, ret_response);
 }
 
-/* ---- tiles ---- */
+/* ---- tiles ----------------------------------------------------------------------------- */
 
 /* A gate may read proofs and hashes, but no records. */
 static bool screen_tiles(const struct server *server, const struct http_request *request,
@@ -284,7 +218,7 @@ static bool screen_tiles(const struct server *server, const struct http_request 
     return true;
 }
 
-/* ---- the listener ---- */
+/* ---- the listener ---------------------------------------------------------------------- */
 
 /* A balancer probes by IP address and without credentials, even while every worker is busy. */
 static bool probe(void *context, const struct http_request *request,
@@ -318,19 +252,14 @@ static bool screen(void *context, struct http_request *request,
 static struct http_response handle(void *context, const struct http_request *request)
 {
     const struct server *server = context;
-    const enum part part = part_of(server, request->path);
 
-    if (part == PART_API) {
-        const struct caller caller = identify(server, request);
-
-        return routes_serve(server->api, &caller, request);
-    }
-    if (part == PART_TILES)
-        return reads(request) && strcmp(request->path, "/metrics") == 0
+    if (part_of(server, request->path) == PART_TILES)
+        return is_read(request) && strcmp(request->path, "/metrics") == 0
                    ? monitoring_metrics(&server->monitored, TILES_TEXT)
                    : tile_server_handle(server->tiles, request);
-    if (downloads_own(request->path)) return downloads_serve(server->api, request);
-    return ask(server->api, request);
+    const struct caller caller = identify(server, request);
+
+    return routes_serve(server->api, &caller, request);
 }
 
 static size_t body_limit(void *context, const struct http_request *head)

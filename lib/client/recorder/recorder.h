@@ -1,6 +1,7 @@
-/* recorder_post - Queues events that are already encoded. Thread-safe. */
-#ifndef RECORDER_RECORDER_POST_H
-#define RECORDER_RECORDER_POST_H
+/* recorder - What the gateway needs of a service (tally/service.h) beyond its public functions:
+ * posting encoded events in groups, and replacing a service. Thread-safe. */
+#ifndef RECORDER_RECORDER_H
+#define RECORDER_RECORDER_H
 
 #include <tally/service.h>
 
