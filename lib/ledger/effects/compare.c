@@ -11,13 +11,13 @@
 #include "governance/eligibility/verdict.h"
 #include "ledger/answers/ask.h"
 #include "ledger/answers/check.h"
-#include "ledger/answers/serving.h"
 #include "ledger/effects/overlay.h"
-#include "ledger/effects/place.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/answer_reads.h"
 #include "ledger/storage/codec.h"
 #include "ledger/storage/entries.h"
+#include "ledger/views/place.h"
+#include "ledger/views/serving.h"
 
 /* ---- effect list ----------------------------------------------------------------------- */
 

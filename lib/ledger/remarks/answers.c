@@ -6,8 +6,8 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
-#include "ledger/effects/place.h"
 #include "ledger/remarks/remarks.h"
+#include "ledger/views/place.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
 

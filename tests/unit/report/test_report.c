@@ -9,7 +9,7 @@
 #include <tally/err.h>
 
 #include "base/text/moment.h"
-#include "report/cell.h"
+#include "report/csv.h"
 #include "report/report.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

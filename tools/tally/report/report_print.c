@@ -7,7 +7,7 @@
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-#include "report/cell.h"
+#include "report/csv.h"
 #include "report/report.h"
 #include "review/document_view.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/count.h"
 #include "output/out.h"
-#include "report/cell.h"
+#include "report/csv.h"
 #include "report/inventory/model_inventory.h"
 #include "review/document_view.h"
 #include "status/answer.h"

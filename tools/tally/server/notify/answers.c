@@ -8,7 +8,7 @@
 #include "governance/state/entry.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
-#include "ledger/effects/place.h"
+#include "ledger/views/place.h"
 #include "output/out.h"
 #include "report/report.h"
 

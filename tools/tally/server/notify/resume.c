@@ -6,7 +6,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "governance/state/terms.h"
-#include "ledger/effects/place.h"
+#include "ledger/views/place.h"
 #include "status/deadlines.h"
 
 enum { PAGE = 1024 }; /* matches of an index that are read at a time */

@@ -1,7 +1,7 @@
 /* cell - Keeps the text of a report's cell from acting as anything but text. Texts are UTF-8.
  * Write errors stay in the stream. Thread-safe. */
-#ifndef REPORT_CELL_H
-#define REPORT_CELL_H
+#ifndef REPORT_CSV_H
+#define REPORT_CSV_H
 
 #include <stdbool.h>
 #include <stdio.h>

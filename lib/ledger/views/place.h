@@ -1,7 +1,7 @@
 /* place - Reads what one endpoint or alias serves, given the key of its state entry
  * (governance/state/serving.h). Results live in the entries' arena. */
-#ifndef LEDGER_EFFECTS_PLACE_H
-#define LEDGER_EFFECTS_PLACE_H
+#ifndef VIEWS_PLACE_H
+#define VIEWS_PLACE_H
 
 #include <tally/eligibility.h>
 

@@ -1,4 +1,4 @@
-#include "report/cell.h"
+#include "report/csv.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* serving - Copies an answer for a list of serving artifacts, so that the memory in which
  * it was computed can be reused. Thread-safe if each thread has its own arena. */
-#ifndef ANSWERS_SERVING_H
-#define ANSWERS_SERVING_H
+#ifndef VIEWS_SERVING_H
+#define VIEWS_SERVING_H
 
 #include <tally/eligibility.h>
 

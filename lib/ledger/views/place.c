@@ -1,4 +1,4 @@
-#include "ledger/effects/place.h"
+#include "ledger/views/place.h"
 
 #include "crypto/hash.h"
 #include "ledger/answers/check.h"

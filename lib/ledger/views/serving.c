@@ -7,7 +7,7 @@
  *   model/<name> <environment> <alias>    after this alias
  *
  * An item that changes between two pages gets a newer record, so it is never skipped. */
-#include "ledger/answers/serving.h"
+#include "ledger/views/serving.h"
 
 #include <stdio.h>
 #include <stdlib.h>
