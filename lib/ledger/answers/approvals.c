@@ -7,10 +7,10 @@
 #include "formats/event/level.h"
 #include "ledger/answers/approval_check.h"
 #include "ledger/answers/duties.h"
-#include "ledger/answers/judged_results.h"
-#include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
+#include "ledger/views/judged_results.h"
+#include "ledger/views/version_inputs.h"
 
 enum {
     PAGE = 64,           /* requests in one answer */

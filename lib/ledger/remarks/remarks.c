@@ -10,9 +10,9 @@
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/rule_table/rules.h"
-#include "ledger/answers/version_inputs.h"
 #include "ledger/effects/overlay.h"
 #include "ledger/storage/codec.h"
+#include "ledger/views/version_inputs.h"
 
 /* ---- grants ---------------------------------------------------------------------------- */
 

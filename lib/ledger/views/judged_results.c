@@ -1,4 +1,4 @@
-#include "ledger/answers/judged_results.h"
+#include "ledger/views/judged_results.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

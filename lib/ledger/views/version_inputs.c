@@ -1,4 +1,4 @@
-#include "ledger/answers/version_inputs.h"
+#include "ledger/views/version_inputs.h"
 
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"

@@ -5,8 +5,8 @@
  * the concerns tell which failures are open, and the policy's clauses explain the rest. It is
  * for feature level 5 and later. Results live in the arena of the checker's entries, and errors
  * are those of the entries. */
-#ifndef ANSWERS_JUDGED_RESULTS_H
-#define ANSWERS_JUDGED_RESULTS_H
+#ifndef VIEWS_JUDGED_RESULTS_H
+#define VIEWS_JUDGED_RESULTS_H
 
 #include <tally/client.h>
 

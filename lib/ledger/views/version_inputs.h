@@ -1,7 +1,7 @@
 /* version_inputs - Lists a version's inputs, their licences and its training data, for the
  * response to an approvals query. For a data set, it lists the inherited findings as inputs. */
-#ifndef LEDGER_VERSION_INPUTS_H
-#define LEDGER_VERSION_INPUTS_H
+#ifndef VIEWS_VERSION_INPUTS_H
+#define VIEWS_VERSION_INPUTS_H
 
 #include <tally/client.h>
 
