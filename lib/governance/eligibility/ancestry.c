@@ -114,6 +114,20 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
     return err;
 }
 
+enum tally_err ancestry_applied_tier(const struct inquiry *inquiry,
+                                     const struct concerns *concerns, uint8_t *ret_tier)
+{
+    const char *model =
+        subject_top(inquiry->entries->arena, concerns->provenance.items[0].subject);
+    struct setting own = {.grade = 0};
+    enum tally_err err = ancestry_tier(inquiry, concerns, ret_tier);
+
+    if (err == TALLY_OK)
+        err = model == NULL ? TALLY_E_NO_MEMORY : setting_get(inquiry->entries, model, &own);
+    if (own.grade > *ret_tier) *ret_tier = own.grade;
+    return err;
+}
+
 enum tally_err ancestry_view(const struct inquiry *inquiry, const struct provenance *provenance,
                              struct policy_view *view)
 {

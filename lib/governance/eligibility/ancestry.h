@@ -17,6 +17,10 @@ TALLY_NODISCARD enum tally_err ancestry_view(const struct inquiry *inquiry,
 TALLY_NODISCARD enum tally_err ancestry_tier(const struct inquiry *inquiry,
                                              const struct concerns *concerns,
                                              uint8_t *ret_tier);
+/* The tier that applies to the version: that one, or that of its own model if it is higher. */
+TALLY_NODISCARD enum tally_err ancestry_applied_tier(const struct inquiry *inquiry,
+                                                     const struct concerns *concerns,
+                                                     uint8_t *ret_tier);
 /* The first ancestor that is a merge or a quantised copy and names no source; or NULL. */
 const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,
                                                 const struct provenance *provenance);

@@ -1,3 +1,12 @@
+/* Describes how the ledger judges results.
+ *
+ * Nothing is decided here. The concerns of a version tell which failures are open, the terms of
+ * an approval tell which results count, and the policy's clauses explain the rest. For an
+ * approval that exists, those are the stored terms; for a request, they are the terms that a
+ * dry run of the approval makes. A description therefore cannot disagree with the rules.
+ *
+ * Invariant: while a suite has an open failure, no result of that suite is described as a pass
+ * that counts, and a failure among the version's results represents the suite. */
 #include "ledger/views/judged_results.h"
 
 #include <inttypes.h>
@@ -5,12 +14,247 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "governance/eligibility/concerns.h"
+#include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_text.h"
 #include "governance/policy/policy_thresholds.h"
+#include "governance/rules/artifacts/registrations.h"
 
-/* ---- judged results -------------------------------------------------------------------- */
+/* ---- one record ------------------------------------------------------------------------ */
+
+enum { RESULT_FAILED = 2 }; /* proto/event.proto */
+
+/* A failure is stored under the own keys of its version, and a breach under those of its
+ * artifact. */
+static enum tally_err keys_of(const struct entries *entries, const struct event *event,
+                              struct hashes *ret_keys)
+{
+    struct registration registration;
+
+    if (event->type == EVENT_MONITORING_REPORTED)
+        return registrations_keys_of(entries, &event->monitoring.manifest_root, ret_keys);
+    const enum tally_err err = registration_get(entries, event->subject, &registration);
+
+    *ret_keys = registration_own(&registration);
+    if (err != TALLY_OK || ret_keys->count > 0) return err;
+    return registrations_keys_of(entries, &event->judged.manifest_root, ret_keys);
+}
+
+enum tally_err judgement_of(const struct entries *entries, const struct event *event,
+                            uint64_t index, struct judgement *ret_judgement)
+{
+    const bool evaluates = event->type == EVENT_EVALUATION_RECORDED;
+    struct content content = {.first = ""};
+    struct hashes keys;
+
+    *ret_judgement = (struct judgement){
+        .adverse = evaluates && event->judged.verdict == RESULT_FAILED, .miss = ""};
+    if (!evaluates && event->type != EVENT_MONITORING_REPORTED) return TALLY_OK;
+    enum tally_err err = keys_of(entries, event, &keys);
+
+    if (err == TALLY_OK && keys.count > 0) err = content_get(entries, &keys.items[0], &content);
+    const struct finding *finding = findings_at(&content.findings, index);
+
+    if (err == TALLY_OK && finding != NULL)
+        *ret_judgement = (struct judgement){true, evaluates ? finding->miss : finding->label};
+    return err;
+}
+
+/* ---- failures and outcomes ------------------------------------------------------------- */
+
+static bool same_suite(const struct result *a, const struct result *b)
+{
+    return a != NULL && b != NULL && a->kind == b->kind && bytes_equal(a->suite, b->suite);
+}
+
+/* The failure that this record is, whether or not it has ended; or NULL. */
+static const struct finding *failure_at(const struct concerns *concerns, uint64_t index)
+{
+    const struct provenance_item *version = concerns->provenance.items;
+    const struct finding *failure = NULL;
+
+    for (uint32_t i = 0; i < version->registration.keys.count && failure == NULL; i++)
+        failure = findings_at(&version->contents[i].findings, index);
+    return failure;
+}
+
+/* The same if it is open. With `binding`, it must also end an existing approval. */
+static const struct concern *open_failure(const struct concerns *concerns, uint64_t index,
+                                          bool binding)
+{
+    for (uint32_t i = 0; i < concerns->count; i++) {
+        const struct concern *concern = &concerns->items[i];
+
+        if (concern->reason == REASON_EVALUATION_FAILED && concern->finding->index == index &&
+            (concern->binding || !binding))
+            return concern;
+    }
+    return NULL;
+}
+
+/* The newest open failure of the result's suite, under any name; or NULL. */
+static const struct concern *failure_in_suite(const struct concerns *concerns,
+                                              const struct result *result)
+{
+    const struct concern *newest = NULL;
+
+    for (uint32_t i = 0; i < concerns->count; i++) {
+        const struct concern *concern = &concerns->items[i];
+        const struct finding *failure = concern->finding;
+
+        if (concern->reason == REASON_EVALUATION_FAILED && failure->detail == result->kind &&
+            bytes_equal(text_bytes(failure->label), result->suite) &&
+            (newest == NULL || failure->index > newest->finding->index))
+            newest = concern;
+    }
+    return newest;
+}
+
+static const char *recorded_outcome(const struct result *result)
+{
+    return result->measured ? "measured"
+                            : policy_word_text(POLICY_WORD_VERDICT, result->verdict);
+}
+
+/* ---- the suites under an existing approval --------------------------------------------- */
+
+/* The newest result of one suite in each of these classes; or NULL. */
+struct newest {
+    const struct result *binding, *open; /* failures; a binding one ends the approval */
+    const struct result *failed;         /* a valid failure, which may have ended */
+    const struct result *own;            /* valid, and not typed as failed */
+    const struct result *counted;
+};
+
+static void keep_newer(const struct result **kept, const struct result *result)
+{
+    if (*kept == NULL || result->index > (*kept)->index) *kept = result;
+}
+
+/* If no clause is about the suite, any complete run that is not a failure renews it. */
+static enum tally_err is_counted(const struct evidence *evidence, uint32_t number,
+                                 bool *ret_counted)
+{
+    const struct requirements *clauses = &evidence->terms->requirements;
+    const struct result *result = &evidence->results.items[number];
+    enum tally_err err = TALLY_OK;
+
+    *ret_counted = result->measured || result->verdict == POLICY_VERDICT_PASSED;
+    for (uint32_t i = 0; i < clauses->count && err == TALLY_OK; i++) {
+        if (!requirement_about(&clauses->items[i], result->kind, result->suite)) continue;
+        err = evidence_counts(evidence, &clauses->items[i], number, ret_counted);
+        if (*ret_counted) break;
+    }
+    return err;
+}
+
+/* A result is valid if it is of the version's model, is not retracted and depends on no
+ * compromised key. */
+static enum tally_err classify(const struct evidence *evidence, const struct concerns *concerns,
+                               uint32_t number, struct newest *newest)
+{
+    const struct result *result = &evidence->results.items[number];
+    const bool typed_failure = result->verdict == POLICY_VERDICT_FAILED;
+    bool valid = false, counted = false;
+    enum tally_err err =
+        inquiry_pass_counts(evidence->inquiry, &result->event, result->index, &valid);
+
+    if (open_failure(concerns, result->index, true)) keep_newer(&newest->binding, result);
+    if (open_failure(concerns, result->index, false)) keep_newer(&newest->open, result);
+    if (err != TALLY_OK || !valid || result->owning_subject != evidence->model) return err;
+    if (typed_failure || failure_at(concerns, result->index) != NULL)
+        keep_newer(&newest->failed, result);
+    if (typed_failure) return TALLY_OK;
+    keep_newer(&newest->own, result);
+    err = is_counted(evidence, number, &counted);
+    if (counted) keep_newer(&newest->counted, result);
+    return err;
+}
+
+static bool is_incomplete(const struct result *result)
+{
+    return result != NULL && result->verdict == POLICY_VERDICT_INCONCLUSIVE &&
+           !result->measured;
+}
+
+static const char *fault_of(struct inquiry *inquiry, const struct verdict *verdict,
+                            const struct newest *newest, const char *name)
+{
+    const struct result *failure = newest->binding, *own = newest->own;
+    const struct concern *concern =
+        failure == NULL ? NULL : open_failure(&verdict->concerns, failure->index, true);
+    const char *miss = concern == NULL ? "" : concern->finding->miss;
+
+    if (concern != NULL && (!hash_equal(&failure->root, &verdict->registration.root) ||
+                            (own != NULL && own->index > failure->index)))
+        return concern_text(inquiry, &verdict->concerns, concern);
+    if (concern != NULL || is_incomplete(own))
+        return inquiry_text(inquiry, "the newest evaluation of the suite '%s' did not pass%s%s",
+                            name, miss[0] == '\0' ? "" : ": ", miss);
+    if (newest->counted != NULL) return NULL;
+    return inquiry_text(inquiry, "the approval counts no evaluation of the suite '%s'", name);
+}
+
+static struct judged_suite suite_of(struct inquiry *inquiry, const struct verdict *verdict,
+                                    const struct newest *newest)
+{
+    const struct result *basis = newest->binding;
+
+    if (basis == NULL)
+        basis = is_incomplete(newest->own) || newest->counted == NULL ? newest->own
+                                                                      : newest->counted;
+    const struct result *shown = newest->open == NULL ? basis : newest->open;
+
+    if (newest->open == NULL && newest->failed != NULL) keep_newer(&shown, newest->failed);
+    if (shown == NULL) return (struct judged_suite){.shown = NULL};
+    const struct finding *failure = failure_at(&verdict->concerns, shown->index);
+    const char *name =
+        inquiry_text(inquiry, "%.*s", (int)shown->suite.size, (const char *)shown->suite.data);
+    const char *outcome = recorded_outcome(shown);
+
+    if (shown == newest->open || shown == newest->failed)
+        outcome = "failed";
+    else if (shown != newest->counted || failure_in_suite(&verdict->concerns, shown) != NULL)
+        outcome = "inconclusive";
+    return (struct judged_suite){.name = name,
+                                 .shown = shown,
+                                 .outcome = outcome,
+                                 .miss = failure == NULL ? "" : failure->miss,
+                                 .basis = basis,
+                                 .fault = fault_of(inquiry, verdict, newest, name),
+                                 .fails = newest->binding != NULL};
+}
+
+enum tally_err judged_suites_find(struct inquiry *inquiry, const struct verdict *verdict,
+                                  struct judged_suites *ret_suites)
+{
+    struct evidence evidence;
+    const struct evidence_results *results = &evidence.results;
+    enum tally_err err =
+        evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
+
+    *ret_suites = (struct judged_suites){.count = 0};
+    if (err != TALLY_OK) return err;
+    ret_suites->items =
+        arena_zalloc(inquiry->entries->arena, results->count, sizeof *ret_suites->items);
+    if (ret_suites->items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; err == TALLY_OK && i < results->count; i++) {
+        struct newest newest = {.binding = NULL};
+        bool first = results->items[i].kind <= POLICY_EVIDENCE_ROBUSTNESS;
+
+        for (uint32_t k = 0; k < i && first; k++)
+            first = !same_suite(&results->items[k], &results->items[i]);
+        for (uint32_t k = i; first && k < results->count && err == TALLY_OK; k++)
+            if (same_suite(&results->items[k], &results->items[i]))
+                err = classify(&evidence, &verdict->concerns, k, &newest);
+        const struct judged_suite suite = suite_of(inquiry, verdict, &newest);
+
+        if (suite.shown != NULL) ret_suites->items[ret_suites->count++] = suite;
+    }
+    return err == TALLY_OK && inquiry->out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+/* ---- the results for a new approval ---------------------------------------------------- */
 
 enum { RELATIVES_MAX = 64, NOTE_SIZE_MAX = 400 };
 
@@ -32,19 +276,6 @@ struct work {
     struct row *rows;
     uint32_t count;
 };
-
-/* ---- failures ---- */
-
-static const struct concern *open_failure(const struct work *work, uint64_t index)
-{
-    for (uint32_t i = 0; i < work->concerns.count; i++) {
-        const struct concern *concern = &work->concerns.items[i];
-
-        if (concern->reason == REASON_EVALUATION_FAILED && concern->finding->index == index)
-            return concern;
-    }
-    return NULL;
-}
 
 static const char *failure_note(struct work *work, const struct concern *concern)
 {
@@ -78,24 +309,6 @@ static void add_relatives(struct work *work)
     }
 }
 
-/* Find the newest open failure of the same suite. */
-static const struct concern *failure_in_suite(const struct work *work,
-                                              const struct result *result)
-{
-    const struct concern *newest = NULL;
-
-    for (uint32_t i = 0; i < work->concerns.count; i++) {
-        const struct concern *concern = &work->concerns.items[i];
-        const struct finding *failure = concern->finding;
-
-        if (concern->reason == REASON_EVALUATION_FAILED && failure->detail == result->kind &&
-            bytes_equal(text_bytes(failure->label), result->suite) &&
-            (newest == NULL || failure->index > newest->finding->index))
-            newest = concern;
-    }
-    return newest;
-}
-
 static const char *pass_note(struct work *work, const struct concern *failure, uint64_t index)
 {
     const bool by_author = failure->remedy.refused_index == index && failure->remedy.by_author;
@@ -105,8 +318,6 @@ static const char *pass_note(struct work *work, const struct concern *failure, u
                         failure->finding->index,
                         by_author ? ", because an author is a party to it" : "");
 }
-
-/* ---- clauses ---- */
 
 static const struct policy_result *in_view(const struct work *work, uint64_t index)
 {
@@ -166,14 +377,6 @@ static void ask_clauses(struct work *work, const struct policy_result *result, s
                                       policy_text_refusal(&any_pass, work->view, result, text));
 }
 
-/* ---- the version's results ---- */
-
-static const char *outcome_of(const struct result *result)
-{
-    return result->measured ? "measured"
-                            : policy_word_text(POLICY_WORD_VERDICT, result->verdict);
-}
-
 static enum rank rank_of(const struct work *work, const struct row *row)
 {
     if (row->told.blocks) return RANK_BLOCKS;
@@ -185,11 +388,11 @@ static enum rank rank_of(const struct work *work, const struct row *row)
 static enum tally_err add_result(struct work *work, const struct result *stored)
 {
     const struct tally_hash *root = &work->concerns.provenance.items[0].registration.root;
-    const struct concern *failure = open_failure(work, stored->index),
-                         *other = failure_in_suite(work, stored);
+    const struct concern *failure = open_failure(&work->concerns, stored->index, false),
+                         *other = failure_in_suite(&work->concerns, stored);
     const struct policy_result *result = in_view(work, stored->index);
     struct row row = {.told = {.index = stored->index,
-                               .outcome = outcome_of(stored),
+                               .outcome = recorded_outcome(stored),
                                .artifact = hash_equal(&stored->root, root) ? "" : "copy",
                                .note = ""},
                       .stored = stored};
@@ -213,12 +416,6 @@ static enum tally_err add_result(struct work *work, const struct result *stored)
     return err;
 }
 
-static bool same_suite(const struct row *a, const struct row *b)
-{
-    return a->stored != NULL && b->stored != NULL && a->stored->kind == b->stored->kind &&
-           bytes_equal(a->stored->suite, b->stored->suite);
-}
-
 /* The rows are sorted. A pass does not count while another result of its suite blocks. */
 static void choose(struct work *work, uint32_t at)
 {
@@ -228,7 +425,7 @@ static void choose(struct work *work, uint32_t at)
     for (uint32_t i = 0; i < work->count; i++) {
         const struct row *other = &work->rows[i];
 
-        if (!same_suite(row, other)) continue;
+        if (!same_suite(row->stored, other->stored)) continue;
         if (other->rank > row->rank || (other->rank == row->rank && i < at))
             row->told.deciding = false;
         if (!other->told.blocks || !row->told.counts) continue;
@@ -290,14 +487,6 @@ enum tally_err judged_results_find(const struct approval_check *checker, const c
     return work.inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
-/* Does the result in this record represent its kind and suite? */
-static bool judged_results_decides(const struct judged_results *results, uint64_t index)
-{
-    for (uint32_t i = 0; i < results->count; i++)
-        if (results->items[i].index == index) return results->items[i].deciding;
-    return false;
-}
-
 /* ---- metric rows ----------------------------------------------------------------------- */
 
 /* A page of approvals must fit into one response. */
@@ -315,10 +504,10 @@ struct table {
 
 static const char *copy_text(struct table *table, const char *text)
 {
-    const struct bytes copy = arena_copy(table->arena, bytes_of(text, strlen(text)));
+    const char *copy = arena_strdup(table->arena, text);
 
-    table->out_of_memory |= copy.data == NULL;
-    return copy.data == NULL ? "" : (const char *)copy.data;
+    table->out_of_memory |= copy == NULL;
+    return copy == NULL ? "" : copy;
 }
 
 static const char *number_text(struct table *table, const struct decimal *number)
@@ -437,7 +626,10 @@ static bool is_shown(const struct table *table, const struct policy_result *resu
     const struct policy_view *view = table->view;
 
     if (result->kind > POLICY_EVIDENCE_ROBUSTNESS) return false;
-    if (table->judged != NULL) return judged_results_decides(table->judged, result->index);
+    for (uint32_t i = 0; table->judged != NULL && i < table->judged->count; i++)
+        if (table->judged->items[i].index == result->index)
+            return table->judged->items[i].deciding;
+    if (table->judged != NULL) return false;
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *other = &view->results[i];
 

@@ -3,7 +3,44 @@
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 
-enum { LISTED_MAX = 512 };
+enum { LISTED_MAX = 512 }; /* items in each list of a response */
+
+enum tally_err version_provenance(const struct entries *entries, const char *subject,
+                                  struct provenance *ret_provenance)
+{
+    struct registration registration;
+    const enum tally_err err = registration_get(entries, subject, &registration);
+
+    *ret_provenance = (struct provenance){.count = 0};
+    if (err != TALLY_OK) return err;
+    return provenance_read(entries, subject, &registration, NULL, ret_provenance);
+}
+
+const char *version_link_word(enum provenance_link link)
+{
+    return link == LINK_DECLARED   ? "declared"
+           : link == LINK_BY_MAKER ? "by_maker"
+                                   : "by_others";
+}
+
+static enum tally_err read_concerns(struct inquiry *inquiry, const char *subject,
+                                    struct concerns *ret_concerns)
+{
+    struct registration registration;
+    const enum tally_err err = registration_get(inquiry->entries, subject, &registration);
+
+    return err == TALLY_OK ? concerns_find(inquiry, subject, &registration, ret_concerns) : err;
+}
+
+enum tally_err version_tier(struct inquiry *inquiry, const char *version, uint8_t *ret_tier)
+{
+    struct concerns concerns;
+    const enum tally_err err = read_concerns(inquiry, version, &concerns);
+
+    return err == TALLY_OK ? ancestry_applied_tier(inquiry, &concerns, ret_tier) : err;
+}
+
+/* ---- the lists of a response ---- */
 
 static enum tally_err put_licences(const struct entries *entries,
                                    const struct provenance *provenance,
@@ -138,13 +175,11 @@ static enum tally_err put_authors(struct inquiry *inquiry, const struct provenan
 enum tally_err version_inputs_put(const struct entries *entries, const char *version,
                                   uint64_t time_ms, struct tally_approvals_result *result)
 {
-    struct registration registration;
     struct concerns concerns = {.count = 0};
     struct inquiry inquiry;
     enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
 
-    if (err == TALLY_OK) err = registration_get(entries, version, &registration);
-    if (err == TALLY_OK) err = concerns_find(&inquiry, version, &registration, &concerns);
+    if (err == TALLY_OK) err = read_concerns(&inquiry, version, &concerns);
     if (err != TALLY_OK) return err;
     err = concerns.provenance.items[0].what == ITEM_DATA
               ? put_inherited(entries->arena, &concerns, result)

@@ -1,5 +1,7 @@
-/* version_inputs - Lists a version's inputs, their licences and its training data, for the
- * response to an approvals query. For a data set, it lists the inherited findings as inputs. */
+/* version_inputs - The view of what a version is built from, and of the risk tier that follows.
+ *
+ * Everything is read from the provenance on which the version's eligibility answer is based.
+ * Results live in the arena of the entries, and errors are those of the entries. One thread. */
 #ifndef VIEWS_VERSION_INPUTS_H
 #define VIEWS_VERSION_INPUTS_H
 
@@ -7,8 +9,21 @@
 
 #include "governance/eligibility/concerns.h"
 
-/* Set the `inputs`, `authors`, `licences` and `training` of the result, in entries->arena.
- * Errors: those of the entries. */
+/* Read the provenance of any subject. One that is not registered has no inputs. */
+TALLY_NODISCARD enum tally_err version_provenance(const struct entries *entries,
+                                                  const char *subject,
+                                                  struct provenance *ret_provenance);
+/* "declared", "by_maker" or "by_others". Static. */
+const char *version_link_word(enum provenance_link link);
+
+/* The RiskTier that selects the policy's rules for a registered version: the highest one of its
+ * model, its assessments, its sources and the other models with its weights. A caller that has
+ * the version's concerns calls ancestry_applied_tier(), as this function does. */
+TALLY_NODISCARD enum tally_err version_tier(struct inquiry *inquiry, const char *version,
+                                            uint8_t *ret_tier);
+
+/* Set the `inputs`, `authors`, `licences` and `training` of a response. For a data set, the
+ * inputs are the subjects whose findings it inherits. */
 TALLY_NODISCARD enum tally_err version_inputs_put(const struct entries *entries,
                                                   const char *version, uint64_t time_ms,
                                                   struct tally_approvals_result *result);

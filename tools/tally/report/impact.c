@@ -10,6 +10,7 @@
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
+#include "ledger/views/version_inputs.h"
 #include "output/out.h"
 #include "report/lineage.h"
 #include "report/report.h"
@@ -396,15 +397,8 @@ const struct provenance_item *impact_find(const struct impact *impact,
 enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                  struct provenance *ret_provenance)
 {
-    struct registration registration;
-
     arena_reset(impact->entries.arena, 0);
-    *ret_provenance = (struct provenance){.count = 0};
-    const enum tally_err err = registration_get(&impact->entries, subject, &registration);
-
-    return err == TALLY_OK
-               ? provenance_read(&impact->entries, subject, &registration, NULL, ret_provenance)
-               : err;
+    return version_provenance(&impact->entries, subject, ret_provenance);
 }
 
 /* ---- the users ---- */
@@ -592,9 +586,6 @@ static json_t *sentence_of(const json_t *path)
 enum tally_err impact_view_item(struct impact *impact, const struct impact_user *user,
                                 uint64_t time_ms, json_t **ret_item)
 {
-    static const char *const links[] = {[LINK_DECLARED] = "declared",
-                                        [LINK_BY_MAKER] = "by_maker",
-                                        [LINK_BY_OTHERS] = "by_others"};
     char model[LIMIT_SUBJECT_SIZE + 1];
     struct provenance provenance;
     const enum tally_err err = impact_provenance(impact, user->version, &provenance);
@@ -616,7 +607,7 @@ enum tally_err impact_view_item(struct impact *impact, const struct impact_user 
         json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:o}", "version", user->version, "model",
                   report_model_of(user->version, model), "index", out_json_number(user->index),
                   "manifest_root", out_json_hex(root->bytes, sizeof root->bytes), "link",
-                  links[found->link], "use", sentence_of(path), "path", path);
+                  version_link_word(found->link), "use", sentence_of(path), "path", path);
     if (status != 0 || *ret_item == NULL) return TALLY_E_NO_MEMORY;
     return impact_serving_add(impact, user->version, root, time_ms, *ret_item);
 }

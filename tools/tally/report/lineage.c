@@ -69,14 +69,3 @@ enum tally_err lineage_each_origin(struct report *report, const struct replay_it
         err = each(report, event->version_registered.merged[i].version, "merge");
     return err;
 }
-
-enum tally_err lineage_provenance(const struct entries *entries, const char *version,
-                                  struct provenance *ret_provenance)
-{
-    struct registration registration;
-    const enum tally_err err = registration_get(entries, version, &registration);
-
-    return err == TALLY_OK
-               ? provenance_read(entries, version, &registration, NULL, ret_provenance)
-               : err;
-}

@@ -3,7 +3,6 @@
 #ifndef REPORT_LINEAGE_H
 #define REPORT_LINEAGE_H
 
-#include "governance/eligibility/provenance.h"
 #include "report/needs.h"
 #include "report/report.h"
 
@@ -25,10 +24,5 @@ lineage_each_origin(struct report *report, const struct replay_item *item,
 /* Selects the events that a run or version refers to as origins, as needs_event() does. */
 void lineage_need_references(struct needs *needs, const struct event *event, needs_visit *visit,
                              void *context);
-/* Reads the inputs on which the version's eligibility answer is based. Errors: those of the
- * entries. */
-TALLY_NODISCARD enum tally_err lineage_provenance(const struct entries *entries,
-                                                  const char *version,
-                                                  struct provenance *ret_provenance);
 
 #endif

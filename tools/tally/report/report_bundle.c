@@ -12,8 +12,9 @@
 #include "governance/eligibility/provenance.h"
 #include "governance/state/governance.h"
 #include "governance/state/results.h"
+#include "ledger/views/judged_results.h"
+#include "ledger/views/version_inputs.h"
 #include "output/out.h"
-#include "report/judgement.h"
 #include "report/lineage.h"
 #include "report/needs.h"
 #include "report/report.h"
@@ -342,7 +343,8 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
     if (may_fail(&item->event))
         err = bundle_has_weights_of(report, item->event.subject, &concerns);
     if (err != TALLY_OK || !concerns) return err;
-    err = judgement_of(report, &item->event, item->record.index, &judgement);
+    err = judgement_of(replay_entries(report->replay, &report->refusal), &item->event,
+                       item->record.index, &judgement);
     return err == TALLY_OK && judgement.adverse
                ? add_record(report->maps[2], item->record.index)
                : err;
@@ -390,9 +392,9 @@ static enum tally_err bundle_row(struct report *report, const struct replay_item
 {
     struct judgement judgement = {.miss = ""};
     const enum tally_err err =
-        report_allowed(item)
-            ? judgement_of(report, &item->event, item->record.index, &judgement)
-            : TALLY_OK;
+        report_allowed(item) ? judgement_of(replay_entries(report->replay, &report->refusal),
+                                            &item->event, item->record.index, &judgement)
+                             : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     json_t *row = report_event(report, item);
@@ -434,7 +436,7 @@ static enum tally_err bundle_inputs(struct report *report, json_t *subjects, jso
     struct provenance provenance = {.count = 0};
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
     char model[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = lineage_provenance(entries, report->subject, &provenance);
+    enum tally_err err = version_provenance(entries, report->subject, &provenance);
 
     if (err == TALLY_OK) err = bundle_shared_add(entries, &provenance, records);
     for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {

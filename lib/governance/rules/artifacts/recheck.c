@@ -217,19 +217,15 @@ static enum tally_err view_promotion(struct work *work, struct policy_view *ret_
     const char *version = work->event->subject;
     const uint8_t kind = work->artifact->kind;
     struct concerns concerns;
-    struct setting *models = NULL;
-    uint32_t count = 0;
     uint8_t tier = 0;
     enum tally_err err = concerns_find(&work->inquiry, version, work->artifact, &concerns);
 
-    if (err == TALLY_OK) err = ancestry_tier(&work->inquiry, &concerns, &tier);
-    if (err == TALLY_OK)
-        err = ancestry_settings(&work->inquiry, &concerns.provenance, false, &models, &count);
+    if (err == TALLY_OK) err = ancestry_applied_tier(&work->inquiry, &concerns, &tier);
     if (err != TALLY_OK) return err;
     *ret_view = (struct policy_view){
         .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
         .subject = version,
-        .tier = (enum policy_tier)(models[0].grade > tier ? models[0].grade : tier),
+        .tier = (enum policy_tier)tier,
         .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
         .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0};
     return ancestry_view(&work->inquiry, &concerns.provenance, ret_view);

@@ -7,9 +7,10 @@
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
+#include "ledger/views/judged_results.h"
+#include "ledger/views/version_inputs.h"
 #include "output/out.h"
 #include "report/inventory/survey.h"
-#include "report/judgement.h"
 #include "status/answer.h"
 
 /* ---- uses ------------------------------------------------------------------------------ */
@@ -390,9 +391,6 @@ static void put_inputs(struct survey *survey, const struct provenance *provenanc
 {
     static const char *const kinds[] = {
         [ITEM_VERSION] = "version", [ITEM_BASE] = "base", [ITEM_DATA] = "dataset"};
-    static const char *const links[] = {[LINK_DECLARED] = "declared",
-                                        [LINK_BY_MAKER] = "by_maker",
-                                        [LINK_BY_OTHERS] = "by_others"};
     struct input_licences licences;
     uint32_t at = 0;
 
@@ -407,78 +405,31 @@ static void put_inputs(struct survey *survey, const struct provenance *provenanc
         if (i > 0 || json_array_size(texts) > 0)
             survey_append(survey, list,
                           json_pack("{s:s, s:s, s:s, s:O}", "subject", item->subject, "kind",
-                                    kinds[item->what], "link", links[item->link], "licences",
-                                    texts));
+                                    kinds[item->what], "link", version_link_word(item->link),
+                                    "licences", texts));
         json_decref(texts);
     }
 }
 
 /* ---- evaluations ---- */
 
-static const struct finding *failure_at(const struct provenance_item *version, uint64_t index)
-{
-    const struct finding *failure = NULL;
-
-    for (uint32_t i = 0; i < version->registration.keys.count && failure == NULL; i++)
-        failure = findings_at(&version->contents[i].findings, index);
-    return failure;
-}
-
-static json_t *evaluation_json(const struct result *result, const struct finding *failure)
-{
-    const char *word = failure != NULL ? "failed"
-                       : result->measured
-                           ? "measured"
-                           : policy_word_text(POLICY_WORD_VERDICT, result->verdict);
-
-    return json_pack("{s:s, s:s%, s:s, s:s, s:o, s:o}", "category",
-                     policy_word_text(POLICY_WORD_EVIDENCE, result->kind), "suite",
-                     result->suite.size == 0 ? "" : (const char *)result->suite.data,
-                     result->suite.size, "result", word, "missed_threshold",
-                     failure == NULL ? "" : failure->miss, "time",
-                     out_json_time(result->time_ms), "index", out_json_number(result->index));
-}
-
-static bool is_standing(const struct concerns *concerns, uint64_t index)
-{
-    for (uint32_t i = 0; i < concerns->count; i++)
-        if (concerns->items[i].finding->index == index) return true;
-    return false;
-}
-
-/* The newest result of each suite that counts for the version: a failure that still stands, or
- * a result under its model that is not retracted and depends on no compromised key. */
 static void put_evaluations(struct survey *survey, struct inquiry *inquiry,
                             const struct verdict *verdict, json_t *list)
 {
-    const struct provenance *provenance = &verdict->concerns.provenance;
-    const struct result *newest[RESULTS_MAX];
-    struct evidence evidence;
-    uint32_t count = 0;
+    struct judged_suites suites;
 
-    if (!survey_ok(survey, evidence_open(inquiry, provenance, &verdict->terms, &evidence)))
-        return;
-    for (uint32_t i = 0; i < evidence.results.count; i++) {
-        const struct result *result = &evidence.results.items[i];
-        bool counts = is_standing(&verdict->concerns, result->index);
-        uint32_t at = 0;
+    if (!survey_ok(survey, judged_suites_find(inquiry, verdict, &suites))) return;
+    for (uint32_t i = 0; i < suites.count; i++) {
+        const struct judged_suite *suite = &suites.items[i];
 
-        while (at < count && (newest[at]->kind != result->kind ||
-                              !bytes_equal(newest[at]->suite, result->suite)))
-            at++;
-        if (result->kind > POLICY_EVIDENCE_ROBUSTNESS ||
-            (at < count && newest[at]->index > result->index))
-            continue;
-        if (!counts && result->owning_subject == evidence.model)
-            (void)survey_ok(
-                survey, inquiry_pass_counts(inquiry, &result->event, result->index, &counts));
-        if (counts) newest[at] = result;
-        if (counts && at == count) count++;
+        survey_append(survey, list,
+                      json_pack("{s:s, s:s, s:s, s:s, s:o, s:o}", "category",
+                                policy_word_text(POLICY_WORD_EVIDENCE, suite->shown->kind),
+                                "suite", suite->name, "result", suite->outcome,
+                                "missed_threshold", suite->miss, "time",
+                                out_json_time(suite->shown->time_ms), "index",
+                                out_json_number(suite->shown->index)));
     }
-    for (uint32_t i = 0; i < count; i++)
-        survey_append(
-            survey, list,
-            evaluation_json(newest[i], failure_at(provenance->items, newest[i]->index)));
 }
 
 /* ---- monitoring ---- */
@@ -537,7 +488,7 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
     const struct replay_item *item = index == 0 ? NULL : survey_record(survey, index);
 
     if (item == NULL ||
-        !survey_ok(survey, judgement_of(survey->report, &item->event, index, &judgement)))
+        !survey_ok(survey, judgement_of(&survey->entries, &item->event, index, &judgement)))
         return json_null();
     const uint32_t outcome = item->event.monitoring.outcome;
 
@@ -555,25 +506,21 @@ static void put_version(struct survey *survey, const struct use *use, const char
                         json_t *object)
 {
     const struct entries *entries = survey_entries(survey);
-    char model[LIMIT_SUBJECT_SIZE + 1];
     struct inquiry inquiry;
     struct verdict verdict;
-    struct setting setting;
     uint8_t tier = 0;
 
     if (!survey_ok(survey, inquiry_open(entries, report_moment(survey->report), &inquiry)) ||
         !survey_ok(survey,
                    verdict_find(&inquiry, version, text_bytes(use->environment), &verdict)) ||
-        !survey_ok(survey, ancestry_tier(&inquiry, &verdict.concerns, &tier)) ||
-        !survey_ok(survey, setting_get(entries, report_model_of(version, model), &setting)))
+        !survey_ok(survey, ancestry_applied_tier(&inquiry, &verdict.concerns, &tier)))
         return;
     survey_merge(
         survey, object,
-        json_pack(
-            "{s:o, s:s, s:s}", "approval_expires",
-            survey_time(verdict.stage.approved ? verdict.terms.expires_ms : 0), "tier",
-            policy_word_text(POLICY_WORD_TIER, tier > setting.grade ? tier : setting.grade),
-            "hosted", verdict.registration.hosted == NULL ? "" : verdict.registration.hosted));
+        json_pack("{s:o, s:s, s:s}", "approval_expires",
+                  survey_time(verdict.stage.approved ? verdict.terms.expires_ms : 0), "tier",
+                  policy_word_text(POLICY_WORD_TIER, tier), "hosted",
+                  verdict.registration.hosted == NULL ? "" : verdict.registration.hosted));
     put_inputs(survey, &verdict.concerns.provenance, json_object_get(object, "inputs"));
     put_evaluations(survey, &inquiry, &verdict, json_object_get(object, "evaluations"));
     put_breaches(survey, &verdict.concerns, json_object_get(object, "breaches"));

@@ -13,9 +13,9 @@
 #include "crypto/secret.h"
 #include "governance/state/registration.h"
 #include "governance/state/stage.h"
+#include "ledger/views/judged_results.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
-#include "report/judgement.h"
 #include "server/runtime/plain.h"
 
 /* ---- discussion ------------------------------------------------------------------------ */
@@ -192,7 +192,8 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
     *ret_topic =
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
     if (!report_allowed(item)) return TALLY_OK;
-    enum tally_err err = judgement_of(&log->report, event, item->record.index, &judgement);
+    enum tally_err err = judgement_of(replay_entries(log->report.replay, &log->report.refusal),
+                                      event, item->record.index, &judgement);
 
     if (err == TALLY_OK) err = is_repetition(log, event, &repeats);
     if (event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_RECIPE_PROPOSED)
@@ -312,7 +313,8 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
     char miss[DELIVERY_TEXT_SIZE];
     struct judgement judgement;
     const enum tally_err err =
-        judgement_of(&log->report, event, item->record.index, &judgement);
+        judgement_of(replay_entries(log->report.replay, &log->report.refusal), event,
+                     item->record.index, &judgement);
 
     if (err != TALLY_OK) return err;
     delivery_put_quoted(text, monitors ? "Breach: " : "Failure: ", event->subject);
