@@ -387,16 +387,18 @@ START_TEST(csv_fields)
     static const char *const fields[][2] = {
         {"plain", "\"plain\""},
         {"", "\"\""},
-        {"a,\"b\"\r\nc", "\"a,\"\"b\"\"\r\nc\""},
+        {"a,\"b\"\r\nc", "\"a,\"\"b\"\"\nc\""},
         {"=1+1", "\"'=1+1\""},
         {"+1", "\"'+1\""},
         {"-1", "\"'-1\""},
         {"@sum", "\"'@sum\""},
-        {"\t=1", "\"'\t'=1\""},
-        {"\r=1", "\"'\r'=1\""},
+        {"\t=1", "\"' =1\""},
+        {"\r=1", "\"?=1\""},
+        {"\n=1", "\"'\n'=1\""},
+        {"a;\t=1", "\"a;' =1\""},
         {"a;=1", "\"a;'=1\""},
         {"a;b", "\"a;b\""},
-        {"\x7f", "\"'\x7f\""},
+        {"\x7f\x1b[2J\xc2\x9b\xe2\x80\xa8", "\"??[2J??\""},
         {"  =1", "\"'  =1\""},
         {"a=1", "\"a=1\""},
     };
@@ -405,8 +407,10 @@ START_TEST(csv_fields)
         char *text = NULL;
         size_t size;
         FILE *out = open_memstream(&text, &size);
+        char field[32];
 
-        report_csv_field(out, fields[i][0]);
+        (void)snprintf(field, sizeof field, "%s", fields[i][0]);
+        csv_put_field(out, 0, field);
         ck_assert_int_eq(fclose(out), 0);
         ck_assert_str_eq(text, fields[i][1]);
         free(text);

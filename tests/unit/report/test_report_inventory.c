@@ -359,6 +359,25 @@ START_TEST(a_compromised_key_states_no_purpose)
 }
 END_TEST
 
+START_TEST(no_report_prints_an_active_character)
+{
+    static const char *const kinds[] = {"inventory", "changes"};
+    static const char *const forms[] = {"", "--csv", "--json"};
+    const char name[] = {'x', 0x1b, '[', (char)0xe2, (char)0x80, (char)0xae, 'y', '\0'};
+
+    AS("author", 0, "model create --model=b --name=%s --owner=author --risk-tier=low", name);
+    cli_fleet_export();
+    for (size_t i = 0; i < COUNT(kinds) * COUNT(forms); i++) {
+        const char *form = forms[i % COUNT(forms)];
+
+        ck_assert_int_eq(cli_run("report %s --from-log=log --jobs=1 --model=b %s",
+                                 kinds[i / COUNT(forms)], form),
+                         0);
+        cli_must_print(strcmp(form, "--json") == 0 ? "x\\u001B[\\u202Ey" : "x?[?y");
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_inventory");
@@ -374,6 +393,7 @@ int main(void)
     tcase_add_test(all, an_incident_about_an_unknown_model_adds_no_row);
     tcase_add_test(all, a_model_is_approved_only_if_a_version_may_run);
     tcase_add_test(all, a_compromised_key_states_no_purpose);
+    tcase_add_test(all, no_report_prints_an_active_character);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -12,7 +12,7 @@
 enum { LINE_SIZE = 4096 };
 
 /* Jansson escapes only the characters below a space, but a terminal acts on others too. */
-static void put_json(FILE *out, const char *text)
+void out_json_text(FILE *out, const char *text)
 {
     struct bytes rest = bytes_of(text, strlen(text));
 
@@ -24,7 +24,7 @@ static void put_json(FILE *out, const char *text)
         (void)fprintf(out, "%.*s\\u%04X", (int)(at - text), text, (unsigned)c);
         text = (const char *)rest.data;
     }
-    (void)fprintf(out, "%s\n", text);
+    (void)fputs(text, out);
 }
 
 enum tally_err out_json(struct output *output, struct json_t *object)
@@ -37,7 +37,8 @@ enum tally_err out_json(struct output *output, struct json_t *object)
 
     json_decref(object);
     if (text == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);
-    put_json(output->out, text);
+    out_json_text(output->out, text);
+    (void)fputc('\n', output->out);
     free(text);
     return TALLY_OK;
 }

@@ -15,6 +15,8 @@ struct tally_subject_result;
 /* Prints a JSON object, indented, and releases the caller's reference to it. Errors, reported
  * through output_fail: TALLY_E_NO_MEMORY (also when `object` is NULL). */
 TALLY_NODISCARD enum tally_err out_json(struct output *output, struct json_t *object);
+/* Writes JSON text, and escapes the characters on which a terminal would act. */
+void out_json_text(FILE *out, const char *text);
 
 /* Formats the decision on an event as "allowed" or "denied (name: text; ...)". Returns `to`. */
 const char *out_decision(bool allowed, const uint16_t *failed_rules, size_t count, char *to,

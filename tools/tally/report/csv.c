@@ -2,41 +2,31 @@
 
 #include <string.h>
 
-/* U+0080 to U+009F are two bytes in UTF-8. */
-bool report_is_control(const char *text)
-{
-    const unsigned char first = (unsigned char)text[0], second = (unsigned char)text[1];
+#include "base/text/inert.h"
 
-    return first < 0x20 || first == 0x7f || (first == 0xc2 && second >= 0x80 && second < 0xa0);
-}
-
-/* Spreadsheets evaluate a field as a formula if it starts with one of these characters, even
+/* Spreadsheets evaluate a cell as a formula if it starts with one of these characters, even
  * after spaces. */
-static bool is_formula(const char *text)
-{
-    const char *first = text + strspn(text, " ");
+#define FORMULA_STARTS "=+-@"
 
-    return *first != '\0' && (report_is_control(first) || strchr("=+-@", *first) != NULL);
+static bool begins_with(const char *text, const char *skipped, const char *characters)
+{
+    const char first = text[strspn(text, skipped)];
+
+    return first != '\0' && strchr(characters, first) != NULL;
 }
 
-/* In many locales, a spreadsheet splits lines at semicolons. It then disregards the quotation
- * marks around a field, so that a cell can begin after this character. */
-static bool precedes_formula(const char *c)
+void csv_put_field(FILE *out, size_t column, char *text)
 {
-    if (strchr(";\t\r\n", *c) == NULL) return false;
-    const char *first = c + 1 + strspn(c + 1, " \"");
-
-    return *first != '\0' && strchr("=+-@", *first) != NULL;
-}
-
-void report_csv_field(FILE *out, const char *text)
-{
-    (void)fputc('"', out);
-    if (is_formula(text)) (void)fputc('\'', out);
+    (void)inert_copy(bytes_of(text, strlen(text)), true, text);
+    (void)fputs(column == 0 ? "\"" : ",\"", out);
+    if (begins_with(text, " ", FORMULA_STARTS "\n")) (void)fputc('\'', out);
     for (const char *c = text; *c != '\0'; c++) {
         if (*c == '"') (void)fputc('"', out);
         (void)fputc(*c, out);
-        if (precedes_formula(c)) (void)fputc('\'', out);
+        /* In many locales, a spreadsheet splits lines at semicolons. It then disregards the
+         * quotation marks around a field, so that a cell can begin here. */
+        if ((*c == ';' || *c == '\n') && begins_with(c + 1, " \"", FORMULA_STARTS))
+            (void)fputc('\'', out);
     }
     (void)fputc('"', out);
 }

@@ -1,14 +1,14 @@
-/* cell - Keeps the text of a report's cell from acting as anything but text. Texts are UTF-8.
- * Write errors stay in the stream. Thread-safe. */
+/* csv - Writes the fields of every CSV file, so that their text acts as nothing but text in a
+ * spreadsheet or a terminal. Write errors stay in the stream. Thread-safe. */
 #ifndef REPORT_CSV_H
 #define REPORT_CSV_H
 
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdio.h>
 
-/* Does a control character begin here? `text` is not empty. */
-bool report_is_control(const char *text);
-/* Writes a quoted CSV field, escaped so that a spreadsheet finds no formula in it. */
-void report_csv_field(FILE *out, const char *text);
+/* Writes the quoted field of a column, counted from 0, after its comma. It first applies
+ * inert_copy() to `text` in place, keeping the line breaks, and it escapes whatever could begin
+ * a formula. */
+void csv_put_field(FILE *out, size_t column, char *text);
 
 #endif

@@ -1,8 +1,14 @@
-/* Prints a report's rows and their coverage as text, JSON or CSV. */
+/* Prints a report's rows and their coverage as text, JSON or CSV.
+ *
+ * The rows wait in a spool until the audit has ended. Only then are they filtered by the scopes
+ * and completed with names and documents, because a later record can change each of these. Text
+ * from the log is untrusted, so it reaches a stream only through inert_copy(), csv_put_field()
+ * or out_json_text(). */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/inert.h"
 #include "client/build/register/model_card.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
@@ -162,8 +168,7 @@ static enum tally_err print_csv_row(const struct report *report, const json_t *r
                          : cell_text(json_object_get(row, columns[c]), false);
 
         if (text == NULL) return TALLY_E_NO_MEMORY;
-        if (c > 0) (void)fputc(',', out);
-        report_csv_field(out, text);
+        csv_put_field(out, c, text);
         free(text);
     }
     (void)fputs("\r\n", out);
@@ -176,14 +181,15 @@ static enum tally_err print_csv_row(const struct report *report, const json_t *r
 static enum tally_err put_json(FILE *out, const json_t *value, const char *indentation)
 {
     char *text = value == NULL ? NULL : json_dumps(value, JSON_INDENT(2));
-    const char *line = text;
+    char *line = text;
 
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    for (const char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
-        (void)fwrite(line, 1, (size_t)(end + 1 - line), out);
-        (void)fputs(indentation, out);
+    for (char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        *end = '\0';
+        out_json_text(out, line);
+        (void)fprintf(out, "\n%s", indentation);
     }
-    (void)fputs(line, out);
+    out_json_text(out, line);
     free(text);
     return TALLY_OK;
 }
@@ -196,15 +202,13 @@ static enum tally_err print_json_row(const struct report *report, const json_t *
 
 /* ---- text ---- */
 
-/* Replaces control characters, so that text from a log cannot control the terminal. */
-static void put_clean(FILE *out, const char *text)
+/* Like cell_text(), for one line of a terminal. */
+static char *line_text(const json_t *value)
 {
-    for (const char *c = text; *c != '\0'; c++) {
-        const bool control = report_is_control(c);
+    char *text = cell_text(value, true);
 
-        (void)fputc(control ? '?' : *c, out);
-        if (control && (unsigned char)*c == 0xc2) c++;
-    }
+    if (text != NULL) (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    return text;
 }
 
 static enum tally_err print_row(const struct report *report, const json_t *row)
@@ -214,17 +218,13 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
 
     for (uint32_t c = 0; report->kind->columns[c] != NULL; c++) {
         const char *name = report->kind->columns[c];
-        char *text = cell_text(json_object_get(row, name), true);
+        char *text = line_text(json_object_get(row, name));
 
         if (text == NULL) return TALLY_E_NO_MEMORY;
-        if (text[0] != '\0' && c < report->kind->head) {
-            (void)fprintf(out, "%s", c == 0 ? "" : "  ");
-            put_clean(out, text);
-        } else if (text[0] != '\0') {
-            (void)fprintf(out, "    %-13s ", name);
-            put_clean(out, text);
-            (void)fputc('\n', out);
-        }
+        if (text[0] != '\0' && c < report->kind->head)
+            (void)fprintf(out, "%s%s", c == 0 ? "" : "  ", text);
+        else if (text[0] != '\0')
+            (void)fprintf(out, "    %-13s %s\n", name, text);
         free(text);
         if (c + 1 == report->kind->head) (void)fputc('\n', out);
     }
@@ -369,7 +369,7 @@ static void print_covers(const struct report *report, const struct source *sourc
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
     char *filters =
-        json_object_size(report->filters) > 0 ? cell_text(report->filters, true) : NULL;
+        json_object_size(report->filters) > 0 ? line_text(report->filters) : NULL;
 
     if (filters != NULL) (void)fprintf(to, "only       %s\n", filters);
     free(filters);

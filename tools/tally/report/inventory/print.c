@@ -258,8 +258,7 @@ static enum tally_err write_row(FILE *out, const struct row *row)
         columns[i].write(to, row, &columns[i]);
         const bool written = fclose(to) == 0;
 
-        if (i > 0) (void)fputc(',', out);
-        if (written) report_csv_field(out, text);
+        if (written) csv_put_field(out, i, text);
         free(text);
         if (!written) return TALLY_E_NO_MEMORY;
     }
