@@ -1,4 +1,10 @@
-/* Answers a client's question whether an artifact may run, with or without a status proof. */
+/* Answers a client's question whether an artifact may run, with or without a status proof.
+ *
+ * eligibility_answer() decides. This file completes the question from the state, and adds the
+ * warning about a mismatch, which needs the record index. It runs beside the thread that applies
+ * blocks, so every answer is read through consistent_read() and never mixes two states. For a
+ * proof, the entries that a verifier needs are noted while they are read, and are then proven
+ * against the state tree of a checkpoint. */
 #include "ledger/answers/check.h"
 
 #include "base/fail.h"
@@ -14,9 +20,7 @@
 #include "ledger/storage/entries.h"
 #include "ledger/storage/locators.h"
 
-/* ---- proven ---------------------------------------------------------------------------- */
-
-/* Builds the state tree proofs that accompany answers. */
+/* ---- proofs of entries ---- */
 
 enum { STATE_TREE_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
 
@@ -68,7 +72,7 @@ enum tally_err ledger_prove_subject(struct store *store, struct state_tree *stat
                            : err;
 }
 
-/* ---- consistent ------------------------------------------------------------------------ */
+/* ---- consistent reads ---- */
 
 enum { ATTEMPTS = 8 };
 

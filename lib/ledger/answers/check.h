@@ -1,5 +1,6 @@
-/* check - Helpers shared by the node's eligibility queries, which are declared in
- * ledger/ledger.h. Thread-safe if each thread has its own arena. */
+/* check - What the node's eligibility queries (ledger/ledger.h) share: facts about endpoints,
+ * answers, proofs of entries and consistent reads. Thread-safe if each thread has its own
+ * arena. */
 #ifndef ANSWERS_CHECK_H
 #define ANSWERS_CHECK_H
 
@@ -36,10 +37,7 @@ TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *a
                                             struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
 
-/* ---- proven ---------------------------------------------------------------------------- */
-
-/* Builds the state tree proof for the entries that an answer has read. Any thread may
- * call it. */
+/* ---- proofs of entries ---- */
 
 /* Prove that the state tree at `size` records contained the entries in
  * `notes`. They may have changed since. Errors: as ledger_prove_check(). */
@@ -50,7 +48,7 @@ TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree,
                                                   struct proof_extra *extra,
                                                   struct tally_diag *diag);
 
-/* ---- consistent ------------------------------------------------------------------------ */
+/* ---- consistent reads ---- */
 
 /* Reads several state entries consistently while blocks are being applied.
  *

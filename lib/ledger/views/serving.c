@@ -1,5 +1,9 @@
 /* Lists what is serving, and whether it may run, a page at a time.
  *
+ * A page has bounds on its keys, its items and the size of its answers, so a node's work for one
+ * request does not depend on the size of the fleet. Each answer comes from a consistent state,
+ * but two answers may come from different states.
+ *
  * A page ends with a position, from which the next one continues:
  *
  *   endpoint/<name>                       after this endpoint
@@ -22,8 +26,9 @@
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
 #include "ledger/storage/entries.h"
+#include "ledger/views/place.h"
 
-/* ---- answer copy ----------------------------------------------------------------------- */
+/* ---- copies of answers ----------------------------------------------------------------- */
 
 _Static_assert(sizeof(struct tally_answer) ==
                    offsetof(struct tally_answer, hosted) + sizeof(const char *),
@@ -31,10 +36,10 @@ _Static_assert(sizeof(struct tally_answer) ==
 
 const char *answer_copy_text(struct answer_copier *copier, const char *text)
 {
-    const struct bytes copy = arena_copy(copier->arena, text_bytes(text));
+    const char *copy = arena_strdup(copier->arena, text == NULL ? "" : text);
 
-    copier->no_memory |= copy.data == NULL;
-    return copy.data == NULL ? "" : (const char *)copy.data;
+    copier->no_memory |= copy == NULL;
+    return copy == NULL ? "" : copy;
 }
 
 const struct tally_answer *answer_copy(struct answer_copier *copier,
@@ -77,7 +82,7 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
     return to;
 }
 
-/* ---- serving --------------------------------------------------------------------------- */
+/* ---- the list of everything that serves ------------------------------------------------ */
 
 /* Limits of a page. An answer is computed in scratch memory, and only its result is kept. */
 enum {
@@ -132,31 +137,29 @@ static enum tally_err add_answers(struct listing *listing, const struct served *
     return err;
 }
 
-/* Add `item` if its weights match the query. The caller has set its subject, name and
- * environment. `model` limits the question; NULL means any model. */
-static enum tally_err add_item(struct listing *listing, const struct served *served,
-                               const char *model, struct tally_serving item)
+/* Add an item of the place if its weights match the query. */
+static enum tally_err add_item(struct listing *listing, const struct place *place,
+                               const struct served *served)
 {
-    enum tally_err err = TALLY_OK;
+    struct tally_serving item = place_item(place, served);
+    const char *model = NULL;
     bool wanted = true;
 
     arena_reset(listing->item.arena, 0);
     listing->examined++;
-    if (listing->query->weights != NULL) {
+    enum tally_err err = check_model_of(&listing->item, &place->served, served, &model);
+
+    if (err == TALLY_OK && listing->query->weights != NULL) {
         struct tally_hash digest;
 
         memcpy(digest.bytes, listing->query->weights, sizeof digest.bytes);
         err = eligibility_contains(&listing->item, &served->manifest_root, &digest, &wanted);
     }
     if (err != TALLY_OK || !wanted) return err;
-    item.how = (enum tally_serving_how)served->how;
     item.subject = answer_copy_text(&listing->result, item.subject);
     item.name = answer_copy_text(&listing->result, item.name);
     item.environment = answer_copy_text(&listing->result, item.environment);
-    item.version = answer_copy_text(&listing->result, served->version);
-    memcpy(item.manifest_root, served->manifest_root.bytes, sizeof item.manifest_root);
-    item.index = served->index;
-    item.time_ms = served->time_ms;
+    item.version = answer_copy_text(&listing->result, item.version);
     if (!listing->query->without_answers) err = add_answers(listing, served, model, &item);
     if (err != TALLY_OK) return err;
     listing->items =
@@ -205,6 +208,13 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
     return keys->count <= KEYS_MAX;
 }
 
+static void key_of_text(char tag, const char *text, size_t size, struct entry_key *ret_key)
+{
+    entry_key_make(tag, text, size, ret_key);
+    for (size_t i = 0; i < ret_key->size; i++)
+        if (ret_key->data[i] == ' ') ret_key->data[i] = 0;
+}
+
 typedef enum tally_err key_visit(struct listing *listing, const char *text);
 
 /* Visit the keys that start with `tag` and `prefix` and follow `after` (NULL: all), until
@@ -219,9 +229,7 @@ static enum tally_err visit_keys(struct listing *listing, char tag, const char *
     entry_key_make(tag, prefix, strlen(prefix), &first);
     from = first;
     /* The smallest key after a text is that text with its final zero. */
-    if (after != NULL) entry_key_make(tag, after, strlen(after) + 1, &from);
-    for (size_t i = 0; i < from.size; i++)
-        if (from.data[i] == ' ') from.data[i] = 0;
+    if (after != NULL) key_of_text(tag, after, strlen(after) + 1, &from);
     err = store_scan(listing->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
                      add_key, &keys, listing->target.diag);
     if (listing->result.no_memory) return TALLY_E_NO_MEMORY;
@@ -247,28 +255,24 @@ static int compare_served(const void *a, const void *b)
 static enum tally_err add_endpoint_from(struct listing *listing, const char *name,
                                         uint64_t first)
 {
-    const struct entries *entries = &listing->target;
-    struct tally_serving item = {.subject = name};
-    struct endpoint endpoint = {.count = 0};
-    enum tally_err err;
+    struct place place;
 
-    arena_reset(entries->arena, 0);
-    err = check_environment_of(entries, name, &item.environment);
-    if (err == TALLY_OK && wants_environment(listing, item.environment))
-        err = endpoint_get(entries, name, &endpoint);
-    if (err == TALLY_OK && endpoint.count > 1)
-        qsort(endpoint.items, endpoint.count, sizeof *endpoint.items, compare_served);
-    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++) {
-        const struct served *served = &endpoint.items[i];
-        const char *model = NULL;
+    arena_reset(listing->target.arena, 0);
+    enum tally_err err = place_of_endpoint(&listing->target, name, &place);
+
+    if (err != TALLY_OK) return err;
+    const uint32_t count =
+        wants_environment(listing, place.environment) ? place.served.count : 0;
+
+    if (count > 1) qsort(place.served.items, count, sizeof(struct served), compare_served);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const struct served *served = &place.served.items[i];
 
         if (served->index < first) continue;
         /* A position cannot separate two items of one record. */
         if ((i == 0 || served->index != served[-1].index) && !has_space(listing))
             return TALLY_OK;
-        item.name = served->name;
-        err = check_model_of(entries, &endpoint, served, &model);
-        if (err == TALLY_OK) err = add_item(listing, served, model, item);
+        err = add_item(listing, &place, served);
         (void)snprintf(listing->position, sizeof listing->position, "%s %llu", name,
                        (unsigned long long)served->index);
     }
@@ -307,24 +311,18 @@ static enum tally_err add_endpoints(struct listing *listing, const char *after)
 
 static enum tally_err add_alias(struct listing *listing, const char *text)
 {
-    char model[LIMIT_SUBJECT_SIZE + 32], *environment, *alias;
-    struct served target;
-    enum tally_err err;
+    struct entry_key key;
+    struct place place;
 
     (void)snprintf(listing->position, sizeof listing->position, "%s", text);
-    (void)snprintf(model, sizeof model, "%s", text);
-    environment = strchr(model, ' ');
-    alias = environment == NULL ? NULL : strchr(environment + 1, ' ');
-    if (alias == NULL) return entry_damaged(&listing->target, "key of an alias");
-    *environment++ = '\0';
-    *alias++ = '\0';
-    if (environment[0] == '\0' || !wants_environment(listing, environment)) return TALLY_OK;
+    key_of_text('j', text, strlen(text), &key);
     arena_reset(listing->target.arena, 0);
-    err = alias_get(&listing->target, model, environment, alias, &target);
-    if (err != TALLY_OK || target.version[0] == '\0') return err;
-    return add_item(
-        listing, &target, model,
-        (struct tally_serving){.subject = model, .name = alias, .environment = environment});
+    const enum tally_err err = place_read(&listing->target, &key, &place);
+
+    if (err != TALLY_OK || place.served.count == 0 ||
+        !wants_environment(listing, place.environment))
+        return err;
+    return add_item(listing, &place, place.served.items);
 }
 
 /* ---- the page ---- */
@@ -371,7 +369,7 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
     return listing.result.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- live ------------------------------------------------------------------------------ */
+/* ---- the list of live versions --------------------------------------------------------- */
 
 /* Answers the query of tally_client_live(), which has one row for each live version.
  *

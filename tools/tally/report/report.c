@@ -134,7 +134,11 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
         report->scopes[i].known = json_object();
         if (report->scopes[i].known == NULL) return TALLY_E_NO_MEMORY;
     }
-    return report->keys == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &report->arena);
+    if (report->keys == NULL || arena_open(0, &report->arena) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (kind == NULL || kind->state_size == 0) return TALLY_OK;
+    report->state = arena_zalloc(report->arena, 1, kind->state_size);
+    return report->state == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 void report_close(struct report *report)

@@ -124,6 +124,7 @@ struct report_kind {
     const char *csv_last;       /* this column and the later ones end a CSV row; or NULL */
     bool uncut;                 /* rows are not filtered by scope or interval */
     bool needs_mirror;          /* without --state, it reads a temporary one */
+    size_t state_size;          /* report_open() sets report->state to so many zero bytes */
     /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);
     /* `record` receives only the allowed events of these types, which end with 0; or NULL. */

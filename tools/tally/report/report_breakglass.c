@@ -146,12 +146,9 @@ static bool is_in_group(struct report *report, const struct replay_item *item)
 
 static enum tally_err breakglass_end(struct report *report)
 {
-    struct group *group = arena_zalloc(report->arena, 1, sizeof *group);
+    struct group *group = report->state;
     struct arena *arena = NULL;
     struct history all;
-
-    if (group == NULL) return TALLY_E_NO_MEMORY;
-    report->state = group;
     enum tally_err err = arena_open(0, &arena);
 
     for (bool more = true; more && err == TALLY_OK; more = group->count == GROUP_SIZE) {
@@ -179,6 +176,7 @@ static const char *const breakglass_columns[] = {
     "finding",  "index",       "event_hash", NULL};
 const struct report_kind report_breakglass = {.command = "report breakglass",
                                               .columns = breakglass_columns,
+                                              .state_size = sizeof(struct group),
                                               .head = 5,
                                               .types = types,
                                               .record = breakglass_record,

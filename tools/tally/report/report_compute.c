@@ -1,65 +1,68 @@
 /* The report `compute`: the compute that fine-tuning used, for each model and its base. */
 #include <jansson.h>
-#include <string.h>
 
+#include "base/map.h"
 #include "output/out.h"
 #include "report/report.h"
 
 enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */
 
-/* maps[0]: event hash -> base subject, of registrations; maps[1]: run -> list of bases;
- * maps[2]: "model base" -> row; maps[3]: version -> base. */
+/* One row. */
+struct sum {
+    const char *base;
+    uint64_t completed, failed, energy_wh, duration_ms;
+    double flop;
+    uint64_t ratio_ppm; /* of the newest assessment that states one; or 0 */
+};
 
-static enum tally_err put(json_t *map, const char *key, json_t *value)
-{
-    return json_object_set_new(map, key, value) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
-}
+struct compute {
+    MAP_OF(const char *) bases; /* of each base and version, by subject and by event hash */
+    MAP_OF(struct names) runs;  /* the bases of each run */
+    MAP_OF(struct sum) sums;    /* by "model base" */
+};
 
-static enum tally_err know(struct report *report, const struct event *event, const char *base)
+static enum tally_err note_base(struct report *report, const struct event *event,
+                                const char *base)
 {
+    struct compute *compute = report->state;
     char hex[OUT_HEX_SIZE];
+    const char **by_hash =
+        MAP_PUT(report->arena, &compute->bases, out_hex(event->hash.bytes, hex));
+    const char **by_subject = MAP_PUT(report->arena, &compute->bases, event->subject);
 
-    return put(report->maps[0], out_hex(event->hash.bytes, hex), json_string(base));
+    if (by_hash == NULL || by_subject == NULL) return TALLY_E_NO_MEMORY;
+    *by_hash = *by_subject = arena_strdup(report->arena, base);
+    return *by_hash == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err run_started(struct report *report, const struct event *event)
 {
-    json_t *bases = json_array();
+    struct compute *compute = report->state;
+    struct names *bases = MAP_PUT(report->arena, &compute->runs, event->subject);
+    enum tally_err err = bases == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    for (uint32_t i = 0; i < event->refs_count; i++) {
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
         char hex[OUT_HEX_SIZE];
-        json_t *base =
-            json_object_get(report->maps[0], out_hex(event->refs[i].event_hash.bytes, hex));
-        bool known = base == NULL || event->refs[i].rel != REL_BASE;
+        const char **base =
+            MAP_GET(&compute->bases, out_hex(event->refs[i].event_hash.bytes, hex));
 
-        for (size_t k = 0; k < json_array_size(bases); k++)
-            if (json_equal(json_array_get(bases, k), base)) known = true;
-        if (!known) (void)json_array_append(bases, base);
+        if (base != NULL && event->refs[i].rel == REL_BASE)
+            err = names_add(report->arena, bases, *base);
     }
-    return put(report->maps[1], event->subject, bases);
+    return err;
 }
 
-/* The row of the model of a run or version and a base; borrowed. NULL without memory. */
-static json_t *row_of(struct report *report, const char *subject, const char *base)
+/* Returns the sum for a base and the model of a run or a version; NULL without memory. */
+static struct sum *sum_of(struct report *report, const char *subject, const char *base)
 {
-    const char *end = strchr(subject + strlen("model/"), '/');
-    const int size = end == NULL ? (int)strlen(subject) : (int)(end - subject);
-    char key[2 * LIMIT_SUBJECT_SIZE + 2];
-    json_t *row;
+    struct compute *compute = report->state;
+    char model[LIMIT_SUBJECT_SIZE + 1], key[2 * sizeof model];
 
-    (void)snprintf(key, sizeof key, "%.*s %s", size, subject, base);
-    row = json_object_get(report->maps[2], key);
-    if (row != NULL) return row;
-    row = json_pack("{s:s%, s:s, s:i, s:i, s:f, s:i, s:i, s:s}", "model", subject, (size_t)size,
-                    "base", base, "runs_completed", 0, "runs_failed", 0, "compute_flop", 0.0,
-                    "energy_wh", 0, "duration_ms", 0, "stated_cumulative_ratio_ppm", "");
-    return json_object_set_new(report->maps[2], key, row) == 0 ? row : NULL;
-}
+    (void)snprintf(key, sizeof key, "%s %s", report_model_of(subject, model), base);
+    struct sum *sum = MAP_PUT(report->arena, &compute->sums, key);
 
-static void add(json_t *row, const char *name, uint64_t value)
-{
-    (void)json_object_set_new(
-        row, name, out_json_number(report_number(json_object_get(row, name)) + value));
+    if (sum != NULL) sum->base = base;
+    return sum;
 }
 
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
@@ -73,93 +76,79 @@ static double decimal_of(const json_t *decimal)
     return value;
 }
 
-static enum tally_err run_ended(struct report *report, const struct replay_item *item)
+static enum tally_err run_ended(struct report *report, const struct event *event,
+                                const json_t *effort)
 {
-    const json_t *bases = json_object_get(report->maps[1], item->event.subject), *base;
-    const bool completed = item->event.type == EVENT_RUN_COMPLETED;
-    json_t *payload = report_payload(item);
-    enum tally_err err = payload == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-    const json_t *effort = json_object_get(payload, "effort");
-    const json_t *flop = json_object_get(effort, "compute_flop");
-    const double value = decimal_of(flop);
-    size_t i;
+    const struct compute *compute = report->state;
+    const struct names *bases = MAP_GET(&compute->runs, event->subject);
 
-    json_array_foreach((json_t *)bases, i, base)
-    {
-        json_t *row = err == TALLY_OK
-                          ? row_of(report, item->event.subject, json_string_value(base))
-                          : NULL;
+    for (uint32_t i = 0; bases != NULL && i < bases->count; i++) {
+        struct sum *sum = sum_of(report, event->subject, bases->items[i]);
 
-        if (row == NULL) {
-            err = TALLY_E_NO_MEMORY;
-            break;
-        }
-        add(row, completed ? "runs_completed" : "runs_failed", 1);
-        add(row, "energy_wh", report_number(json_object_get(effort, "energy_wh")));
-        add(row, "duration_ms", report_number(json_object_get(effort, "duration_ms")));
-        json_t *sum = json_object_get(row, "compute_flop");
-        (void)json_real_set(sum, json_real_value(sum) + value);
+        if (sum == NULL) return TALLY_E_NO_MEMORY;
+        sum->completed += event->type == EVENT_RUN_COMPLETED;
+        sum->failed += event->type == EVENT_RUN_FAILED;
+        sum->energy_wh += report_number(json_object_get(effort, "energy_wh"));
+        sum->duration_ms += report_number(json_object_get(effort, "duration_ms"));
+        sum->flop += decimal_of(json_object_get(effort, "compute_flop"));
     }
-    json_decref(payload);
-    return err;
+    return TALLY_OK;
 }
 
-/* Adds the latest assessed figure, next to the sum over the runs. */
-static enum tally_err assessed(struct report *report, const struct replay_item *item)
+static enum tally_err assessed(struct report *report, const char *version,
+                               const json_t *payload)
 {
-    const char *base = out_text_or_null(report->maps[3], item->event.subject);
-    json_t *payload, *row;
-    uint64_t ratio;
+    const struct compute *compute = report->state;
+    const char **base = MAP_GET(&compute->bases, version);
+    const uint64_t ratio_ppm = report_number(json_object_get(payload, "cumulative_ratio_ppm"));
 
-    if (base == NULL) return TALLY_OK;
-    payload = report_payload(item);
-    if (payload == NULL) return TALLY_E_NO_MEMORY;
-    ratio = report_number(json_object_get(payload, "cumulative_ratio_ppm"));
-    json_decref(payload);
-    if (ratio == 0) return TALLY_OK;
-    row = row_of(report, item->event.subject, base);
-    return row == NULL ? TALLY_E_NO_MEMORY
-                       : put(row, "stated_cumulative_ratio_ppm", out_json_number(ratio));
+    if (base == NULL || ratio_ppm == 0) return TALLY_OK;
+    struct sum *sum = sum_of(report, version, *base);
+
+    if (sum == NULL) return TALLY_E_NO_MEMORY;
+    sum->ratio_ppm = ratio_ppm;
+    return TALLY_OK;
 }
 
-static enum tally_err compute(struct report *report, const struct replay_item *item)
+static enum tally_err compute_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    enum tally_err err;
 
-    switch (event->type) {
-    case EVENT_BASE_MODEL_REGISTERED:
-        return know(report, event, event->subject);
-    case EVENT_VERSION_REGISTERED:
-        err = put(report->maps[3], event->subject, json_string(event->version_registered.base));
-        return err == TALLY_OK ? know(report, event, event->version_registered.base) : err;
-    case EVENT_RUN_STARTED:
-        return run_started(report, event);
-    case EVENT_RUN_COMPLETED:
-    case EVENT_RUN_FAILED:
-        return report_inside(report, item->record.time_ms) ? run_ended(report, item) : TALLY_OK;
-    case EVENT_RISK_ASSESSED:
-        return report_inside(report, item->record.time_ms) ? assessed(report, item) : TALLY_OK;
-    default:
-        return TALLY_OK;
-    }
+    if (event->type == EVENT_BASE_MODEL_REGISTERED)
+        return note_base(report, event, event->subject);
+    if (event->type == EVENT_VERSION_REGISTERED)
+        return note_base(report, event, event->version_registered.base);
+    if (event->type == EVENT_RUN_STARTED) return run_started(report, event);
+    if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
+    json_t *payload = report_payload(item);
+
+    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err =
+        event->type == EVENT_RISK_ASSESSED
+            ? assessed(report, event->subject, payload)
+            : run_ended(report, event, json_object_get(payload, "effort"));
+
+    json_decref(payload);
+    return err;
 }
 
 /* Six digits suffice, because the sum is of estimates. */
 static enum tally_err compute_end(struct report *report)
 {
-    const char *key;
-    json_t *row;
+    const struct compute *compute = report->state;
 
-    json_object_foreach(report->maps[2], key, row) /* in the order of insertion */
-    {
-        char text[32];
+    MAP_EACH (&compute->sums, sum) {
+        const char *key = map_key(sum);
+        const enum tally_err err = report_add(
+            report,
+            json_pack(
+                "{s:s%, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "model", key, strcspn(key, " "),
+                "base", sum->base, "runs_completed", out_json_number(sum->completed),
+                "runs_failed", out_json_number(sum->failed), "compute_flop",
+                json_sprintf("%.6g", sum->flop), "energy_wh", out_json_number(sum->energy_wh),
+                "duration_ms", out_json_number(sum->duration_ms), "stated_cumulative_ratio_ppm",
+                sum->ratio_ppm == 0 ? json_string("") : out_json_number(sum->ratio_ppm)));
 
-        (void)snprintf(text, sizeof text, "%.6g",
-                       json_real_value(json_object_get(row, "compute_flop")));
-        if (json_object_set_new(row, "compute_flop", json_string(text)) != 0)
-            return TALLY_E_NO_MEMORY;
-        const enum tally_err err = report_add(report, json_incref(row));
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
@@ -179,6 +168,7 @@ static const char *const columns[] = {
 const struct report_kind report_compute = {.command = "report compute",
                                            .columns = columns,
                                            .head = 3,
+                                           .state_size = sizeof(struct compute),
                                            .types = types,
-                                           .record = compute,
+                                           .record = compute_record,
                                            .end = compute_end};

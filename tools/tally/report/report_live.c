@@ -2,13 +2,20 @@
 #include <jansson.h>
 
 #include "base/count.h"
+#include "base/map.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "output/out.h"
 #include "report/serving.h"
 
-/* In report->maps: "endpoint root" -> the version that its newest observation claims. */
-enum { CLAIMS = 2, CLAIM_KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
+/* What the state lacks. */
+struct live {
+    MAP_OF(bool) deployed; /* the endpoints at which a deployment was ever started */
+    MAP_OF(const char *)
+    claims; /* claim_key() -> the version that its newest observation names */
+};
+
+enum { CLAIM_KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
 
 static const char *claim_key(const char *endpoint, const struct tally_hash *root,
                              char to[CLAIM_KEY_SIZE])
@@ -21,20 +28,26 @@ static const char *claim_key(const char *endpoint, const struct tally_hash *root
 
 static enum tally_err live_record(struct report *report, const struct replay_item *item)
 {
+    struct live *live = report->state;
     const struct event *event = &item->event;
     char key[CLAIM_KEY_SIZE];
 
-    if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
-    if (event->type != EVENT_DEPLOYMENT_OBSERVED) return report_serving_learn(report, item);
-    if (event->deployment.stopped) return TALLY_OK;
-    json_t *payload = report_payload(item);
+    if (!report_inside(report, item->record.time_ms) || event->deployment.stopped)
+        return TALLY_OK;
+    if (event->type == EVENT_DEPLOYMENT_STARTED)
+        return MAP_PUT(report->arena, &live->deployed, event->subject) == NULL
+                   ? TALLY_E_NO_MEMORY
+                   : TALLY_OK;
+    const char **claim =
+        MAP_PUT(report->arena, &live->claims,
+                claim_key(event->subject, &event->deployment.manifest_root, key));
+    json_t *payload = claim == NULL ? NULL : report_payload(item);
+
     if (payload == NULL) return TALLY_E_NO_MEMORY;
-    const char *claimed = out_text_or_null(payload, "claimed_version");
-    const int status = json_object_set_new(
-        report->maps[CLAIMS], claim_key(event->subject, &event->deployment.manifest_root, key),
-        json_string(claimed == NULL ? "" : claimed));
+    if (*claim == NULL || !out_is(payload, "claimed_version", *claim))
+        *claim = arena_strdup(report->arena, out_text_in(payload, "claimed_version"));
     json_decref(payload);
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return *claim == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* Columns that later releases added come last, because programs may count them. */
@@ -72,11 +85,11 @@ static int set_deployed(json_t *row, const struct served *item)
 static int set_seen(const struct report *report, json_t *row, const char *endpoint,
                     const struct served *item)
 {
+    const struct live *live = report->state;
     char key[CLAIM_KEY_SIZE];
-    json_t *claimed =
-        json_object_get(report->maps[CLAIMS], claim_key(endpoint, &item->manifest_root, key));
+    const char **claim = MAP_GET(&live->claims, claim_key(endpoint, &item->manifest_root, key));
 
-    return json_object_set(row, "observed_version", claimed) |
+    return set_text(row, "observed_version", claim == NULL ? "" : *claim) |
            json_object_set_new(row, "observed_root",
                                out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES)) |
            json_object_set_new(row, "observed", out_json_time(item->time_ms));
@@ -103,17 +116,14 @@ static int set_replicas(json_t *row, const struct endpoint *served,
 
 static int set_answer(json_t *row, const struct served *item, const struct tally_answer *answer)
 {
-    const enum tally_serving_how hows[] = {[SERVED_LIVE] = TALLY_SERVING_LIVE,
-                                           [SERVED_ROLLOUT] = TALLY_SERVING_ROLLOUT,
-                                           [SERVED_OBSERVED] = TALLY_SERVING_OBSERVED,
-                                           [SERVED_ALIAS] = TALLY_SERVING_ALIAS};
-    int status = set_text(row, "may_run", answer->check.answer == TALLY_OK ? "yes" : "no") |
-                 set_text(row, "why", answer->check.why) |
-                 set_text(row, "warning", answer->check.warning) |
-                 set_text(row, "reason", answer->reason) |
-                 set_text(row, "serving", tally_serving_how_name(hows[item->how])) |
-                 json_object_set_new(row, "checked_root",
-                                     out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES));
+    int status =
+        set_text(row, "may_run", answer->check.answer == TALLY_OK ? "yes" : "no") |
+        set_text(row, "why", answer->check.why) |
+        set_text(row, "warning", answer->check.warning) |
+        set_text(row, "reason", answer->reason) |
+        set_text(row, "serving", tally_serving_how_name((enum tally_serving_how)item->how)) |
+        json_object_set_new(row, "checked_root",
+                            out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES));
 
     if (answer->valid_until_ms != 0)
         status |=
@@ -160,20 +170,21 @@ static enum tally_err add_line(struct report *report, struct ledger_replay *repl
     return TALLY_E_NO_MEMORY;
 }
 
-/* The row of an item. An artifact has one row for all its observations, which is that of its
- * deployment if it has one. The state of the other observations is NULL. */
-static struct line line_of(const struct report_target *target, const struct served *item)
+/* An artifact has one row for all its observations, which is that of its deployment if it has
+ * one. */
+static struct line line_of(const struct live *live, const struct report_target *target,
+                           const struct served *item)
 {
     const struct endpoint *served = &target->served;
     struct line line = {.checked = item,
                         .seen = endpoint_find(served, SERVED_OBSERVED, &item->manifest_root)};
 
     if (item->how == SERVED_OBSERVED) {
-        if (item != line.seen) return line;
+        const bool ever_deployed = MAP_GET(&live->deployed, target->endpoint) != NULL;
+
         if (endpoint_count(served, SERVED_LIVE) == 1)
             line.deployed = endpoint_find(served, SERVED_LIVE, NULL);
-        if (mismatch_is(served, target->ever_deployed, item)) line.state = "differs";
-        if (!target->ever_deployed) line.state = "only observed";
+        line.state = mismatch_is(served, ever_deployed, item) ? "differs" : "only observed";
         return line;
     }
     line.deployed = item;
@@ -197,9 +208,10 @@ static enum tally_err add_target(struct report *report, struct ledger_replay *re
         err = add_line(report, replay, target, (struct line){.state = "nothing"});
     for (size_t k = 0; k < COUNT(order); k++) {
         for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++) {
-            if (served->items[i].how != order[k]) continue;
-            const struct line line = line_of(target, &served->items[i]);
-            if (line.state != NULL) err = add_line(report, replay, target, line);
+            const struct served *item = &served->items[i];
+
+            if (item->how == order[k] && !served_is_repeat(served, item))
+                err = add_line(report, replay, target, line_of(report->state, target, item));
         }
     }
     return err;
@@ -210,10 +222,11 @@ static enum tally_err live_state(struct report *report, struct ledger_replay *re
     return report_serving_visit(report, replay, add_target);
 }
 
-static const enum event_type types[] = {REPORT_SERVING_TYPES, EVENT_DEPLOYMENT_OBSERVED, 0};
+static const enum event_type types[] = {EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_OBSERVED, 0};
 const struct report_kind report_live = {.command = "report live",
                                         .columns = live_columns,
                                         .head = 6,
+                                        .state_size = sizeof(struct live),
                                         .types = types,
                                         .record = live_record,
                                         .state = live_state,

@@ -135,7 +135,7 @@ struct duty {
     const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
-/* In report->maps, after those of serving.c: a set of marked hashes, and for each series of
+/* In report->maps: a set of marked hashes, and for each series of
  * evaluations or monitoring reports of a serving artifact, the index of its newest record
  * and the time that this record is about. */
 enum { MARKS = 2, NEWEST = 3 };
@@ -186,8 +186,7 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
     case EVENT_MONITORING_REPORTED:
         return report_keep(report, item);
     default:
-        return deadline_is_set_by(event->type) ? report_keep(report, item)
-                                               : report_serving_learn(report, item);
+        return deadline_is_set_by(event->type) ? report_keep(report, item) : TALLY_OK;
     }
 }
 
@@ -510,9 +509,8 @@ static enum tally_err overdue_state(struct report *report, struct ledger_replay 
 
 static void overdue_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type types[] = {REPORT_SERVING_TYPES, EVENT_EVALUATION_RECORDED,
-                                            EVENT_EVALUATION_RETRACTED,
-                                            EVENT_MONITORING_REPORTED, 0};
+    static const enum event_type types[] = {
+        EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED, EVENT_MONITORING_REPORTED, 0};
 
     (void)report;
     needs_types(needs, types, needs->to);

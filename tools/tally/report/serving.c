@@ -1,117 +1,53 @@
 #include "report/serving.h"
 
-#include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/text/text.h"
+#include "ledger/answers/check.h"
 
-/* In report->maps: endpoint -> [environment, whether a deployment was ever started];
- * "model@alias environment" -> [environment, model, alias]. */
-enum { ENDPOINTS, ALIASES };
-
-enum tally_err report_serving_learn(struct report *report, const struct replay_item *item)
+/* Endpoints have no alias, and so come first. */
+static int compare_targets(const void *a, const void *b)
 {
-    const struct event *event = &item->event;
-    char key[3 * LIMIT_SUBJECT_SIZE];
-    int status = 0;
+    const struct report_target *x = a, *y = b;
+    int order = strcmp(x->alias, y->alias);
 
-    if (!report_allowed(item)) return TALLY_OK;
-    if (event->type == EVENT_ENDPOINT_REGISTERED) {
-        status = json_object_set_new(report->maps[ENDPOINTS], event->subject,
-                                     json_pack("[s, b]", event->environment, 0));
-    } else if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        status = json_array_set_new(json_object_get(report->maps[ENDPOINTS], event->subject), 1,
-                                    json_true());
-    } else if (event->type == EVENT_ALIAS_SET && event->environment[0] != '\0') {
-        (void)snprintf(key, sizeof key, "%s@%s %s", event->subject, event->alias.alias,
-                       event->environment);
-        status = json_object_set_new(
-            report->maps[ALIASES], key,
-            json_pack("[s, s, s]", event->environment, event->subject, event->alias.alias));
-    }
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (order == 0) order = strcmp(x->endpoint, y->endpoint);
+    return order != 0 ? order : strcmp(x->environment, y->environment);
 }
 
-static const char *keep(struct report *report, const char *text, size_t size)
+enum tally_err report_serving_read(struct report *report, struct ledger_replay *replay,
+                                   struct report_targets *ret_targets)
 {
-    return (const char *)arena_copy(report->arena, bytes_of(text, size)).data;
-}
+    struct places places;
+    const enum tally_err err = places_read(replay, report->arena, &places, &report->refusal);
+    struct report_target *targets = arena_zalloc(report->arena, places.count, sizeof *targets);
 
-/* Copy the items out of the replay's memory, which the next question reuses. */
-static enum tally_err keep_items(struct report *report, const struct served *items,
-                                 uint32_t count, struct endpoint *ret_copy)
-{
-    struct served *copy = arena_zalloc(report->arena, count, sizeof *copy);
+    *ret_targets = (struct report_targets){.count = 0};
+    if (targets == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < places.count; i++) {
+        const struct place *place = &places.items[i];
 
-    if (copy == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < count; i++) {
-        copy[i] = items[i];
-        copy[i].version = keep(report, items[i].version, strlen(items[i].version));
-        copy[i].name = keep(report, items[i].name, strlen(items[i].name));
-        if (copy[i].version == NULL || copy[i].name == NULL) return TALLY_E_NO_MEMORY;
+        targets[i] = (struct report_target){"", "", place->environment, place->served};
+        if (place->alias == NULL)
+            targets[i].endpoint = place->subject;
+        else
+            targets[i].alias =
+                arena_printf(report->arena, "%s@%s", place->subject, place->alias);
+        if (targets[i].alias == NULL) return TALLY_E_NO_MEMORY;
     }
-    *ret_copy = (struct endpoint){.count = count, .items = copy};
-    return TALLY_OK;
-}
-
-static enum tally_err read_target(struct report *report, struct ledger_replay *replay, int map,
-                                  const char *key, struct report_target *ret_target)
-{
-    const struct entries *entries = replay_entries(replay, &report->refusal);
-    const json_t *names = json_object_get(report->maps[map], key);
-    const char *environment = json_string_value(json_array_get(names, 0));
-    struct endpoint endpoint;
-    struct served target;
-    enum tally_err err;
-
-    *ret_target =
-        (struct report_target){.endpoint = "", .alias = "", .environment = environment};
-    if (map == ENDPOINTS) {
-        ret_target->endpoint = key;
-        ret_target->ever_deployed = json_is_true(json_array_get(names, 1));
-        err = endpoint_get(entries, key, &endpoint);
-        return err == TALLY_OK
-                   ? keep_items(report, endpoint.items, endpoint.count, &ret_target->served)
-                   : err;
-    }
-    ret_target->alias = keep(report, key, strcspn(key, " "));
-    if (ret_target->alias == NULL) return TALLY_E_NO_MEMORY;
-    err = alias_get(entries, json_string_value(json_array_get(names, 1)), environment,
-                    json_string_value(json_array_get(names, 2)), &target);
-    if (err != TALLY_OK || target.version[0] == '\0') return err;
-    return keep_items(report, &target, 1, &ret_target->served);
-}
-
-static enum tally_err visit_map(struct report *report, struct ledger_replay *replay, int map,
-                                report_target_visitor *visit)
-{
-    const char **keys =
-        arena_zalloc(report->arena, json_object_size(report->maps[map]), sizeof *keys);
-    enum tally_err err = TALLY_OK;
-    const char *key;
-    json_t *value;
-    size_t count = 0;
-
-    if (keys == NULL) return TALLY_E_NO_MEMORY;
-    json_object_foreach(report->maps[map], key, value) keys[count++] = key;
-    qsort(keys, count, sizeof *keys, text_compare);
-    for (size_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct report_target target;
-
-        err = read_target(report, replay, map, keys[i], &target);
-        if (err == TALLY_OK && (map == ENDPOINTS || target.served.count > 0))
-            err = visit(report, replay, &target);
-    }
+    qsort(targets, places.count, sizeof *targets, compare_targets);
+    *ret_targets = (struct report_targets){places.count, targets};
     return err;
 }
 
 enum tally_err report_serving_visit(struct report *report, struct ledger_replay *replay,
                                     report_target_visitor *visit)
 {
-    const enum tally_err err = visit_map(report, replay, ENDPOINTS, visit);
+    struct report_targets targets;
+    enum tally_err err = report_serving_read(report, replay, &targets);
 
-    return err == TALLY_OK ? visit_map(report, replay, ALIASES, visit) : err;
+    for (uint32_t i = 0; i < targets.count && err == TALLY_OK; i++)
+        err = visit(report, replay, &targets.items[i]);
+    return err;
 }
 
 enum tally_err report_serving_answer(struct report *report, struct ledger_replay *replay,
@@ -119,16 +55,15 @@ enum tally_err report_serving_answer(struct report *report, struct ledger_replay
                                      const struct served *item,
                                      struct eligibility *ret_eligibility)
 {
+    struct entries entries = *replay_entries(replay, &report->refusal);
     struct eligibility_question question = {.root = item->manifest_root,
                                             .environment = text_bytes(target->environment),
                                             .time_ms = report_moment(report)};
-    const struct served *deployed = item;
-    char model[LIMIT_SUBJECT_SIZE + 1];
 
-    if (item->how == SERVED_OBSERVED)
-        deployed = endpoint_find(&target->served, SERVED_LIVE, &item->manifest_root);
-    if (deployed == NULL)
-        deployed = endpoint_find(&target->served, SERVED_ROLLOUT, &item->manifest_root);
-    if (deployed != NULL) question.model = report_model_of(deployed->version, model);
-    return replay_eligibility(replay, &question, ret_eligibility, &report->refusal);
+    entries.arena = report->arena; /* the question resets the replay's */
+    const enum tally_err err = check_model_of(&entries, &target->served, item, &question.model);
+
+    return err == TALLY_OK
+               ? replay_eligibility(replay, &question, ret_eligibility, &report->refusal)
+               : err;
 }

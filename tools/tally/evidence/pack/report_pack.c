@@ -112,16 +112,12 @@ static void need_uses(struct report *report, struct needs *needs)
 /* The `needs` of the kind (pack_needs.c). */
 static void pack_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type serving[] = {REPORT_SERVING_TYPES, 0};
     static const enum event_type always[] = {EVENT_ENVIRONMENT_REGISTERED,
                                              EVENT_LEDGER_UPGRADED, EVENT_ERASURE_REQUESTED,
                                              EVENT_ERASURE_EXECUTED, 0};
 
     needs_types(needs, always, needs->size);
-    if (report->subject == NULL) {
-        needs_types(needs, serving, needs->size); /* the scope has selected the rest */
-        return;
-    }
+    if (report->subject == NULL) return; /* the scope has selected the rest */
     report_bundle.needs(report, needs);
     need_changes(report, needs);
     need_uses(report, needs);
@@ -591,7 +587,6 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
 
     if (err == TALLY_OK) err = prover_take(report->work->prover, item);
     if (err == TALLY_OK) err = learn(report->work, item);
-    if (err == TALLY_OK && report->subject == NULL) err = report_serving_learn(report, item);
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return version_record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||

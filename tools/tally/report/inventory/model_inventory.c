@@ -6,6 +6,7 @@
 #include "governance/policy/policy_words.h"
 #include "governance/state/subject.h"
 #include "governance/state/terms.h"
+#include "ledger/views/keys.h"
 #include "output/out.h"
 #include "report/inventory/survey.h"
 
@@ -305,11 +306,14 @@ static void require_owner(struct survey *survey, const char *owner)
  * incident is about. */
 static void add_models(struct survey *survey, struct model_page *page)
 {
-    const struct names paths = survey_keys(survey, 'N', "model/");
+    struct report *report = survey->report;
+    struct state_keys paths;
     uint32_t taken = 0;
 
+    (void)survey_ok(survey, state_keys_read(report->replay, 'N', text_bytes("model/"),
+                                            report->arena, &paths, &report->refusal));
     for (uint32_t i = 0; i < paths.count; i++) {
-        struct model_uses model = uses_of_model(survey, paths.items[i]);
+        struct model_uses model = uses_of_model(survey, (const char *)paths.items[i].data);
 
         if (!survey_ok(survey, report_continues(survey->report))) return;
         arena_reset(survey->of_model, 0);

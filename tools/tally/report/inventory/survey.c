@@ -62,36 +62,6 @@ void survey_scan(struct survey *survey, char tag, const char *prefix, store_visi
                                             context, &report->refusal));
 }
 
-struct keys {
-    struct survey *survey;
-    struct names names;
-};
-
-static bool take_key(void *context, struct bytes key, struct bytes value)
-{
-    struct keys *keys = context;
-    struct survey *survey = keys->survey;
-    struct arena *arena = survey->report->arena;
-    const char **items = (const char **)arena_grow(arena, (void *)keys->names.items,
-                                                   keys->names.count, sizeof *items);
-
-    (void)value;
-    if (!survey_has(survey, (const void *)items)) return false;
-    items[keys->names.count++] =
-        survey_copy(survey, arena, bytes_of(key.data + 1, key.size - 1));
-    keys->names.items = items;
-    return survey->err == TALLY_OK;
-}
-
-struct names survey_keys(struct survey *survey, char tag, const char *prefix)
-{
-    struct keys keys = {.survey = survey};
-
-    survey_scan(survey, tag, prefix, take_key, &keys);
-    if (survey->err != TALLY_OK) keys.names.count = 0;
-    return keys.names;
-}
-
 struct mirror_matches survey_find(struct survey *survey, struct mirror_query query)
 {
     struct report *report = survey->report;

@@ -70,8 +70,6 @@ const struct entries *survey_entries(struct survey *survey);
 /* Visits the entries whose key is the tag, the prefix and anything else; see replay_scan(). */
 void survey_scan(struct survey *survey, char tag, const char *prefix, store_visit *visit,
                  void *context);
-/* Lists those keys without their tag, in the report's arena. */
-struct names survey_keys(struct survey *survey, char tag, const char *prefix);
 /* Lists the allowed events in the scratch arena; only those before the moment if `to` is 0. */
 struct mirror_matches survey_find(struct survey *survey, struct mirror_query query);
 /* Decode a record into the scratch arena. They return NULL after an error. */

@@ -15,7 +15,8 @@
 
 /* ---- uses ------------------------------------------------------------------------------ */
 
-static void add(struct survey *survey, struct arena *arena, struct uses *uses, struct use use)
+static void append_use(struct survey *survey, struct arena *arena, struct uses *uses,
+                       struct use use)
 {
     struct use *items = arena_grow(arena, uses->items, uses->count, sizeof use);
 
@@ -103,74 +104,24 @@ static void add_served(struct survey *survey, const struct report_target *target
                           endpoint_find(&target->served, SERVED_OBSERVED, &item->manifest_root),
                       .differs = differs};
 
-    if (item->how == SERVED_OBSERVED) {
-        /* An artifact has one use for all its observations: its deployment, if it has one. */
-        if (item != use.seen || !mismatch_is(&target->served, true, item)) return;
+    if (item->how == SERVED_OBSERVED)
         use.version = survey_copy(survey, arena, text_bytes(version_of(survey, &use)));
-    }
     if (use.version[0] != '\0') use.model = subject_top(arena, use.version);
-    if (survey_has(survey, use.model)) add(survey, arena, &survey->serving, use);
+    if (survey_has(survey, use.model)) append_use(survey, arena, &survey->serving, use);
 }
 
-/* The targets outlive the scratch arena. */
-static struct entries lasting_entries(const struct survey *survey)
+/* Does the endpoint serve an artifact that is not deployed there? */
+static bool has_mismatch(struct survey *survey, const struct report_target *target)
 {
-    struct entries entries = survey->entries;
-
-    entries.arena = survey->report->arena;
-    return entries;
-}
-
-static void add_endpoint(struct survey *survey, const char *path)
-{
-    const struct entries entries = lasting_entries(survey);
-    struct report_target *target = arena_zalloc(entries.arena, 1, sizeof *target);
-    struct about about;
-    bool differs = false;
-
-    if (!survey_has(survey, target) ||
-        !survey_ok(survey, about_get(survey_entries(survey), path, strlen(path), &about)) ||
-        !is_wanted(survey, about.environment))
-        return;
-    target->endpoint = path;
-    target->alias = "";
-    target->environment = survey_copy(survey, entries.arena, about.environment);
-    if (!survey_ok(survey, endpoint_get(&entries, path, &target->served))) return;
+    const struct mirror_query started = {MIRROR_SUBJECT, .text = target->endpoint,
+                                         .type = EVENT_DEPLOYMENT_STARTED, .limit = 1};
     const struct endpoint *served = &target->served;
 
-    for (uint32_t i = 0; i < served->count && !differs; i++)
-        differs = mismatch_is(served, true, &served->items[i]);
-    if (differs && endpoint_count(served, SERVED_OBSERVED) == served->count)
-        differs = survey_find(survey, (struct mirror_query){MIRROR_SUBJECT, .text = path,
-                                                            .type = EVENT_DEPLOYMENT_STARTED,
-                                                            .limit = 1})
-                      .count > 0;
     for (uint32_t i = 0; i < served->count; i++)
-        add_served(survey, target, &served->items[i], differs);
-}
-
-/* The key is the model, the environment and the alias, each with a NUL. */
-static void add_alias(struct survey *survey, const char *model)
-{
-    const char *environment = model + strlen(model) + 1;
-    const char *alias = environment + strlen(environment) + 1;
-    const struct entries entries = lasting_entries(survey);
-    struct report_target *target = arena_zalloc(entries.arena, 1, sizeof *target);
-    struct served *item = arena_zalloc(entries.arena, 1, sizeof *item);
-    char name[2 * LIMIT_SUBJECT_SIZE];
-
-    if (!survey_has(survey, target) || !survey_has(survey, item) ||
-        !is_wanted(survey, text_bytes(environment)) ||
-        !survey_ok(survey, alias_get(&entries, model, environment, alias, item)) ||
-        item->version[0] == '\0')
-        return;
-    (void)snprintf(name, sizeof name, "%s@%s", model, alias);
-    *target =
-        (struct report_target){.endpoint = "",
-                               .alias = survey_copy(survey, entries.arena, text_bytes(name)),
-                               .environment = environment,
-                               .served = {1, item}};
-    add_served(survey, target, item, false);
+        if (mismatch_is(served, true, &served->items[i]))
+            return endpoint_count(served, SERVED_OBSERVED) < served->count ||
+                   survey_find(survey, started).count > 0;
+    return false;
 }
 
 static int compare_uses(const void *a, const void *b)
@@ -187,13 +138,20 @@ static int compare_uses(const void *a, const void *b)
 
 void uses_read_serving(struct survey *survey)
 {
-    const struct names endpoints = survey_keys(survey, 'd', "endpoint/");
-    const struct names aliases = survey_keys(survey, 'j', "model/");
+    struct report_targets targets;
 
-    for (uint32_t i = 0; i < endpoints.count && survey->err == TALLY_OK; i++)
-        add_endpoint(survey, endpoints.items[i]);
-    for (uint32_t i = 0; i < aliases.count && survey->err == TALLY_OK; i++)
-        add_alias(survey, aliases.items[i]);
+    (void)survey_ok(survey,
+                    report_serving_read(survey->report, survey->report->replay, &targets));
+    for (uint32_t i = 0; i < targets.count && survey->err == TALLY_OK; i++) {
+        const struct report_target *target = &targets.items[i];
+
+        if (!is_wanted(survey, text_bytes(target->environment))) continue;
+        const bool differs = has_mismatch(survey, target);
+
+        for (uint32_t k = 0; k < target->served.count; k++)
+            if (!served_is_repeat(&target->served, &target->served.items[k]))
+                add_served(survey, target, &target->served.items[k], differs);
+    }
     if (survey->serving.count > 1)
         qsort(survey->serving.items, survey->serving.count, sizeof(struct use), compare_uses);
 }
@@ -237,13 +195,13 @@ static bool take_version(void *context, struct bytes key, struct bytes value)
     if (!subject_state_decode(value, &state))
         return survey_ok(survey, entry_damaged(&survey->entries, "state of a version"));
     if (state.registered)
-        add(survey, survey->of_model, &versions->registered,
-            (struct use){.model = versions->model->model,
-                         .version = survey_copy(survey, survey->of_model,
-                                                bytes_of(key.data + 1, key.size - 1)),
-                         .environment = "",
-                         .root = state.manifest_root,
-                         .ended = state.ended});
+        append_use(survey, survey->of_model, &versions->registered,
+                   (struct use){.model = versions->model->model,
+                                .version = survey_copy(survey, survey->of_model,
+                                                       bytes_of(key.data + 1, key.size - 1)),
+                                .environment = "",
+                                .root = state.manifest_root,
+                                .ended = state.ended});
     return survey->err == TALLY_OK;
 }
 
@@ -269,7 +227,7 @@ static bool take_stage(void *context, struct bytes key, struct bytes value)
     use.environment = survey_copy(survey, survey->of_model, environment);
     use.index = stage.index;
     use.time_ms = stage.time_ms;
-    if (!use.ended) add(survey, survey->of_model, &versions->approvals, use);
+    if (!use.ended) append_use(survey, survey->of_model, &versions->approvals, use);
     return survey->err == TALLY_OK;
 }
 
@@ -304,7 +262,7 @@ static void add_approvals(struct survey *survey, struct model_uses *model,
         if (i > 0 && strcmp(approvals.items[i - 1].environment, use->environment) == 0)
             model->older_approvals++;
         else
-            add(survey, survey->of_model, &model->uses, *use);
+            append_use(survey, survey->of_model, &model->uses, *use);
     }
     json_decref(serving);
 }
@@ -326,7 +284,7 @@ static void add_newest(struct survey *survey, struct model_uses *model, struct u
             (use->ended == newest->ended ? use->index > newest->index : newest->ended))
             newest = use;
     }
-    if (newest != NULL) add(survey, survey->of_model, &model->uses, *newest);
+    if (newest != NULL) append_use(survey, survey->of_model, &model->uses, *newest);
 }
 
 void uses_complete(struct survey *survey, struct model_uses *model)
@@ -339,7 +297,7 @@ void uses_complete(struct survey *survey, struct model_uses *model)
     model->complete = true;
     model->uses = (struct uses){.count = 0};
     for (uint32_t i = 0; i < serving.count; i++)
-        add(survey, survey->of_model, &model->uses, serving.items[i]);
+        append_use(survey, survey->of_model, &model->uses, serving.items[i]);
     model->serving_count = model->uses.count;
     (void)snprintf(prefix, sizeof prefix, "%s/version/", model->model);
     survey_scan(survey, 's', prefix, take_version, &versions);

@@ -1,12 +1,18 @@
+/* After each batch, the open mismatches of an endpoint are exactly those of the replayed state.
+ *
+ * A message is built from the last record of the batch that changed the endpoint, so its id and
+ * its text are the same whether the notifier followed the log or resumed from a mirror. To
+ * resume, it searches backwards for the batch with which each mismatch began. */
 #include "server/notify/mismatches.h"
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <string.h>
+#include <stdlib.h>
 
+#include "base/alloc.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
-#include "governance/state/subject.h"
+#include "ledger/views/place.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
 
@@ -14,7 +20,9 @@
 struct comparison {
     struct notify_log *log;
     const struct replay_item *item;
-    char environment[LIMIT_SUBJECT_SIZE + 1];
+    struct endpoint_mismatches *known;
+    struct arena *arena;     /* holds `place` */
+    struct place place;      /* the endpoint in the log's replay */
     mismatches_visit *visit; /* may be NULL */
     void *context;
 };
@@ -37,42 +45,45 @@ static bool changes_endpoint(const struct replay_item *item)
     return report_allowed(item) && is_deployment(item->event.type);
 }
 
-/* Returns the endpoint's object in *objects, and adds what is missing. NULL without memory. */
-static json_t *object_of(json_t **objects, const char *endpoint)
+/* Returns what is known about the endpoint, which may be nothing yet. NULL without memory. */
+static struct endpoint_mismatches *known_about(struct mismatches *mismatches,
+                                               const char *endpoint)
 {
-    if (*objects == NULL) *objects = json_object();
-    if (json_object_get(*objects, endpoint) == NULL)
-        (void)json_object_set_new(*objects, endpoint, json_object());
-    return json_object_get(*objects, endpoint);
+    if (mismatches->arena == NULL && arena_open(0, &mismatches->arena) != TALLY_OK) return NULL;
+    return MAP_PUT(mismatches->arena, &mismatches->endpoints, endpoint);
 }
 
 enum tally_err mismatches_learn(struct mismatches *mismatches, const struct replay_item *item)
 {
     if (!changes_endpoint(item)) return TALLY_OK;
-    json_t *known = object_of(&mismatches->endpoints, item->event.subject);
-    int status = json_object_set_new(known, "changed", out_json_number(item->record.index));
+    struct endpoint_mismatches *known = known_about(mismatches, item->event.subject);
 
-    if (item->event.type == EVENT_DEPLOYMENT_STARTED)
-        status |= json_object_set_new(known, "deployed", json_true());
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (known == NULL) return TALLY_E_NO_MEMORY;
+    known->changed = item->record.index;
+    known->deployed |= item->event.type == EVENT_DEPLOYMENT_STARTED;
+    return TALLY_OK;
 }
 
 void mismatches_close(struct mismatches *mismatches)
 {
-    json_decref(mismatches->endpoints);
-    json_decref(mismatches->open);
-    *mismatches = (struct mismatches){.open = NULL};
+    MAP_EACH (&mismatches->endpoints, known) {
+        for (size_t i = 0; i < known->count; i++) json_decref(known->open[i].message);
+        free(known->open);
+    }
+    arena_close(mismatches->arena);
+    *mismatches = (struct mismatches){.arena = NULL};
 }
 
 /* ---- messages ---- */
 
 /* Returns a new message, or NULL without memory. `version` is "" if the artifact has none. */
-static json_t *message_of(const struct comparison *comparison, const char *root,
-                          const char *version, bool ended)
+static json_t *message_of(const struct comparison *comparison,
+                          const struct tally_hash *artifact, const char *version, bool ended)
 {
     const struct replay_item *item = comparison->item;
     const char *endpoint = item->event.subject;
-    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], leaf[OUT_HEX_SIZE];
+    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], leaf[OUT_HEX_SIZE], hex[OUT_HEX_SIZE];
+    const char *root = out_hex(artifact->bytes, hex);
     struct text text = text_begin(line, sizeof line);
 
     delivery_put_quoted(&text, ended ? "Mismatch ended: " : "Mismatch: ", endpoint);
@@ -91,9 +102,9 @@ static json_t *message_of(const struct comparison *comparison, const char *root,
 
     return notify_message_new(comparison->log, &head,
                               json_pack("{s:s, s:s, s:s, s:s, s:b, s:o}", "subject", endpoint,
-                                        "environment", comparison->environment, "manifest_root",
-                                        root, "version", version, "ended", ended, "index",
-                                        out_json_number(item->record.index)));
+                                        "environment", comparison->place.environment,
+                                        "manifest_root", root, "version", version, "ended",
+                                        ended, "index", out_json_number(item->record.index)));
 }
 
 static enum tally_err announce(const struct comparison *comparison, const json_t *message)
@@ -107,133 +118,132 @@ static enum tally_err announce(const struct comparison *comparison, const json_t
                                    message);
 }
 
-/* Adds the first message of a mismatch to `open`. */
-static enum tally_err begin(const struct comparison *comparison, const char *root, json_t *open)
+/* Adds a mismatch that begins with the comparison's record. */
+static enum tally_err begin_mismatch(const struct comparison *comparison,
+                                     const struct tally_hash *root)
 {
     struct report *report = &comparison->log->report;
-    struct eligibility_question question = {.environment = text_bytes(comparison->environment),
-                                            .time_ms = comparison->item->record.time_ms};
+    struct endpoint_mismatches *known = comparison->known;
+    const struct record *record = &comparison->item->record;
+    const struct eligibility_question question = {.root = *root,
+                                                  .environment =
+                                                      text_bytes(comparison->place.environment),
+                                                  .time_ms = record->time_ms};
     struct eligibility eligibility;
-
-    (void)bytes_unhex(root, strlen(root), question.root.bytes, TALLY_HASH_BYTES);
     const enum tally_err err =
         replay_eligibility(report->replay, &question, &eligibility, &report->refusal);
 
     if (err != TALLY_OK) return err;
+    if (!ARRAY_RESERVE(known->open, known->capacity, known->count + 1))
+        return TALLY_E_NO_MEMORY;
     json_t *message = message_of(comparison, root, eligibility.answer.check.version, false);
+    size_t at = known->count++;
 
-    return json_object_set_new(open, root, message) == 0 ? announce(comparison, message)
-                                                         : TALLY_E_NO_MEMORY;
+    for (; at > 0 && known->open[at - 1].index > record->index; at--)
+        known->open[at] = known->open[at - 1];
+    known->open[at] = (struct mismatch){*root, record->index, message};
+    return announce(comparison, message);
 }
 
-static enum tally_err end(const struct comparison *comparison, const char *root,
-                          const json_t *first)
+/* Releases the first message. */
+static enum tally_err end_mismatch(const struct comparison *comparison,
+                                   const struct mismatch *open)
 {
-    json_t *message = message_of(comparison, root,
-                                 out_text_in(json_object_get(first, "data"), "version"), true);
+    const char *version = out_text_in(json_object_get(open->message, "data"), "version");
+    json_t *message = message_of(comparison, &open->root, version, true);
     const enum tally_err err = announce(comparison, message);
 
     json_decref(message);
+    json_decref(open->message);
     return err;
 }
 
 /* ---- comparing ---- */
 
-static enum tally_err find_environment(struct comparison *comparison, const char *endpoint)
+/* Opens comparison->arena, which the caller closes even after an error. */
+static enum tally_err read_place(struct comparison *comparison, const char *endpoint)
 {
     struct report *report = &comparison->log->report;
-    struct about about;
-    const enum tally_err err = about_get(replay_entries(report->replay, &report->refusal),
-                                         endpoint, strlen(endpoint), &about);
+    struct entries entries = *replay_entries(report->replay, &report->refusal);
+    const enum tally_err err = arena_open(0, &comparison->arena);
 
-    if (err == TALLY_OK)
-        (void)snprintf(comparison->environment, sizeof comparison->environment, "%.*s",
-                       (int)about.environment.size, (const char *)about.environment.data);
-    return err;
+    entries.arena = comparison->arena;
+    return err == TALLY_OK ? place_of_endpoint(&entries, endpoint, &comparison->place) : err;
 }
 
-/* Sets a key of `roots` for each artifact that is a mismatch now. */
-static enum tally_err find_roots(struct report *report, const char *subject, bool ever,
-                                 json_t *roots)
+static bool has_ended(const struct comparison *comparison, const struct mismatch *open)
 {
-    struct endpoint endpoint;
-    char hex[OUT_HEX_SIZE];
-    enum tally_err err =
-        endpoint_get(replay_entries(report->replay, &report->refusal), subject, &endpoint);
+    const struct endpoint *served = &comparison->place.served;
+    const struct served *seen = endpoint_find(served, SERVED_OBSERVED, &open->root);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < endpoint.count; i++)
-        if (mismatch_is(&endpoint, ever, &endpoint.items[i]) &&
-            json_object_set_new(roots, out_hex(endpoint.items[i].manifest_root.bytes, hex),
-                                json_true()) != 0)
-            err = TALLY_E_NO_MEMORY;
-    return err;
+    return seen == NULL || !mismatch_is(served, comparison->known->deployed, seen);
 }
 
-/* Announces the differences between `open` and `roots`, and makes `open` follow them. */
-static enum tally_err follow_roots(const struct comparison *comparison, json_t *roots,
-                                   json_t *open)
+/* Is the item a mismatch that is not yet open? */
+static bool is_new(const struct comparison *comparison, const struct served *item)
 {
-    enum tally_err err = TALLY_OK;
-    const char *root;
-    json_t *value;
-    void *next;
+    const struct endpoint_mismatches *known = comparison->known;
 
-    json_object_foreach_safe(open, next, root, value)
-    {
-        if (err != TALLY_OK || json_object_get(roots, root) != NULL) continue;
-        err = end(comparison, root, value);
-        (void)json_object_del(open, root);
-    }
-    json_object_foreach(roots, root, value)
-    {
-        if (err == TALLY_OK && json_object_get(open, root) == NULL)
-            err = begin(comparison, root, open);
-    }
-    return err;
+    for (size_t i = 0; i < known->count; i++)
+        if (hash_equal(&known->open[i].root, &item->manifest_root)) return false;
+    return mismatch_is(&comparison->place.served, known->deployed, item);
 }
 
 enum tally_err mismatches_compare(struct mismatches *mismatches, struct notify_log *log,
                                   const struct replay_item *item, mismatches_visit *visit,
                                   void *context)
 {
-    if (!changes_endpoint(item)) return TALLY_OK;
-    const char *endpoint = item->event.subject;
-    const json_t *known = json_object_get(mismatches->endpoints, endpoint);
+    struct endpoint_mismatches *known =
+        changes_endpoint(item) ? MAP_GET(&mismatches->endpoints, item->event.subject) : NULL;
+
+    if (known == NULL || known->changed != item->record.index) return TALLY_OK;
     struct comparison comparison = {
-        .log = log, .item = item, .visit = visit, .context = context};
+        .log = log, .item = item, .known = known, .visit = visit, .context = context};
+    const struct endpoint *served = &comparison.place.served;
+    enum tally_err err = read_place(&comparison, item->event.subject);
+    size_t kept = 0;
 
-    if (report_number(json_object_get(known, "changed")) != item->record.index) return TALLY_OK;
-    json_t *roots = json_object(), *open = object_of(&mismatches->open, endpoint);
-    enum tally_err err =
-        open == NULL ? TALLY_E_NO_MEMORY : find_environment(&comparison, endpoint);
-
-    if (err == TALLY_OK)
-        err = find_roots(&log->report, endpoint, out_true_in(known, "deployed"), roots);
-    if (err == TALLY_OK) err = follow_roots(&comparison, roots, open);
-    if (err == TALLY_OK && json_object_size(open) == 0)
-        (void)json_object_del(mismatches->open, endpoint);
-    json_decref(roots);
+    for (size_t i = 0; i < known->count; i++) {
+        if (err == TALLY_OK && has_ended(&comparison, &known->open[i]))
+            err = end_mismatch(&comparison, &known->open[i]);
+        else
+            known->open[kept++] = known->open[i];
+    }
+    known->count = kept;
+    for (uint32_t i = 0; err == TALLY_OK && i < served->count; i++)
+        if (is_new(&comparison, &served->items[i]))
+            err = begin_mismatch(&comparison, &served->items[i].manifest_root);
+    arena_close(comparison.arena);
     return err;
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+    const struct endpoint_mismatches *x = *(const void *const *)a, *y = *(const void *const *)b;
+
+    return (x->open->index > y->open->index) - (x->open->index < y->open->index);
 }
 
 enum tally_err mismatches_each(const struct mismatches *mismatches, mismatches_visit *visit,
                                void *context)
 {
+    const void **sorted =
+        (const void **)calloc(mismatches->endpoints.map.count + 1, sizeof *sorted);
     enum tally_err err = TALLY_OK;
-    const char *endpoint, *root;
-    json_t *open, *message;
+    size_t count = 0;
 
-    json_object_foreach(mismatches->open, endpoint, open)
-    {
-        const struct notify_topic topic = topic_of(endpoint);
+    if (sorted == NULL) return TALLY_E_NO_MEMORY;
+    MAP_EACH (&mismatches->endpoints, known)
+        if (known->count > 0) sorted[count++] = known;
+    qsort((void *)sorted, count, sizeof *sorted, oldest_first);
+    for (size_t i = 0; i < count; i++) {
+        const struct endpoint_mismatches *known = sorted[i];
+        const struct notify_topic topic = topic_of(map_key(known));
 
-        json_object_foreach(open, root, message)
-        {
-            const json_t *index = json_object_get(json_object_get(message, "data"), "index");
-
-            if (err == TALLY_OK) err = visit(context, &topic, report_number(index), message);
-        }
+        for (size_t k = 0; k < known->count && err == TALLY_OK; k++)
+            err = visit(context, &topic, known->open[k].index, known->open[k].message);
     }
+    free((void *)sorted);
     return err;
 }
 
@@ -269,8 +279,7 @@ static enum tally_err find_observation(const struct search *search,
             !mismatch_is(&endpoint, search->started < replay_size(replay), &endpoint.items[i]))
             continue;
         *ret_item = endpoint.items[i];
-        ret_item->name =
-            (const char *)arena_copy(search->arena, text_bytes(ret_item->name)).data;
+        ret_item->name = arena_strdup(search->arena, ret_item->name);
         return ret_item->name == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     }
     return err;
@@ -315,15 +324,12 @@ static enum tally_err note_last(void *context, const struct replay_item *item)
 }
 
 /* Goes back from `now` until the mismatch is absent, and builds its first message again. */
-static enum tally_err resume_root(struct search *search, struct comparison comparison,
-                                  const char *root, json_t *open)
+static enum tally_err resume_root(struct search *search, struct comparison comparison)
 {
     struct ledger_replay *const now = comparison.log->report.replay, *replay = NULL;
     uint64_t size = replay_size(now), since = 0;
     struct replay_item record;
     struct served item;
-
-    (void)bytes_unhex(root, strlen(root), search->root.bytes, TALLY_HASH_BYTES);
     enum tally_err err = find_observation(search, now, &item);
 
     while (err == TALLY_OK && item.name != NULL) {
@@ -342,72 +348,9 @@ static enum tally_err resume_root(struct search *search, struct comparison compa
         err = mirror_record(search->reader, search->last, search->arena, &record, search->diag);
     comparison.item = &record;
     comparison.log->report.replay = replay;
-    if (err == TALLY_OK) err = begin(&comparison, root, open);
+    if (err == TALLY_OK) err = begin_mismatch(&comparison, &search->root);
     comparison.log->report.replay = now;
     replay_close(replay);
-    return err;
-}
-
-/* Returns the record with which a mismatch began, or the first mismatch of an endpoint. */
-static uint64_t begin_of(json_t *value)
-{
-    if (json_object_get(value, "data") == NULL)
-        value = json_object_iter_value(json_object_iter(value));
-    return report_number(json_object_get(json_object_get(value, "data"), "index"));
-}
-
-/* Orders the members by begin_of(). The order of an object is that of insertion. */
-static enum tally_err sort(json_t **object)
-{
-    json_t *sorted = json_object(), *value;
-    const char *key;
-
-    while (json_object_size(*object) > 0) {
-        const char *first = NULL;
-
-        json_object_foreach(*object, key, value)
-        {
-            if (first == NULL || begin_of(value) < begin_of(json_object_get(*object, first)))
-                first = key;
-        }
-        if (json_object_set(sorted, first, json_object_get(*object, first)) != 0) break;
-        (void)json_object_del(*object, first);
-    }
-    const bool done = json_object_size(*object) == 0;
-
-    json_decref(*object);
-    *object = sorted;
-    return done ? TALLY_OK : TALLY_E_NO_MEMORY;
-}
-
-enum tally_err mismatches_sort(struct mismatches *mismatches)
-{
-    return sort(&mismatches->open);
-}
-
-static enum tally_err resume_roots(struct search *search, struct notify_log *log, json_t *roots,
-                                   json_t *open)
-{
-    const struct mirror_query query = {.index = MIRROR_SUBJECT,
-                                       .text = search->endpoint,
-                                       .allowed = true,
-                                       .to = replay_size(log->report.replay)};
-    struct comparison comparison = {.log = log};
-    enum tally_err err = open == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &search->arena);
-    const char *root;
-    json_t *unused;
-
-    if (err == TALLY_OK) err = arena_open(0, &search->scratch);
-    if (err == TALLY_OK) err = find_environment(&comparison, search->endpoint);
-    if (err == TALLY_OK)
-        err =
-            mirror_find(search->reader, &query, search->arena, &search->records, search->diag);
-    json_object_foreach(roots, root, unused)
-    {
-        if (err == TALLY_OK) err = resume_root(search, comparison, root, open);
-    }
-    arena_close(search->scratch);
-    arena_close(search->arena);
     return err;
 }
 
@@ -415,27 +358,29 @@ enum tally_err mismatches_resume(struct mismatches *mismatches, struct notify_lo
                                  struct mirror_reader *reader, const char *endpoint,
                                  uint64_t started)
 {
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = endpoint, .allowed = true,
+                                       .to = replay_size(log->report.replay)};
+    struct comparison comparison = {.log = log, .known = known_about(mismatches, endpoint)};
+    const struct endpoint *served = &comparison.place.served;
+
+    if (comparison.known == NULL) return TALLY_E_NO_MEMORY;
+    comparison.known->deployed = true;
+    enum tally_err err = read_place(&comparison, endpoint);
     struct search search = {.reader = reader,
                             .diag = &log->report.refusal,
+                            .arena = comparison.arena,
                             .endpoint = endpoint,
                             .started = started};
 
-    if (json_object_set_new(object_of(&mismatches->endpoints, endpoint), "deployed",
-                            json_true()) != 0)
-        return TALLY_E_NO_MEMORY;
-    json_t *roots = json_object();
-    enum tally_err err = find_roots(&log->report, endpoint, true, roots);
-
-    if (err == TALLY_OK && json_object_size(roots) > 0) {
-        json_t *open = json_object();
-
-        err = resume_roots(&search, log, roots, open);
-        if (err == TALLY_OK) err = sort(&open);
-        if (err == TALLY_OK &&
-            json_object_update(object_of(&mismatches->open, endpoint), open) != 0)
-            err = TALLY_E_NO_MEMORY;
-        json_decref(open);
+    if (err == TALLY_OK) err = arena_open(0, &search.scratch);
+    for (uint32_t i = 0; err == TALLY_OK && i < served->count; i++) {
+        if (!is_new(&comparison, &served->items[i])) continue;
+        search.root = served->items[i].manifest_root;
+        if (search.records.count == 0)
+            err = mirror_find(reader, &query, search.arena, &search.records, search.diag);
+        if (err == TALLY_OK) err = resume_root(&search, comparison);
     }
-    json_decref(roots);
+    arena_close(search.scratch);
+    arena_close(comparison.arena);
     return err;
 }

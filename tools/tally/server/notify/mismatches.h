@@ -7,14 +7,25 @@
 #ifndef NOTIFY_MISMATCHES_H
 #define NOTIFY_MISMATCHES_H
 
+#include "base/map.h"
 #include "log/mirror/mirror.h"
 #include "server/notify/message.h"
 
+/* The mismatches of one endpoint. */
+struct endpoint_mismatches {
+    bool deployed;    /* a deployment was ever started there */
+    uint64_t changed; /* the newest record that changed it */
+    size_t count, capacity;
+    struct mismatch {
+        struct tally_hash root;
+        uint64_t index;         /* of the record with which it began */
+        struct json_t *message; /* about that record */
+    } *open;                    /* the oldest first */
+};
+
 struct mismatches {
-    /* endpoint -> {deployed: true if it ever was, changed: a record's index} */
-    struct json_t *endpoints;
-    /* endpoint -> manifest root -> the message with which its mismatch began */
-    struct json_t *open;
+    struct arena *arena; /* of the map */
+    MAP_OF(struct endpoint_mismatches) endpoints;
 };
 
 /* Receives a message, which is valid during the call, and the index of the record that caused
@@ -37,9 +48,8 @@ TALLY_NODISCARD enum tally_err mismatches_resume(struct mismatches *mismatches,
                                                  struct notify_log *log,
                                                  struct mirror_reader *reader,
                                                  const char *endpoint, uint64_t started);
-/* Call it after the last endpoint, to restore the order of the messages. */
-TALLY_NODISCARD enum tally_err mismatches_sort(struct mismatches *mismatches);
-/* Visits the first message of each mismatch that has not ended. */
+/* Visits the first message of each mismatch that has not ended, by endpoint. The
+ * endpoint with the oldest mismatch comes first. */
 TALLY_NODISCARD enum tally_err mismatches_each(const struct mismatches *mismatches,
                                                mismatches_visit *visit, void *context);
 void mismatches_close(struct mismatches *mismatches);

@@ -236,7 +236,7 @@ static enum tally_err resume_places(struct resuming *resuming, struct answers *a
     qsort(resuming->keys, resuming->keys_count, sizeof *resuming->keys, compare_keys);
     for (uint32_t i = 0; i < resuming->keys_count; i++)
         answers_add_place(answers, resuming->keys[i].bytes);
-    return mismatches_sort(resuming->mismatches);
+    return TALLY_OK;
 }
 
 enum tally_err resume_all(struct mirror_reader *reader, struct notify_log *log,

@@ -285,15 +285,16 @@ static enum tally_err find_stage(struct view *view, const char *version,
 static enum tally_err find_stages(struct view *view, const char *version,
                                   const struct tally_hash *root, json_t *list, int *ret_stage)
 {
-    struct view_keys environments;
-    enum tally_err err =
-        view_keys(view, 'x', bytes_of(version, strlen(version) + 1), &environments);
+    const size_t size = strlen(version) + 1; /* the environment follows it in a key */
+    struct state_keys keys;
+    enum tally_err err = view_keys(view, 'x', bytes_of(version, size), &keys);
 
     *ret_stage = REGISTERED;
-    for (uint32_t i = 0; i < environments.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        const char *environment = (const char *)keys.items[i].data + size;
         int stage = REGISTERED;
 
-        err = find_stage(view, version, root, environments.items[i], list, &stage);
+        err = find_stage(view, version, root, text_bytes(environment), list, &stage);
         if (stage > *ret_stage) *ret_stage = stage;
     }
     return err;

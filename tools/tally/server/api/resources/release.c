@@ -5,6 +5,7 @@
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/approval_check.h"
 #include "ledger/answers/check.h"
+#include "ledger/views/place.h"
 #include "server/api/read_schemas.h"
 #include "server/api/resources/resource.h"
 
@@ -237,36 +238,35 @@ static const char *const endpoint_states[] = {"idle", "serving", "refused", NULL
 static const char *const ways[] = {"live", "rollout", "observed", NULL};
 
 /* Adds the warning of `tally status` about an observed artifact that is not deployed. */
-static enum tally_err warn_of_mismatch(struct view *view, const char *subject,
-                                       const struct endpoint *endpoint,
+static enum tally_err warn_of_mismatch(struct view *view, const struct place *place,
                                        const struct served *served, struct tally_answer *answer)
 {
-    const struct mirror_query query = {MIRROR_SUBJECT, .text = subject,
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = place->subject,
                                        .type = EVENT_DEPLOYMENT_STARTED, .allowed = true,
                                        .limit = 1};
     struct mirror_matches started = {.count = 0};
 
-    if (!mismatch_is(endpoint, true, served)) return TALLY_OK;
+    if (!mismatch_is(&place->served, true, served)) return TALLY_OK;
     const enum tally_err err =
         mirror_find(view->reader, &query, view->entries.arena, &started, &view->call->diag);
 
     if (err != TALLY_OK || started.count == 0) return err;
-    return mismatch_warn(subject, served, view->entries.arena, answer);
+    return mismatch_warn(place->subject, served, view->entries.arena, answer);
 }
 
 /* Appends one artifact, and updates the endpoint's state and whether it matches the filters. */
-static enum tally_err put_served(struct view *view, const char *subject,
-                                 const char *environment, const struct endpoint *endpoint,
+static enum tally_err put_served(struct view *view, const struct place *place,
                                  const struct served *served, json_t *list, int *state,
                                  bool *wanted)
 {
     struct eligibility_question question = {.root = served->manifest_root,
-                                            .environment = text_bytes(environment)};
+                                            .environment = text_bytes(place->environment)};
     struct tally_answer answer;
-    enum tally_err err = check_model_of(&view->entries, endpoint, served, &question.model);
+    enum tally_err err =
+        check_model_of(&view->entries, &place->served, served, &question.model);
 
     if (err == TALLY_OK) err = view_answer(view, question, &answer);
-    if (err == TALLY_OK) err = warn_of_mismatch(view, subject, endpoint, served, &answer);
+    if (err == TALLY_OK) err = warn_of_mismatch(view, place, served, &answer);
     if (err != TALLY_OK) return err;
     const char *version = served->version[0] != '\0' ? served->version : answer.check.version;
 
@@ -286,23 +286,20 @@ static enum tally_err put_served(struct view *view, const char *subject,
 
 static enum tally_err describe_endpoint(struct view *view, const struct item *item)
 {
-    const char *environment = NULL;
-    struct endpoint endpoint = {.count = 0};
+    struct place place;
     int state = IDLE;
     bool wanted = view_filter(view, "model") == NULL && view_filter(view, "version") == NULL;
-    enum tally_err err = check_environment_of(&view->entries, item->subject, &environment);
+    enum tally_err err = place_of_endpoint(&view->entries, item->subject, &place);
 
-    if (err != TALLY_OK || !view_wants(view, "environment", environment)) return err;
+    if (err != TALLY_OK || !view_wants(view, "environment", place.environment)) return err;
     json_t *list = json_array();
 
-    err = endpoint_get(&view->entries, item->subject, &endpoint);
-    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
-        err = put_served(view, item->subject, environment, &endpoint, &endpoint.items[i], list,
-                         &state, &wanted);
+    for (uint32_t i = 0; i < place.served.count && err == TALLY_OK; i++)
+        err = put_served(view, &place, &place.served.items[i], list, &state, &wanted);
     if (wanted && view_wants(view, "state", endpoint_states[state]))
         err = view_accept(view,
-                          json_pack("{s:s, s:s, s:O}", "environment", environment, "state",
-                                    endpoint_states[state], "serving", list),
+                          json_pack("{s:s, s:s, s:O}", "environment", place.environment,
+                                    "state", endpoint_states[state], "serving", list),
                           err);
     json_decref(list);
     return err;

@@ -1,3 +1,9 @@
+/* Serves every list and item of the API from one private replay of the mirror.
+ *
+ * A page scans the keys of its resource, orders them by their creating records, and describes
+ * items from the newest on. Filters can reject any number of items, so a page counts its reads
+ * and ends early after PAGE_WORK_MAX of them. A cursor is the number of items that remain among
+ * those that existed at the first page, so no item is skipped or repeated. */
 #include "server/api/resources/resource.h"
 
 #include <jansson.h>
@@ -13,9 +19,7 @@
 #include "server/api/api_mirror.h"
 #include "status/answer.h"
 
-/* ---- view ------------------------------------------------------------------------------ */
-
-/* The functions with which resources read the state and build their items. */
+/* ---- for the resources ---- */
 
 enum { SCAN_WORK = 4, RECORD_WORK = 50 }; /* in reads of an entry */
 
@@ -37,40 +41,12 @@ enum tally_err view_accept(struct view *view, json_t *members, enum tally_err er
     return err == TALLY_OK && members == NULL ? TALLY_E_NO_MEMORY : err;
 }
 
-struct scan {
-    struct arena *arena;
-    size_t skipped; /* bytes of each key */
-    struct view_keys keys;
-    bool no_memory;
-};
-
-static bool add_key(void *context, struct bytes key, struct bytes value)
-{
-    struct scan *scan = context;
-    struct view_keys *keys = &scan->keys;
-    const struct bytes rest =
-        arena_copy(scan->arena, bytes_of(key.data + scan->skipped, key.size - scan->skipped));
-
-    (void)value;
-    keys->items = arena_grow(scan->arena, keys->items, keys->count, sizeof *keys->items);
-    scan->no_memory = keys->items == NULL || rest.data == NULL;
-    if (!scan->no_memory) keys->items[keys->count++] = rest;
-    return !scan->no_memory;
-}
-
 enum tally_err view_keys(struct view *view, char tag, struct bytes prefix,
-                         struct view_keys *ret_keys)
+                         struct state_keys *ret_keys)
 {
-    struct scan scan = {.arena = view->entries.arena, .skipped = 1 + prefix.size};
-    struct entry_key first;
-
     view->work += SCAN_WORK;
-    entry_key_make(tag, prefix.data, prefix.size, &first);
-    const enum tally_err err = replay_scan(view->replay, bytes_of(first.data, first.size),
-                                           add_key, &scan, &view->call->diag);
-
-    *ret_keys = scan.no_memory ? (struct view_keys){0} : scan.keys;
-    return scan.no_memory ? TALLY_E_NO_MEMORY : err;
+    return state_keys_read(view->replay, tag, prefix, view->entries.arena, ret_keys,
+                           &view->call->diag);
 }
 
 enum tally_err view_record(struct view *view, uint64_t index, struct replay_item *ret_record)
@@ -132,7 +108,7 @@ enum tally_err resource_append(json_t *list, json_t *value, enum tally_err err)
     return err;
 }
 
-/* ---- resource -------------------------------------------------------------------------- */
+/* ---- the view ---- */
 
 /* A page ends early after so many reads of an entry. Finding the order of the items is not
  * counted, because every page needs it. */
@@ -142,8 +118,6 @@ const struct route_error resource_list_errors[] = {
     {404, .text = "A filter names a subject that is not registered."}, LIST_ERROR, {0}};
 const struct route_error resource_item_errors[] = {{404, .text = "There is no such item."},
                                                    {0}};
-
-/* ---- the view ---- */
 
 static enum tally_err count_read(void *context, const struct entry_key *key,
                                  struct arena *arena, struct bytes *ret_value,
@@ -245,10 +219,10 @@ static enum tally_err name_item(struct arena *arena, const char *subject, struct
 
         (void)snprintf(name, sizeof name, "%.*s%s", (int)strcspn(first, "/"), first,
                        last < first ? "" : last);
-        item->subject = (const char *)arena_copy(arena, text_bytes(subject)).data;
+        item->subject = arena_strdup(arena, subject);
         if (item->subject == NULL) return TALLY_E_NO_MEMORY;
     }
-    item->name = (const char *)arena_copy(arena, text_bytes(name)).data;
+    item->name = arena_strdup(arena, name);
     return item->name == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -271,11 +245,10 @@ static enum tally_err read_keys(struct view *view, const struct resource *resour
                                 struct items *items)
 {
     const char *form = resource->kind == SUBJECT_NONE ? "" : event_subject_form(resource->kind);
-    const int top = (int)strcspn(form, "<");
-    struct view_keys keys;
+    const bool bare = resource->kind == SUBJECT_PRINCIPAL; /* its key lacks "principal/" */
+    struct state_keys keys;
     enum tally_err err =
-        view_keys(view, resource->tag,
-                  bytes_of(form, resource->kind == SUBJECT_PRINCIPAL ? 0 : (size_t)top), &keys);
+        view_keys(view, resource->tag, bytes_of(form, bare ? 0 : strcspn(form, "<")), &keys);
 
     items->list = arena_zalloc(items->arena, keys.count + 1U, sizeof *items->list);
     if (items->list == NULL) return TALLY_E_NO_MEMORY;
@@ -287,7 +260,7 @@ static enum tally_err read_keys(struct view *view, const struct resource *resour
             if (keys.items[i].size != sizeof item->hash) continue;
             memcpy(&item->hash, keys.items[i].data, sizeof item->hash);
         } else {
-            (void)snprintf(subject, sizeof subject, "%.*s%s", top, form,
+            (void)snprintf(subject, sizeof subject, "%s%s", bare ? "principal/" : "",
                            (const char *)keys.items[i].data);
             if (event_subject_kind(subject, NULL) != resource->kind) continue;
         }

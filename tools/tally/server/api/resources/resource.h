@@ -9,6 +9,7 @@
 
 #include "base/text/out_values.h"
 #include "ledger/answers/approval_check.h"
+#include "ledger/views/keys.h"
 #include "server/api/list_cursor.h"
 
 /* The state that one request reads. */
@@ -64,13 +65,9 @@ bool view_wants(const struct view *view, const char *name, const char *value);
  * and returns `err` if that is an error. */
 TALLY_NODISCARD enum tally_err view_accept(struct view *view, struct json_t *members,
                                            enum tally_err err);
-/* Lists, in the entries' arena, the rest of each key that has this tag and prefix. */
-struct view_keys {
-    uint32_t count;
-    struct bytes *items; /* each is followed by a zero byte */
-};
+/* Calls state_keys_read() with the entries' arena. */
 TALLY_NODISCARD enum tally_err view_keys(struct view *view, char tag, struct bytes prefix,
-                                         struct view_keys *ret_keys);
+                                         struct state_keys *ret_keys);
 TALLY_NODISCARD enum tally_err view_record(struct view *view, uint64_t index,
                                            struct replay_item *ret_record);
 /* Answers as `tally check` does, at the present time. */

@@ -1,0 +1,36 @@
+#include "ledger/views/keys.h"
+
+struct scan {
+    struct arena *arena;
+    struct state_keys keys;
+    bool no_memory;
+};
+
+static bool add_key(void *context, struct bytes key, struct bytes value)
+{
+    struct scan *scan = context;
+    struct state_keys *keys = &scan->keys;
+    const struct bytes rest = arena_copy(scan->arena, bytes_of(key.data + 1, key.size - 1));
+
+    (void)value;
+    keys->items = arena_grow(scan->arena, keys->items, keys->count, sizeof *keys->items);
+    scan->no_memory = keys->items == NULL || rest.data == NULL;
+    if (!scan->no_memory) keys->items[keys->count++] = rest;
+    return !scan->no_memory;
+}
+
+enum tally_err state_keys_read(struct ledger_replay *replay, char tag, struct bytes prefix,
+                               struct arena *arena, struct state_keys *ret_keys,
+                               struct tally_diag *diag)
+{
+    struct scan scan = {.arena = arena};
+    struct entry_key first;
+
+    entry_key_make(tag, prefix.data, prefix.size, &first);
+    enum tally_err err =
+        replay_scan(replay, bytes_of(first.data, first.size), add_key, &scan, diag);
+
+    if (scan.no_memory) err = TALLY_E_NO_MEMORY;
+    *ret_keys = err == TALLY_OK ? scan.keys : (struct state_keys){.count = 0};
+    return err;
+}
