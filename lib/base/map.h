@@ -29,7 +29,7 @@ struct map {
     ((__typeof__((of)->value))map_put(arena, &(of)->map, key, sizeof *(of)->value))
 /* A loop that declares `each` and points it at every value, including those that it adds. */
 #define MAP_EACH(of, each)                                                                     \
-    for (__typeof__((of)->value)(each) = map_next(&(of)->map, NULL); (each) != NULL;           \
+    for (__typeof__(*(of)->value) *(each) = map_next(&(of)->map, NULL); (each) != NULL;        \
          (each) = map_next(&(of)->map, each))
 
 /* Return the key of a value in a map. */

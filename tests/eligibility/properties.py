@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from properties_authors import derivation, independence, refusals
 from properties_impact import impact
+from properties_inventory import inventory
 from properties_ledger import LEVEL, Trial, Violation
 from properties_results import form, order, packaging
 from properties_surfaces import agreement, disclosure
@@ -39,6 +40,7 @@ PROPERTIES = {
     "Independence": Property(independence, refusals, 0.3),
     "Disclosure": Property(disclosure, at("deploy start", "observe", "alias set"), 0.2),
     "Agreement": Property(agreement, lambda trace, position: trace[position].answers, 0.08),
+    "Inventory": Property(inventory, lambda trace, position: trace[position].answers, 0.06),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
 }
 

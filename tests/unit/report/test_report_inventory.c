@@ -135,7 +135,7 @@ START_TEST(every_use_has_the_answer_of_a_check)
     expect("0.status", "refused");
     expect("0.versions_count", "5");
     expect("0.refused_count", "1");
-    expect("0.older_approvals", "1");
+    expect("0.older_approvals", "0");
     expect("0.uses.0.version", "model/a/version/5");
     expect("0.uses.0.how", "observed");
     expect("0.uses.1.version", "model/a/version/1");
@@ -143,11 +143,12 @@ START_TEST(every_use_has_the_answer_of_a_check)
     expect("0.uses.1.differs", "true");
     expect("0.uses.2.version", "model/a/version/3");
     expect("0.uses.2.how", "approved");
+    expect("0.uses.3.version", "model/a/version/2");
     expect("1.uses.1.alias", "model/c@best");
     expect("1.uses.1.reason", "revoked");
     expect("2.model", "");
     expect("2.uses.0.reason", "unknown");
-    expect_agreement(6);
+    expect_agreement(7);
     ck_assert_int_eq(cli_run(REPORT "--on=2023-11-14 --model=c"), 0);
     cli_must_print("model/c  SERVES BUT MAY NOT RUN\n");
     cli_must_print("MAY NOT RUN this artifact is revoked");
@@ -189,8 +190,7 @@ START_TEST(each_date_has_the_state_of_that_date)
     expect("0.incidents.0.severity", "high");
     expect("2.incidents", "[]");
     ck_assert_uint_eq(ask("--on=2023-11-17 --incidents=open"), 0);
-    ck_assert_uint_eq(ask("--on=2024-01-01 --attention"), 0);
-    ck_assert_uint_eq(ask("--on=2024-02-22 --attention"), 1); /* the approval has 100 days */
+    ck_assert_uint_eq(ask("--on=2023-11-17 --attention"), 1); /* the breach has not ended */
     expect("0.status", "serving");
     ck_assert_uint_eq(ask("--on=2024-02-23 --serving=refused"), 1);
     expect("0.uses.0.reason", "approval_expired");
@@ -378,6 +378,120 @@ START_TEST(no_report_prints_an_active_character)
 }
 END_TEST
 
+START_TEST(everything_that_may_run_is_listed)
+{
+    for (uint32_t i = 0; i < 4; i++) {
+        const char *version = (const char *[]){"a/1", "a/2", "a/3", "a/4"}[i];
+
+        cli_fleet_register(version, 1 + i, "");
+        cli_fleet_approve(version);
+    }
+    AS("everyone", 0, "quarantine --version=a/3 --cause=safety");
+    AS("everyone", 0, "quarantine --version=a/4 --cause=safety");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14 --attention"), 1);
+    expect("0.status", "approved");
+    expect("0.older_approvals", "1");
+    expect("0.uses.0.reason", "quarantined");
+    expect("0.uses.1.version", "model/a/version/2");
+    expect("0.uses.2.version", "model/a/version/1");
+    expect_agreement(3);
+}
+END_TEST
+
+START_TEST(what_serves_but_may_not_run_comes_first)
+{
+    go_live("a/1", 1, "");
+    go_live("c/1", 2, "--add");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=report --replica=z");
+    AS("everyone", 0, "quarantine --version=c/1 --cause=safety");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14"), 3);
+    expect("0.model", "model/c");
+    expect("1.model", "");
+    expect("2.model", "model/a");
+}
+END_TEST
+
+START_TEST(a_warning_or_a_missing_owner_needs_attention)
+{
+    static const char *const causes[][3] = {
+        {"everyone", MONITOR "--to=2023-11-14 --kind=fairness --outcome=breach", "absent"},
+        {"everyone", "deprecate --version=a/1 --cause=replaced", "absent"},
+        {"admin", "principal suspend --principal=author --cause=departure", "suspended"},
+        {"admin", "key revoke --principal=author --public-key=author.pub", "keys_revoked"}};
+
+    go_live("a/1", 1, "");
+    cli_fleet_wait(1);
+    AS(causes[_i][0], 0, "%s", causes[_i][1]);
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14 --attention"), 0);
+    ck_assert_uint_eq(ask("--on=2023-11-15 --attention --model=a"), 1);
+    expect("0.attention", "true");
+    expect("0.owner_missing", causes[_i][2]);
+}
+END_TEST
+
+START_TEST(an_approval_that_ends_soon_needs_attention)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1"); /* for 100 days */
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2024-01-01 --attention"), 0);
+    ck_assert_uint_eq(ask("--on=2024-02-01 --attention"), 1);
+    ck_assert_uint_eq(ask("--on=2024-03-01 --attention"), 1);
+}
+END_TEST
+
+START_TEST(the_filter_uses_the_tier_that_applies)
+{
+    AS("author", 0, "model create --model=h --owner=author --risk-tier=high");
+    cli_fleet_register("h/1", 1, "");
+    cli_fleet_register("a/1", 1, ""); /* the same weights */
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--tier=high"), 2);
+    expect("0.tier", "low");
+    expect("0.uses.0.tier", "high");
+    ck_assert_uint_eq(ask("--tier=low"), 1);
+    expect("0.model", "model/c");
+}
+END_TEST
+
+/* The history keeps an incident after it is closed, with or without a mirror. */
+START_TEST(the_changes_of_a_model_have_its_incidents)
+{
+    static const char *const abouts[] = {"endpoint/e", "base/b", "dataset/d",
+                                         "environment/production", "model/c/version/1"};
+
+    AS("everyone", 0, INCIDENT "--incident=earlier --about=base/b");
+    AS("everyone", 0, "incident close --incident=earlier --resolution=fixed --report=report");
+    go_live("a/1", 1, "");
+    cli_fleet_register("c/1", 1, ""); /* the same weights */
+    AS("everyone", 0, INCIDENT "--incident=other --about=environment/staging");
+    AS("everyone", 0, INCIDENT "--incident=named");
+    AS("everyone", 0, "quarantine --version=a/1 --cause=safety --incident=named");
+    for (size_t i = 0; i < COUNT(abouts); i++)
+        AS("everyone", 0, INCIDENT "--incident=%zu --about=%s", i, abouts[i]);
+    AS("everyone", 0, "incident close --incident=0 --resolution=fixed --report=report");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--model=a"), 1);
+    ck_assert_uint_eq(json_array_size(at("0.incidents")), COUNT(abouts));
+    for (int mirrored = 0; mirrored < 2; mirrored++) {
+        size_t opened = 0;
+
+        ck_assert_int_eq(cli_run("report changes --from-log=log --jobs=1 --model=a %s",
+                                 mirrored ? "--state=mirror" : ""),
+                         0);
+        for (const char *c = cli_run_out; (c = strstr(c, "incident.opened")) != NULL; c++)
+            opened++;
+        ck_assert_uint_eq(opened, COUNT(abouts) + 1);
+        cli_must_print("incident.closed  incident/0");
+        ck_assert_ptr_null(strstr(cli_run_out, "incident/earlier"));
+        ck_assert_ptr_null(strstr(cli_run_out, "incident/other"));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_inventory");
@@ -394,6 +508,12 @@ int main(void)
     tcase_add_test(all, a_model_is_approved_only_if_a_version_may_run);
     tcase_add_test(all, a_compromised_key_states_no_purpose);
     tcase_add_test(all, no_report_prints_an_active_character);
+    tcase_add_test(all, everything_that_may_run_is_listed);
+    tcase_add_test(all, what_serves_but_may_not_run_comes_first);
+    tcase_add_loop_test(all, a_warning_or_a_missing_owner_needs_attention, 0, 4);
+    tcase_add_test(all, an_approval_that_ends_soon_needs_attention);
+    tcase_add_test(all, the_filter_uses_the_tier_that_applies);
+    tcase_add_test(all, the_changes_of_a_model_have_its_incidents);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -169,10 +169,11 @@ export function modelEntry(item, now) {
   const uses = item.uses;
   const days = uses.map((use) => daysLeft(use, now)).filter(Boolean);
   const differs = uses.some((use) => use.differs);
+  const tier = ['high', 'medium', 'low'].find((word) => [item, ...uses].some((one) => one.tier === word));
   const tone = item.refused_count > 0 || differs ? 'danger' : item.attention ? 'warning' : '';
   const counts = [
     counted(item.versions_count, 'version'),
-    item.older_approvals > 0 && `${counted(item.older_approvals, 'older approval')} not shown`,
+    item.older_approvals > 0 && `${counted(item.older_approvals, 'older approval')} that may not run`,
   ];
   return h.section(
     { class: `card entry ${tone && `flagged-${tone}`}`, 'data-model': id },
@@ -181,7 +182,7 @@ export function modelEntry(item, now) {
         { class: 'row' },
         h.h2(h.a({ href: subjectAddress(item.model) }, h.bdi(title))),
         title !== id && h.span({ class: 'note' }, id),
-        item.tier && riskBadge(item.tier),
+        tier && riskBadge(tier),
         item.archived && badge('neutral', 'Archived'),
       ),
       h.div(
@@ -189,6 +190,7 @@ export function modelEntry(item, now) {
         item.refused_count > 0 && badge('danger', 'Serving, but must not run', { variant: 'solid' }),
         differs && badge('danger', DIFFERS),
         days.length > 0 && endBadge('Permission to run ends', Math.min(...days)),
+        item.owner_missing && badge('warning', 'Owner missing'),
         item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
       ),
     ),

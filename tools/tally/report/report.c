@@ -130,12 +130,9 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
         report->maps[i] = json_object();
         if (report->maps[i] == NULL) return TALLY_E_NO_MEMORY;
     }
-    for (size_t i = 0; i < REPORT_SCOPES; i++) {
-        report->scopes[i].known = json_object();
-        if (report->scopes[i].known == NULL) return TALLY_E_NO_MEMORY;
-    }
     if (report->keys == NULL || arena_open(0, &report->arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    report->incidents.arena = report->arena;
     if (kind == NULL || kind->state_size == 0) return TALLY_OK;
     report->state = arena_zalloc(report->arena, 1, kind->state_size);
     return report->state == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -145,7 +142,6 @@ void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
     for (size_t i = 0; i < COUNT(report->maps); i++) json_decref(report->maps[i]);
-    for (size_t i = 0; i < REPORT_SCOPES; i++) json_decref(report->scopes[i].known);
     json_decref(report->keys);
     json_decref(report->filters);
     json_decref(report->recoveries);

@@ -13,10 +13,12 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "client/read/names.h"
 #include "ledger/replay/replay.h"
+#include "ledger/views/incidents.h"
 #include "output/output.h"
 #include "report/spool.h"
 
@@ -54,13 +56,15 @@ extern const enum event_type report_documents_types[];
 
 /* ---- report ---------------------------------------------------------------------------- */
 
-struct json_t;
-
 /* The filter of --model or --environment (report_scope.c). */
 struct report_scope {
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* model/m, environment/e; "": everything */
-    struct json_t *known; /* the set of its events, roots, endpoints, requests, incidents */
-    bool found;           /* the ledger has it */
+    MAP_OF(bool)
+    known; /* its events and roots in hexadecimal, endpoints, requests, incidents */
+    /* The versions of a model, and the environments and endpoints in which it has appeared,
+     * each with the first record that did so. */
+    MAP_OF(uint64_t) uses;
+    bool found; /* the ledger has it */
 };
 enum { REPORT_MODEL, REPORT_ENVIRONMENT, REPORT_SCOPES };
 
@@ -110,6 +114,7 @@ struct report {
     struct report_policy *policies; /* that were published, the newest first */
     struct json_t *keys;            /* key id -> owner */
     struct json_t *recoveries;      /* see log/recoveries.h */
+    struct incidents incidents;     /* of the ledger, if the rows are filtered by model */
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
     report_item_fn *visit;          /* of report_bundle_each() */
@@ -217,6 +222,11 @@ void report_close(struct report *report);
 /* Update the scopes with a record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_scope_learn(struct report *report,
                                                   const struct replay_item *item);
+/* Add the incidents that concern the model to its scope, from report->replay. Errors: those of
+ * incidents_find(). */
+TALLY_NODISCARD enum tally_err report_scope_add_incidents(struct report *report);
+/* Does that function need the replay? */
+bool report_filters_by_model(const struct report *report);
 /* Select the records that belong to the scopes, in a set that is still empty. */
 void report_scope_needs(struct report *report, struct needs *needs);
 bool report_has_scope(const struct report *report);

@@ -30,7 +30,10 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     struct report *report = context;
 
     report->replay = replay;
-    return report->kind->state == NULL ? TALLY_OK : report->kind->state(report, replay);
+    const enum tally_err err = report_scope_add_incidents(report);
+
+    return err != TALLY_OK || report->kind->state == NULL ? err
+                                                          : report->kind->state(report, replay);
 }
 
 /* The time before which the kind wants the state, or 0 for the final state. */
@@ -105,7 +108,8 @@ enum tally_err report_pass_mirror(struct report *report)
     if (report->has_to) needs.to = count_before(&needs, report->to_ms);
     const uint64_t size = state_size(report, &needs);
 
-    if (needs.err == TALLY_OK && report->kind->state != NULL)
+    if (needs.err == TALLY_OK &&
+        (report->kind->state != NULL || report_filters_by_model(report)))
         needs.err = mirror_replay_at(report->reader, size, NULL, &replay, &report->refusal);
     report->replay = replay;
     select_records(report, &needs);

@@ -3,23 +3,28 @@
  * A scope grows record by record. For a model it holds the versions, their artifacts and the
  * endpoints' events about them; for an environment it holds the endpoints. Requests and
  * incidents that name one of these belong to it too, with their later events. An ambiguous row
- * is kept. */
+ * is kept.
+ *
+ * The incidents that concern a model only through its weights, its inputs or its places name
+ * nothing in the scope. They come from ledger/views/incidents.h, as those of the inventory do,
+ * once the state is known. */
 #include <jansson.h>
 #include <string.h>
 
 #include "base/count.h"
 #include "base/text/text.h"
+#include "ledger/views/place.h"
 #include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 
 static bool belongs(const struct report_scope *scope, const char *text)
 {
-    return text_is_below(text, scope->subject) || json_object_get(scope->known, text) != NULL;
+    return text_is_below(text, scope->subject) || MAP_GET(&scope->known, text) != NULL;
 }
 
 /* Returns whether any string in the value belongs to the scope. */
-static bool names(const struct report_scope *scope, const json_t *value)
+static bool names_any(const struct report_scope *scope, const json_t *value)
 {
     const char *key;
     json_t *member;
@@ -28,11 +33,11 @@ static bool names(const struct report_scope *scope, const json_t *value)
     if (json_is_string(value)) return belongs(scope, json_string_value(value));
     json_array_foreach((json_t *)value, i, member)
     {
-        if (names(scope, member)) return true;
+        if (names_any(scope, member)) return true;
     }
     json_object_foreach((json_t *)value, key, member)
     {
-        if (names(scope, member)) return true;
+        if (names_any(scope, member)) return true;
     }
     return false;
 }
@@ -50,18 +55,19 @@ static bool is_about(const struct report_scope *scope, const struct replay_item 
         return strcmp(event->environment, strchr(scope->subject, '/') + 1) == 0;
     if (item->record.event.cut) return true; /* its payload is unknown */
     payload = report_payload(item);
-    about = payload == NULL || names(scope, payload);
+    about = payload == NULL || names_any(scope, payload);
     json_decref(payload);
     return about;
 }
 
 /* Adds a subject or a hash in hexadecimal. `needs`, unless it is NULL, gets the records that
- * are about it or name it. */
-static int know(struct report_scope *scope, const char *text, struct needs *needs)
+ * are about it or name it. Returns false without memory. */
+static bool add_known(struct arena *arena, struct report_scope *scope, const char *text,
+                      struct needs *needs)
 {
     struct tally_hash hash;
 
-    if (json_object_get(scope->known, text) != NULL) return 0;
+    if (MAP_GET(&scope->known, text) != NULL) return true;
     if (needs != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
         needs_query(needs, (struct mirror_query){MIRROR_INPUT_HASH, .hash = &hash});
         needs_query(needs, (struct mirror_query){MIRROR_DOCUMENT, .hash = &hash});
@@ -70,28 +76,47 @@ static int know(struct report_scope *scope, const char *text, struct needs *need
         needs_query(needs, (struct mirror_query){MIRROR_SUBJECT, .text = text});
         needs_query(needs, (struct mirror_query){MIRROR_INPUT_SUBJECT, .text = text});
     }
-    return json_object_set_new(scope->known, text, json_true());
+    return MAP_PUT(arena, &scope->known, text) != NULL;
 }
 
-static enum tally_err learn(struct report_scope *scope, const struct replay_item *item,
-                            struct needs *needs)
+/* Notes a version, an endpoint or the name of an environment. Returns false without memory. */
+static bool add_use(struct arena *arena, struct report_scope *scope,
+                    const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    const char *key =
+        event->type == EVENT_STAGE_TRANSITIONED ? event->environment : event->subject;
+
+    if (event->type != EVENT_VERSION_REGISTERED && event->type != EVENT_STAGE_TRANSITIONED &&
+        !text_begins(key, "endpoint/"))
+        return true;
+    uint64_t *since = MAP_PUT(arena, &scope->uses, key);
+
+    if (since != NULL && *since == 0) *since = item->record.index;
+    return since != NULL;
+}
+
+static enum tally_err learn_record(struct arena *arena, struct report_scope *scope,
+                                   const struct replay_item *item, struct needs *needs)
 {
     const struct event *event = &item->event;
     const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
     char hex[OUT_HEX_SIZE];
 
     if (!is_about(scope, item)) return TALLY_OK;
-    int status = know(scope, out_hex(event->hash.bytes, hex), needs);
+    bool added = add_known(arena, scope, out_hex(event->hash.bytes, hex), needs);
 
     if (report_allowed(item)) {
         if (strcmp(event->subject, scope->subject) == 0) scope->found = true;
         if (kind == SUBJECT_INCIDENT || kind == SUBJECT_REQUEST ||
             event->type == EVENT_ENDPOINT_REGISTERED)
-            status |= know(scope, event->subject, needs);
+            added &= add_known(arena, scope, event->subject, needs);
         if (event->type == EVENT_VERSION_REGISTERED && event->artifacts_count > 0)
-            status |= know(scope, out_hex(event->artifacts[0].manifest_root.bytes, hex), needs);
+            added &= add_known(arena, scope,
+                               out_hex(event->artifacts[0].manifest_root.bytes, hex), needs);
+        added &= add_use(arena, scope, item);
     }
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return added ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 static enum tally_err learn_all(struct report *report, const struct replay_item *item,
@@ -101,13 +126,71 @@ static enum tally_err learn_all(struct report *report, const struct replay_item 
 
     for (size_t i = 0; i < REPORT_SCOPES && err == TALLY_OK; i++)
         if (report->scopes[i].subject[0] != '\0' && item->record.kind == RECORD_EVENT)
-            err = learn(&report->scopes[i], item, needs);
+            err = learn_record(report->arena, &report->scopes[i], item, needs);
     return err;
+}
+
+bool report_filters_by_model(const struct report *report)
+{
+    return report->scopes[REPORT_MODEL].subject[0] != '\0' && !report->kind->uncut;
 }
 
 enum tally_err report_scope_learn(struct report *report, const struct replay_item *item)
 {
-    return learn_all(report, item, NULL);
+    const enum tally_err err = learn_all(report, item, NULL);
+
+    return err == TALLY_OK && report_filters_by_model(report) && report_allowed(item)
+               ? incidents_learn(&report->incidents, item)
+               : err;
+}
+
+/* The rules attach an incident about an endpoint to what served there when it was opened. While
+ * it is open, it also concerns what has begun to serve there since. */
+static enum tally_err find_at_endpoint(struct report *report, const struct entries *entries,
+                                       const char *endpoint, struct names *found)
+{
+    const struct report_scope *scope = &report->scopes[REPORT_MODEL];
+    char hex[OUT_HEX_SIZE];
+    struct place place;
+    const enum tally_err err = place_of_endpoint(entries, endpoint, &place);
+    const struct incident_query query = {
+        .environment = place.environment, .endpoint = endpoint, .since = UINT64_MAX};
+
+    for (uint32_t i = 0; err == TALLY_OK && i < place.served.count; i++)
+        if (belongs(scope, out_hex(place.served.items[i].manifest_root.bytes, hex)))
+            return incidents_find(&report->incidents, entries, &query, report->arena, found);
+    return err;
+}
+
+enum tally_err report_scope_add_incidents(struct report *report)
+{
+    struct report_scope *scope = &report->scopes[REPORT_MODEL];
+    struct names found = {.count = 0};
+
+    if (!report_filters_by_model(report)) return TALLY_OK;
+    enum tally_err err =
+        incidents_read(&report->incidents, report->replay, false, &report->refusal);
+
+    if (err == TALLY_OK)
+        err = incidents_find(
+            &report->incidents, replay_entries(report->replay, &report->refusal),
+            &(struct incident_query){.model = scope->subject}, report->arena, &found);
+    MAP_EACH (&scope->uses, since) {
+        const struct entries *entries = replay_entries(report->replay, &report->refusal);
+        const char *key = map_key(since);
+        const bool is_version = text_begins(key, "model/");
+        const struct incident_query query = {.version = is_version ? key : NULL,
+                                             .environment = is_version ? NULL : key,
+                                             .since = *since};
+
+        if (err != TALLY_OK) return err;
+        err = text_begins(key, "endpoint/")
+                  ? find_at_endpoint(report, entries, key, &found)
+                  : incidents_find(&report->incidents, entries, &query, report->arena, &found);
+    }
+    for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++)
+        if (!add_known(report->arena, scope, found.items[i], NULL)) err = TALLY_E_NO_MEMORY;
+    return err;
 }
 
 bool report_has_scope(const struct report *report)
@@ -143,7 +226,11 @@ void report_scope_needs(struct report *report, struct needs *needs)
         }
     }
     needs_walk(needs, 0, needs->size, explore, report);
-    for (size_t i = 0; i < REPORT_SCOPES; i++) (void)json_object_clear(report->scopes[i].known);
+    for (size_t i = 0; i < REPORT_SCOPES; i++)
+        report->scopes[i].known.map = report->scopes[i].uses.map = (struct map){.count = 0};
+    if (report_filters_by_model(report))
+        needs_query(needs,
+                    (struct mirror_query){MIRROR_SUBJECT, .text = "incident/", .prefix = true});
 }
 
 /* Checks only the row's own columns, because details can name things that other scopes
@@ -159,7 +246,7 @@ static bool is_row_about(const struct report_scope *scope, const json_t *row)
         return true;
     json_object_foreach((json_t *)row, key, member)
     {
-        if (json_is_string(member) && names(scope, member)) return true;
+        if (json_is_string(member) && names_any(scope, member)) return true;
     }
     return scope->subject[0] == '\0';
 }

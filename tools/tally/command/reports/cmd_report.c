@@ -360,14 +360,15 @@ static const struct cli_option inventory_options[] = {
     ENVIRONMENT_OPTION,
     FILTER("name", "TEXT", "the models whose name in their subject contains this text"),
     FILTER("owner", "NAME", "the models of this principal"),
-    FILTER("tier", "WORD", "the models of this risk tier: low, medium, high"),
+    FILTER("tier", "WORD",
+           "the models whose highest tier, with those of their uses, is low, medium or high"),
     FILTER("serving", "WORD",
            "the models that serve (yes), do not (no), or serve something that may not run "
            "(refused)"),
     FILTER("incidents", "WORD", "the models with (open) or without (none) an open incident"),
     OPTION_FLAG("attention",
-                "include only the models with a refused use, an endpoint that differs, an "
-                "approval that ends within 45 days, or an open incident"),
+                "include only the models with a use that may not run, differs, has a warning "
+                "or ends within 45 days, with an open incident, or with a missing owner"),
     COMMON_OPTIONS};
 static const struct cli_option overdue_options[] = {
     AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
@@ -557,10 +558,11 @@ REPORT(command_report_live, "live", live_options,
 REPORT(command_report_inventory, "inventory", inventory_options,
        "list every model with its owner, purpose, uses, approvals, inputs and incidents",
        "Describes each model as it was at a given time. Its uses are everything that serves, "
-       "and the newest approval in each environment. Each use has the answer of 'tally check', "
-       "its approvers and expiry, its bases, data and licences, and its newest evaluations and "
-       "monitoring report. The CSV has one row for each use. Without --state, the command "
-       "needs space for a copy of the log in $TMPDIR.",
+       "every approval that may run, and the newest approval in each environment. Each use has "
+       "the answer of 'tally check', its approvers and expiry, its bases, data and licences, "
+       "and its newest evaluations and monitoring report. What serves but may not run comes "
+       "first. The CSV has one row for each use. Without --state, the command needs space for "
+       "a copy of the log in $TMPDIR.",
        " --on=2026-03-31 --csv");
 REPORT(command_report_overdue, "overdue", overdue_options,
        "list overdue evaluations, monitoring and reviews, and expired approvals",

@@ -590,7 +590,7 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return version_record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
-        json_object_get(scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
+        MAP_GET(&scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
         return TALLY_OK;
     return pack_offer(report->work, item);
 }

@@ -1,16 +1,23 @@
-/* Selects the models, and builds their items. */
+/* Selects the models, and builds their items.
+ *
+ * A filter and the member of an item that it refers to are computed by the same function, from
+ * the same uses, so a model is selected exactly if its item says so. The models that serve
+ * something which may not run come first. That order depends only on the replay's size and the
+ * moment, which a cursor fixes, so pages neither skip nor repeat a model. */
 #include <ctype.h>
 #include <jansson.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/subject.h"
-#include "governance/state/terms.h"
 #include "ledger/views/keys.h"
 #include "output/out.h"
 #include "report/inventory/survey.h"
 
-/* An approval that ends within this time needs attention. */
+enum { TIER_HIGH = 3 }; /* of RiskTier */
+
+/* A yes that ends within this time needs attention. */
 static const uint64_t notice_ms = UINT64_C(45) * 24 * 60 * 60 * 1000;
 
 /* ---- the filter ---- */
@@ -51,53 +58,87 @@ enum tally_err model_filter_read(const json_t *values, const char *prefix,
     return err;
 }
 
-static uint32_t count_refused(struct survey *survey, struct model_uses *model, uint32_t enough)
+/* ---- facts about a model ---- */
+
+/* Counts the uses that serve but may not run. */
+static uint32_t count_refused(struct survey *survey, struct model_uses *model)
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < model->serving_count && count < enough; i++)
+    for (uint32_t i = 0; i < model->serving_count; i++)
         count += use_is_refused(survey, &model->uses.items[i]);
     return count;
 }
 
-static bool has_incident(struct survey *survey, struct model_uses *model)
+/* Lists the open incidents. A superseded approval is judged only if it would add one. */
+static struct names incidents_of(struct survey *survey, struct model_uses *model)
 {
-    if (json_object_size(survey->incidents) == 0) return false;
-    json_t *set = json_object();
+    const struct incident_query query = {.model = model->model};
+    struct names found = {.count = 0};
 
+    if (survey->incidents.all.map.count == 0) return found;
     uses_complete(survey, model);
-    incidents_of_model(survey, model, set);
-    const bool found = json_object_size(set) > 0;
+    (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
+                                           survey->of_model, &found));
+    for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
+        const uint32_t count = found.count;
 
-    json_decref(set);
+        use_incidents(survey, &model->uses.items[i], &found);
+        if (found.count > count && !use_is_listed(survey, &model->uses.items[i]))
+            found.count = count;
+    }
     return found;
 }
 
-/* The yes of a serving version can also end with the grace period of a withdrawal. */
-static bool ends_soon(struct survey *survey, struct use *use)
+/* Is `tier` the highest one that applies to the model or to any of its uses? */
+static bool has_tier(struct survey *survey, struct model_uses *model, uint32_t tier)
 {
-    const uint64_t now_ms = report_moment(survey->report);
-    struct terms terms = {.expires_ms = 0};
+    uint32_t highest = model->tier;
 
-    if (use->target != NULL)
-        return !use_is_refused(survey, use) && use->until_ms != 0 &&
-               use->until_ms <= now_ms + notice_ms;
-    (void)survey_ok(survey, terms_get(survey_entries(survey), use->version,
-                                      text_bytes(use->environment), &terms));
-    return terms.expires_ms > now_ms && terms.expires_ms <= now_ms + notice_ms;
-}
+    if (highest <= tier) uses_complete(survey, model);
+    for (uint32_t i = 0; i < model->uses.count && highest <= tier && highest < TIER_HIGH; i++) {
+        const uint32_t applied = use_tier(survey, &model->uses.items[i]);
 
-/* Does a use need attention? Incidents are examined separately. */
-static bool has_urgent_use(struct survey *survey, struct model_uses *model)
-{
-    uses_complete(survey, model);
-    for (uint32_t i = 0; i < model->uses.count; i++) {
-        struct use *use = &model->uses.items[i];
-
-        if (use->differs || use_is_refused(survey, use) || ends_soon(survey, use)) return true;
+        if (applied > highest && use_is_listed(survey, &model->uses.items[i]))
+            highest = applied;
     }
-    return false;
+    return highest == tier;
 }
+
+/* Returns why nobody can act as the model's owner, or NULL if somebody can. */
+static const char *owner_missing(struct survey *survey, const struct model_uses *model)
+{
+    struct principal owner;
+    bool found = false;
+
+    if (model->model[0] == '\0' ||
+        !survey_ok(survey, principal_get(survey_entries(survey), model->owner, &found, &owner)))
+        return NULL;
+    if (!found) return "unregistered";
+    if (owner.suspended) return "suspended";
+    return owner.had_key && owner.keys_count == 0 ? "keys_revoked" : NULL;
+}
+
+static bool use_needs_attention(struct survey *survey, struct use *use)
+{
+    const struct tally_answer *answer = use_answer(survey, use);
+
+    return answer != NULL && use_is_listed(survey, use) &&
+           (use->differs || answer->check.answer != TALLY_OK || answer->warnings_count > 0 ||
+            (answer->valid_until_ms != 0 &&
+             answer->valid_until_ms <= report_moment(survey->report) + notice_ms));
+}
+
+static bool needs_attention(struct survey *survey, struct model_uses *model)
+{
+    if (owner_missing(survey, model) != NULL) return true;
+    uses_complete(survey, model);
+    for (uint32_t i = 0; i < model->uses.count; i++)
+        if (use_needs_attention(survey, &model->uses.items[i])) return true;
+    return incidents_of(survey, model).count > 0;
+}
+
+/* ---- selecting ---- */
 
 static bool contains(const char *text, const char *part)
 {
@@ -113,57 +154,116 @@ static bool contains(const char *text, const char *part)
     return true;
 }
 
-static bool matches_facts(struct survey *survey, const char *model)
+/* Applies the conditions that need no state. */
+static bool matches_name(const struct model_filter *filter, const struct model_uses *model)
 {
-    const struct model_filter *filter = survey->filter;
-    const bool by_about = filter->owner != NULL || filter->tier != 0;
-    struct about about;
-
-    if (filter->model != NULL && strcmp(filter->model, model) != 0) return false;
-    if (model[0] == '\0') return filter->name == NULL && !by_about;
-    if (filter->name != NULL && !contains(model + strlen("model/"), filter->name)) return false;
-    return !by_about ||
-           (survey_ok(survey,
-                      about_get(survey_entries(survey), model, strlen(model), &about)) &&
-            (filter->tier == 0 || filter->tier == about.tier) &&
-            (filter->owner == NULL || bytes_equal(text_bytes(filter->owner), about.owner)));
+    if (filter->model != NULL && strcmp(filter->model, model->model) != 0) return false;
+    if (filter->serving != SERVING_ANY &&
+        (model->serving_count == 0) != (filter->serving == SERVING_NO))
+        return false;
+    return filter->name == NULL ||
+           (model->model[0] != '\0' && contains(model->model + strlen("model/"), filter->name));
 }
 
-/* The conditions are in the order of their cost. */
-static bool matches(struct survey *survey, struct model_uses *model)
+static bool is_registered(struct survey *survey, const char *path)
+{
+    struct subject_state state;
+    bool found = false;
+
+    return survey_ok(survey, subject_state_find(survey_entries(survey), path, strlen(path),
+                                                &found, &state)) &&
+           found && state.registered;
+}
+
+/* Reads the owner and the tier. Returns false if the path is not that of a registered model. */
+static bool read_model(struct survey *survey, struct model_uses *model)
+{
+    const char *path = model->model;
+    struct about about;
+
+    if (strchr(path + strlen("model/"), '/') != NULL || !is_registered(survey, path) ||
+        !survey_ok(survey, about_get(survey_entries(survey), path, strlen(path), &about)))
+        return false;
+    model->tier = about.tier;
+    model->owner = survey_copy(survey, survey->of_model, about.owner);
+    return true;
+}
+
+/* Applies the other conditions, in the order of their cost. `refused` selects the models that
+ * serve something which may not run, or else the others. */
+static bool matches(struct survey *survey, struct model_uses *model, bool refused)
 {
     const struct model_filter *filter = survey->filter;
 
-    if ((filter->serving != SERVING_ANY &&
-         (model->serving_count == 0) != (filter->serving == SERVING_NO)) ||
-        !matches_facts(survey, model->model) ||
-        (filter->serving == SERVING_REFUSED && count_refused(survey, model, 1) == 0))
+    if ((filter->owner != NULL && strcmp(filter->owner, model->owner) != 0) ||
+        (count_refused(survey, model) > 0) != refused)
         return false;
     if (filter->environment != NULL && model->uses.count == 0) {
         uses_complete(survey, model);
         if (model->uses.count == 0) return false;
     }
+    if (filter->tier != 0 && !has_tier(survey, model, filter->tier)) return false;
     if (filter->incidents != INCIDENTS_ANY &&
-        has_incident(survey, model) != (filter->incidents == INCIDENTS_OPEN))
+        (incidents_of(survey, model).count > 0) != (filter->incidents == INCIDENTS_OPEN))
         return false;
-    return !filter->attention || has_urgent_use(survey, model) || has_incident(survey, model);
+    return !filter->attention || needs_attention(survey, model);
 }
 
 /* ---- an item ---- */
+
+/* Drops the uses that are not listed, and returns their number. */
+static uint32_t drop_unlisted(struct survey *survey, struct model_uses *model)
+{
+    const uint32_t count = model->uses.count;
+
+    model->uses.count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (use_is_listed(survey, &model->uses.items[i]))
+            model->uses.items[model->uses.count++] = model->uses.items[i];
+    return count - model->uses.count;
+}
+
+enum rank { RANK_SERVES_REFUSED, RANK_DIFFERS, RANK_REFUSED, RANK_OTHER, RANKS };
+
+static enum rank rank_of(struct survey *survey, struct use *use)
+{
+    if (use_is_refused(survey, use))
+        return use->target != NULL ? RANK_SERVES_REFUSED : RANK_REFUSED;
+    return use->differs ? RANK_DIFFERS : RANK_OTHER;
+}
 
 /* What may not run comes first, so that a shortened list has it. */
 static json_t *uses_json(struct survey *survey, struct model_uses *model, uint32_t uses_max)
 {
     json_t *list = json_array();
 
-    for (int rank = 0; rank < 3; rank++) {
+    for (enum rank rank = 0; rank < RANKS; rank++) {
         for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
             struct use *use = &model->uses.items[i];
-            const int its = use_is_refused(survey, use) ? 0 : use->differs ? 1 : 2;
 
-            if (its == rank && (uses_max == 0 || json_array_size(list) < uses_max))
+            if (rank_of(survey, use) == rank &&
+                (uses_max == 0 || json_array_size(list) < uses_max))
                 survey_append(survey, list, use_json(survey, use));
         }
+    }
+    return list;
+}
+
+static json_t *incidents_json(struct survey *survey, struct model_uses *model)
+{
+    static const char *const severities[] = {"", "low", "medium", "high", "serious"};
+    const struct names found = incidents_of(survey, model);
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < found.count; i++) {
+        const struct incident *open = MAP_GET(&survey->incidents.all, found.items[i]);
+
+        survey_append(
+            survey, list,
+            json_pack(
+                "{s:s, s:s, s:s, s:o, s:o}", "incident", found.items[i], "about", open->about,
+                "severity", severities[open->severity < COUNT(severities) ? open->severity : 0],
+                "opened", out_json_time(open->time_ms), "index", out_json_number(open->index)));
     }
     return list;
 }
@@ -200,14 +300,12 @@ static json_t *people_json(struct survey *survey, const json_t *item)
 /* Sets the members that the model's own events state. */
 static void put_facts(struct survey *survey, const struct model_uses *model, json_t *item)
 {
-    const struct entries *entries = survey_entries(survey);
-    const size_t size = strlen(model->model);
+    const char *missing = owner_missing(survey, model);
     struct subject_state state;
-    struct about about;
     bool found = false;
 
-    if (!survey_ok(survey, subject_state_find(entries, model->model, size, &found, &state)) ||
-        !survey_ok(survey, about_get(entries, model->model, size, &about)))
+    if (!survey_ok(survey, subject_state_find(survey_entries(survey), model->model,
+                                              strlen(model->model), &found, &state)))
         return;
     const struct replay_item *created = survey_event(survey, &state.registration);
 
@@ -216,35 +314,29 @@ static void put_facts(struct survey *survey, const struct model_uses *model, jso
 
     (void)survey_has(survey, payload);
     survey_merge(survey, item,
-                 json_pack("{s:s, s:s, s:s, s:o, s:b}", "name", out_text_in(payload, "name"),
-                           "owner", survey_copy(survey, entries->arena, about.owner), "tier",
-                           policy_word_text(POLICY_WORD_TIER, about.tier), "created",
-                           out_json_time(created->record.time_ms), "archived", state.ended));
+                 json_pack("{s:s, s:s, s:s*, s:s, s:o, s:b}", "name",
+                           out_text_in(payload, "name"), "owner", model->owner, "owner_missing",
+                           missing, "tier", policy_word_text(POLICY_WORD_TIER, model->tier),
+                           "created", out_json_time(created->record.time_ms), "archived",
+                           state.ended));
     json_decref(payload);
 }
 
 static const char *status_of(struct survey *survey, struct model_uses *model, uint32_t refused)
 {
-    struct eligibility eligibility;
-
     if (model->serving_count > 0) return refused > 0 ? "refused" : "serving";
     if (model->uses.count == 0) return "empty";
     if (model->uses.items[0].environment[0] == '\0') return "registered";
     for (uint32_t i = 0; i < model->uses.count; i++)
-        if (use_answer(survey, &model->uses.items[i], &eligibility) &&
-            eligibility.answer.check.answer == TALLY_OK)
-            return "approved";
+        if (!use_is_refused(survey, &model->uses.items[i])) return "approved";
     return "ineligible";
 }
 
 static json_t *item_json(struct survey *survey, struct model_uses *model, uint32_t uses_max)
 {
-    json_t *incidents = json_object();
-
     uses_complete(survey, model);
-    incidents_of_model(survey, model, incidents);
-    const uint32_t refused = count_refused(survey, model, UINT32_MAX);
-    const bool attention = json_object_size(incidents) > 0 || has_urgent_use(survey, model);
+    const uint32_t older = drop_unlisted(survey, model), refused = count_refused(survey, model);
+    const bool attention = needs_attention(survey, model);
     const char *status = status_of(survey, model, refused);
     json_t *uses = uses_json(survey, model, uses_max);
     const json_int_t omitted = (json_int_t)(model->uses.count - json_array_size(uses));
@@ -253,9 +345,8 @@ static json_t *item_json(struct survey *survey, struct model_uses *model, uint32
         "model", model->model, "name", "", "status", status, "attention", attention, "owner",
         "", "tier", "", "created", "archived", false, "purpose", "versions_count",
         (json_int_t)model->versions_count, "serving_count", (json_int_t)model->serving_count,
-        "refused_count", (json_int_t)refused, "older_approvals",
-        (json_int_t)model->older_approvals, "uses_omitted", omitted, "uses", uses, "incidents",
-        values_of(survey, incidents));
+        "refused_count", (json_int_t)refused, "older_approvals", (json_int_t)older,
+        "uses_omitted", omitted, "uses", uses, "incidents", incidents_json(survey, model));
 
     if (model->model[0] != '\0') {
         put_facts(survey, model, item);
@@ -278,21 +369,6 @@ static void add_item(struct survey *survey, struct model_uses *model,
         json_decref(item);
 }
 
-static bool is_registered(struct survey *survey, const char *path)
-{
-    struct subject_state state;
-    bool found = false;
-
-    return survey_ok(survey, subject_state_find(survey_entries(survey), path, strlen(path),
-                                                &found, &state)) &&
-           found && state.registered;
-}
-
-static bool is_model(struct survey *survey, const char *path)
-{
-    return strchr(path + strlen("model/"), '/') == NULL && is_registered(survey, path);
-}
-
 /* A mistyped owner must not look like a person who owns nothing. */
 static void require_owner(struct survey *survey, const char *owner)
 {
@@ -302,32 +378,44 @@ static void require_owner(struct survey *survey, const char *owner)
              "the owner %s is not a registered principal at the inventory's moment", owner);
 }
 
+/* Adds the matching models that serve something which may not run, or else the others. A
+ * position counts the paths of both passes. */
+static void add_models(struct survey *survey, const struct state_keys *paths, bool refused,
+                       struct model_page *page)
+{
+    for (uint32_t i = 0;
+         i < paths->count && survey_ok(survey, report_continues(survey->report)); i++) {
+        struct model_uses model = uses_of_model(survey, (const char *)paths->items[i].data);
+        const uint64_t position = refused ? i : (uint64_t)paths->count + i;
+
+        arena_reset(survey->of_model, 0);
+        if ((refused && model.serving_count == 0) || !matches_name(survey->filter, &model) ||
+            !read_model(survey, &model) || !matches(survey, &model, refused))
+            continue;
+        page->total++;
+        if (position < page->first || page->next != 0) continue;
+        if (page->limit == 0 || survey->taken++ < page->limit)
+            add_item(survey, &model, page);
+        else
+            page->next = position;
+    }
+}
+
 /* Every model has a tier, and therefore a setting. So do some runs, and any name that an
  * incident is about. */
-static void add_models(struct survey *survey, struct model_page *page)
+static void add_items(struct survey *survey, struct model_page *page)
 {
     struct report *report = survey->report;
+    struct model_uses unknown = uses_of_model(survey, "");
     struct state_keys paths;
-    uint32_t taken = 0;
 
     (void)survey_ok(survey, state_keys_read(report->replay, 'N', text_bytes("model/"),
                                             report->arena, &paths, &report->refusal));
-    for (uint32_t i = 0; i < paths.count; i++) {
-        struct model_uses model = uses_of_model(survey, (const char *)paths.items[i].data);
-
-        if (!survey_ok(survey, report_continues(survey->report))) return;
-        arena_reset(survey->of_model, 0);
-        if (!is_model(survey, model.model) || !matches(survey, &model)) continue;
-        page->total++;
-        if (i < page->first || page->next != 0) continue;
-        if (page->limit == 0 || taken++ < page->limit)
-            add_item(survey, &model, page);
-        else
-            page->next = i;
-    }
-    struct model_uses others = uses_of_model(survey, "");
-
-    if (others.uses.count > 0 && matches(survey, &others)) add_item(survey, &others, page);
+    add_models(survey, &paths, true, page);
+    if (unknown.uses.count > 0 && matches_name(survey->filter, &unknown) &&
+        matches(survey, &unknown, count_refused(survey, &unknown) > 0))
+        add_item(survey, &unknown, page);
+    if (survey->filter->serving != SERVING_REFUSED) add_models(survey, &paths, false, page);
 }
 
 enum tally_err model_inventory_read(struct report *report, const struct documents *store,
@@ -338,8 +426,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                             .filter = filter,
                             .size = replay_size(report->replay),
                             .entries = *replay_entries(report->replay, &report->refusal),
-                            .incidents = json_object(),
-                            .incidents_of = json_object(),
+                            .incidents.arena = report->arena,
                             .people = json_object()};
 
     page->next = page->total = 0;
@@ -347,12 +434,10 @@ enum tally_err model_inventory_read(struct report *report, const struct document
     if (survey_ok(&survey, arena_open(0, &survey.entries.arena)) &&
         survey_ok(&survey, arena_open(0, &survey.of_model))) {
         uses_read_serving(&survey);
-        incidents_read_open(&survey);
-        add_models(&survey, page);
+        survey_read_incidents(&survey);
+        add_items(&survey, page);
         if (page->total == 0 && filter->owner != NULL) require_owner(&survey, filter->owner);
     }
-    json_decref(survey.incidents);
-    json_decref(survey.incidents_of);
     json_decref(survey.people);
     arena_close(survey.entries.arena);
     arena_close(survey.of_model);

@@ -30,7 +30,7 @@ struct model_page {
     uint32_t limit;    /* of the items; 0: all */
     uint32_t uses_max; /* of each item; 0: all */
     /* Receives each item, and releases it. The artifacts that serve but belong to no model
-     * follow on every page, as an item whose `model` is "". */
+     * are on every page, as an item whose `model` is "". */
     enum tally_err (*take)(struct report *report, struct json_t *item);
     /* Set by model_inventory_read(): */
     uint64_t next;  /* 0: no page follows */

@@ -1,4 +1,7 @@
-/* Prints an item of the inventory for people. */
+/* Prints an item of the inventory as CSV rows or as text for people.
+ *
+ * Both read only the item's JSON, so they cannot state anything that the API does not. The CSV
+ * has one row for each use, or for a model without any. Its columns are released. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,10 +12,6 @@
 #include "report/inventory/model_inventory.h"
 #include "review/document_view.h"
 #include "status/answer.h"
-
-/* ---- csv ------------------------------------------------------------------------------- */
-
-/* Writes the inventory for a spreadsheet: one row for each use, or for a model without any. */
 
 struct row {
     const json_t *item, *use; /* `use` may be NULL */
@@ -26,7 +25,7 @@ struct column {
     const char *member, *part; /* what they mean depends on `write` */
 };
 
-/* ---- values ---- */
+/* ---- CSV values ---- */
 
 /* Spreadsheets recognise "2026-03-01 12:00:00" as a time, but not the form of RFC 3339. */
 static void put_time(FILE *to, const char *time)
@@ -66,7 +65,7 @@ static void put_member(FILE *to, const struct column *column, const json_t *obje
     }
 }
 
-/* ---- cells ---- */
+/* ---- CSV cells ---- */
 
 static void moment(FILE *to, const struct row *row, const struct column *column)
 {
@@ -87,11 +86,12 @@ static void of_use(FILE *to, const struct row *row, const struct column *column)
 static void problem(FILE *to, const struct row *row, const struct column *column)
 {
     (void)column;
-    if (!out_true_in(row->use, "serving")) return;
-    if (!out_true_in(row->use, "may_run"))
+    if (out_true_in(row->use, "serving") && !out_true_in(row->use, "may_run"))
         (void)fputs("SERVES BUT MAY NOT RUN", to);
     else if (out_true_in(row->use, "differs"))
         (void)fputs("ENDPOINT DIFFERS", to);
+    else if (out_text_or_null(row->item, "owner_missing") != NULL)
+        (void)fputs("OWNER MISSING", to);
 }
 
 static void purpose(FILE *to, const struct row *row, const struct column *column)
@@ -280,14 +280,9 @@ enum tally_err model_inventory_csv(FILE *out, const json_t *item, uint64_t momen
     return err;
 }
 
-/* ---- print ----------------------------------------------------------------------------- */
+/* ---- text ---- */
 
 enum { TEXT_LINES_MAX = 10, PERSON_SIZE = NAMES_SHOWN_SIZE + 32, LINE_SIZE = 1024 };
-
-static bool flag_in(const json_t *object, const char *name)
-{
-    return out_true_in(object, name);
-}
 
 /* Returns `text`, or "" if the member is empty. */
 static const char *if_set(const json_t *object, const char *name, const char *text)
@@ -393,7 +388,7 @@ static void print_results(struct output *output, const json_t *use)
 static void print_use(struct output *output, const json_t *item, const json_t *use)
 {
     const char *version = out_text_in(use, "version");
-    const bool yes = flag_in(use, "may_run"), serving = flag_in(use, "serving");
+    const bool yes = out_true_in(use, "may_run"), serving = out_true_in(use, "serving");
     const json_t *each;
     char label[16];
     size_t i;
@@ -413,7 +408,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
                            : "may not run",
                  out_text_in(use, "why"), if_set(use, "valid_until", ", until "),
                  out_text_in(use, "valid_until"));
-    if (flag_in(use, "differs"))
+    if (out_true_in(use, "differs"))
         out_line(output, "  !!",
                  "DIFFERS     the endpoint serves an artifact that is not deployed there");
     json_array_foreach(json_object_get(use, "warnings"), i, each)
@@ -442,11 +437,13 @@ void model_inventory_print(struct output *output, const json_t *item)
     size_t i;
 
     out_line(output, NULL, "%s%s%s", model[0] == '\0' ? "artifacts of no model" : model,
-             flag_in(item, "archived") ? "  archived" : "",
+             out_true_in(item, "archived") ? "  archived" : "",
              out_is(item, "status", "refused") ? "  SERVES BUT MAY NOT RUN" : "");
     if (model[0] != '\0') {
         out_line(output, "  name", "%s", out_text_in(item, "name"));
         out_line(output, "  owner", "%s", person(item, out_text_in(item, "owner"), name));
+        if (out_text_or_null(item, "owner_missing") != NULL)
+            out_line(output, "  !!", "OWNER MISSING (%s)", out_text_in(item, "owner_missing"));
         out_line(output, "  tier", "%s", out_text_in(item, "tier"));
         print_purpose(output, json_object_get(item, "purpose"));
         out_line(output, "  versions", "%lld",
@@ -461,7 +458,7 @@ void model_inventory_print(struct output *output, const json_t *item)
     }
     json_array_foreach(json_object_get(item, "uses"), i, each) print_use(output, item, each);
     if (older > 0)
-        out_line(output, "  older", "approvals of versions that do not serve, not listed: %lld",
+        out_line(output, "  older", "approvals of versions that may not run, not listed: %lld",
                  (long long)older);
     (void)fputc('\n', output->out);
 }

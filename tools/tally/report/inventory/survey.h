@@ -19,10 +19,9 @@ struct use {
     const struct report_target *target; /* NULL: it does not serve */
     const struct served *item, *seen;   /* of the target; `seen` is its observation, or NULL */
     bool differs;                       /* the target serves something that is not deployed */
-    bool ended; /* of a use that does not serve: the version is retired or revoked */
-    /* From the answer, once `judged` is set: */
-    bool judged, refused;
-    uint64_t until_ms; /* the end of a yes; 0: none is known */
+    bool ended;      /* of a use that does not serve: the version is retired or revoked */
+    bool superseded; /* it is an approval, and the environment has a newer one */
+    const struct tally_answer *answer; /* NULL until use_answer() is called */
 };
 struct uses {
     uint32_t count;
@@ -31,11 +30,12 @@ struct uses {
 
 /* The uses of one model. Those that serve come first. */
 struct model_uses {
-    const char *model;
+    const char *model, *owner; /* subjects, or "" */
+    uint32_t tier;             /* the RiskTier that its own events state */
     struct uses uses;
     uint32_t serving_count;
-    bool complete; /* it has the other uses too, and these counts: */
-    uint32_t versions_count, older_approvals;
+    bool complete; /* it has the other uses too, and this count: */
+    uint32_t versions_count;
 };
 
 struct survey {
@@ -43,14 +43,13 @@ struct survey {
     const struct documents *store; /* or NULL */
     const struct model_filter *filter;
     enum tally_err err;
-    uint64_t size;            /* of the replay */
-    struct entries entries;   /* its arena is scratch space, which survey_entries() resets */
-    struct arena *of_model;   /* for the model that is being examined */
-    struct uses serving;      /* in the filter's environment, ordered by model */
-    struct json_t *incidents; /* incident/<id> -> the description of an open incident */
-    struct json_t
-        *incidents_of;     /* a model or an endpoint -> the set of the open ones about it */
-    struct json_t *people; /* principal/<id> -> its description */
+    uint64_t size;              /* of the replay */
+    struct entries entries;     /* its arena is scratch space, which survey_entries() resets */
+    struct arena *of_model;     /* for the model that is being examined */
+    struct uses serving;        /* in the filter's environment, ordered by model */
+    uint32_t taken;             /* items of the page */
+    struct incidents incidents; /* the open ones */
+    struct json_t *people;      /* principal/<id> -> its description */
 };
 
 /* ---- survey.c ---- */
@@ -75,6 +74,8 @@ struct mirror_matches survey_find(struct survey *survey, struct mirror_query que
 /* Decode a record into the scratch arena. They return NULL after an error. */
 const struct replay_item *survey_record(struct survey *survey, uint64_t index);
 const struct replay_item *survey_event(struct survey *survey, const struct tally_hash *hash);
+/* Fills survey->incidents. */
+void survey_read_incidents(struct survey *survey);
 /* Returns a time, or null for 0. */
 struct json_t *survey_time(uint64_t time_ms);
 
@@ -86,26 +87,20 @@ void uses_read_serving(struct survey *survey);
 struct model_uses uses_of_model(const struct survey *survey, const char *model);
 /* Adds the other uses, in survey->of_model. */
 void uses_complete(struct survey *survey, struct model_uses *model);
-/* Asks as `tally check` does. The answer is valid until the replay is used again. */
-bool use_answer(struct survey *survey, struct use *use, struct eligibility *ret_eligibility);
-/* Does it serve although it may not run? */
+/* Returns the answer of `tally check`, which is asked once and lives as long as the use. NULL
+ * if the version is only registered, and after an error. */
+const struct tally_answer *use_answer(struct survey *survey, struct use *use);
+/* Has it an answer, and is that a no? */
 bool use_is_refused(struct survey *survey, struct use *use);
-
-/* ---- use_json.c ---- */
-
+/* Every use is listed, except for a superseded approval that may not run. */
+bool use_is_listed(struct survey *survey, struct use *use);
+/* Returns the RiskTier that applies to its version, or 0. */
+uint32_t use_tier(struct survey *survey, struct use *use);
+/* Adds the open incidents that concern it to a list in survey->of_model. */
+void use_incidents(struct survey *survey, const struct use *use, struct names *found);
 struct json_t *use_json(struct survey *survey, struct use *use);
 
-/* ---- incidents.c ---- */
-
-/* Fills survey->incidents and survey->incidents_of. */
-void incidents_read_open(struct survey *survey);
-/* Adds the open incidents that concern a use or a model to an object, like survey->incidents.
- * Both reset the scratch arena. */
-void incidents_of_use(struct survey *survey, const struct use *use, struct json_t *set);
-void incidents_of_model(struct survey *survey, const struct model_uses *model,
-                        struct json_t *set);
-
-/* ---- texts.c ---- */
+/* ---- survey.c: texts ---- */
 
 /* Returns the purpose of a model. If `bounded` is set, one that many later notes follow is
  * unavailable. Both functions reset the scratch arena. */

@@ -1,4 +1,10 @@
-/* Finds where the versions of each model serve or are approved, by scans of the state. */
+/* Finds where the versions of each model serve or are approved, and describes each such use.
+ *
+ * What serves is read once for the whole ledger, because endpoints are not stored by model. The
+ * approvals of a model are read only when a filter or its item needs them. An answer is the most
+ * expensive fact, so it is asked late and only once. Everything that may run is listed: an
+ * approval is left out only if its version has ended, if it serves in that environment, or if
+ * it is superseded and may not run. */
 #include <jansson.h>
 #include <stdlib.h>
 
@@ -8,12 +14,11 @@
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
 #include "ledger/views/judged_results.h"
+#include "ledger/views/serving.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
 #include "report/inventory/survey.h"
 #include "status/answer.h"
-
-/* ---- uses ------------------------------------------------------------------------------ */
 
 static void append_use(struct survey *survey, struct arena *arena, struct uses *uses,
                        struct use use)
@@ -33,35 +38,92 @@ static bool is_wanted(const struct survey *survey, struct bytes environment)
            (wanted == NULL || bytes_equal(environment, text_bytes(wanted)));
 }
 
-/* ---- answers ---- */
+/* ---- facts about a use ---- */
 
-bool use_answer(struct survey *survey, struct use *use, struct eligibility *ret_eligibility)
+const struct tally_answer *use_answer(struct survey *survey, struct use *use)
 {
     struct report *report = survey->report;
     const struct eligibility_question question = {.root = use->root,
                                                   .environment = text_bytes(use->environment),
                                                   .version = use->version,
                                                   .time_ms = report_moment(report)};
+    struct answer_copier copier = {.arena =
+                                       use->target == NULL ? survey->of_model : report->arena};
+    struct eligibility eligibility;
 
+    if (use->answer != NULL || use->environment[0] == '\0') return use->answer;
     if (!survey_ok(survey, report_continues(report)) ||
         !survey_ok(survey, use->target == NULL
-                               ? replay_eligibility(report->replay, &question, ret_eligibility,
+                               ? replay_eligibility(report->replay, &question, &eligibility,
                                                     &report->refusal)
                                : report_serving_answer(report, report->replay, use->target,
-                                                       use->item, ret_eligibility)))
-        return false;
-    use->judged = true;
-    use->until_ms = ret_eligibility->answer.valid_until_ms;
-    use->refused = use->target != NULL && ret_eligibility->answer.check.answer != TALLY_OK;
-    return true;
+                                                       use->item, &eligibility)))
+        return NULL;
+    use->answer = answer_copy(&copier, &eligibility.answer);
+    if (copier.no_memory) (void)survey_has(survey, NULL);
+    return use->answer;
 }
 
 bool use_is_refused(struct survey *survey, struct use *use)
 {
-    struct eligibility eligibility;
+    const struct tally_answer *answer = use_answer(survey, use);
 
-    if (use->target != NULL && !use->judged) (void)use_answer(survey, use, &eligibility);
-    return use->refused;
+    return answer != NULL && answer->check.answer != TALLY_OK;
+}
+
+bool use_is_listed(struct survey *survey, struct use *use)
+{
+    return !use->superseded || !use_is_refused(survey, use);
+}
+
+/* The answer for an artifact that serves can be about another version with that artifact. */
+static const char *checked_version(struct survey *survey, struct use *use)
+{
+    const struct tally_answer *answer = use->target == NULL ? NULL : use_answer(survey, use);
+
+    return answer != NULL && answer->check.version[0] != '\0' ? answer->check.version
+                                                              : use->version;
+}
+
+/* What the rules find for the checked version. It lives in the scratch arena. */
+struct version_facts {
+    struct inquiry inquiry;
+    struct verdict verdict;
+    uint8_t tier;
+};
+
+/* Returns false if no version has the artifact, and after an error. */
+static bool read_facts(struct survey *survey, struct use *use, struct version_facts *ret_facts)
+{
+    const char *version = checked_version(survey, use);
+    struct inquiry *inquiry = &ret_facts->inquiry;
+    struct verdict *verdict = &ret_facts->verdict;
+
+    return version[0] != '\0' &&
+           survey_ok(survey, inquiry_open(survey_entries(survey), report_moment(survey->report),
+                                          inquiry)) &&
+           survey_ok(survey,
+                     verdict_find(inquiry, version, text_bytes(use->environment), verdict)) &&
+           survey_ok(survey,
+                     ancestry_applied_tier(inquiry, &verdict->concerns, &ret_facts->tier));
+}
+
+uint32_t use_tier(struct survey *survey, struct use *use)
+{
+    struct version_facts facts;
+
+    return read_facts(survey, use, &facts) ? facts.tier : 0;
+}
+
+void use_incidents(struct survey *survey, const struct use *use, struct names *found)
+{
+    const struct incident_query query = {
+        .version = use->version,
+        .environment = use->environment,
+        .endpoint = use->target == NULL ? NULL : use->target->endpoint};
+
+    (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
+                                           survey->of_model, found));
 }
 
 /* ---- what serves ---- */
@@ -71,16 +133,14 @@ bool use_is_refused(struct survey *survey, struct use *use)
 static const char *version_of(struct survey *survey, struct use *use)
 {
     const struct entries *entries = survey_entries(survey);
-    struct eligibility eligibility;
     struct content content;
     struct names approved;
 
     if (!survey_ok(survey, verdict_versions(entries, &use->root, text_bytes(use->environment),
                                             &approved)))
         return "";
-    if (approved.count > 1 && use_answer(survey, use, &eligibility) &&
-        eligibility.answer.check.version[0] != '\0')
-        return eligibility.answer.check.version;
+    if (approved.count > 1 && checked_version(survey, use)[0] != '\0')
+        return checked_version(survey, use);
     if (approved.count > 0) return approved.items[0];
     return survey_ok(survey, content_get(entries, &use->root, &content)) &&
                    content.versions.count > 0
@@ -171,6 +231,7 @@ struct model_uses uses_of_model(const struct survey *survey, const char *model)
     }
     while (end < all->count && strcmp(all->items[end].model, model) == 0) end++;
     return (struct model_uses){.model = model,
+                               .owner = "",
                                .uses = {end - first, end == first ? NULL : all->items + first},
                                .serving_count = end - first,
                                .complete = model[0] == '\0'};
@@ -243,28 +304,25 @@ static int compare_approvals(const void *a, const void *b)
 static void add_approvals(struct survey *survey, struct model_uses *model,
                           struct uses approvals)
 {
-    json_t *serving = json_object();
+    MAP_OF(bool) serving = {0};
     char key[2 * LIMIT_SUBJECT_SIZE + 2];
 
     for (uint32_t i = 0; i < model->serving_count; i++) {
         const struct use *use = &model->uses.items[i];
 
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
-        survey_set(survey, serving, key, json_true());
+        (void)survey_has(survey, MAP_PUT(survey->of_model, &serving, key));
     }
     if (approvals.count > 1)
         qsort(approvals.items, approvals.count, sizeof(struct use), compare_approvals);
     for (uint32_t i = 0; i < approvals.count; i++) {
-        const struct use *use = &approvals.items[i];
+        struct use *use = &approvals.items[i];
 
+        use->superseded = i > 0 && strcmp(use[-1].environment, use->environment) == 0;
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
-        if (json_object_get(serving, key) != NULL) continue;
-        if (i > 0 && strcmp(approvals.items[i - 1].environment, use->environment) == 0)
-            model->older_approvals++;
-        else
+        if (MAP_GET(&serving, key) == NULL)
             append_use(survey, survey->of_model, &model->uses, *use);
     }
-    json_decref(serving);
 }
 
 /* A version that has not ended takes precedence. */
@@ -308,24 +366,13 @@ void uses_complete(struct survey *survey, struct model_uses *model)
         add_newest(survey, model, versions.registered);
 }
 
-/* ---- use json -------------------------------------------------------------------------- */
+/* ---- the answer as JSON ---- */
 
-/* Describes one use: its answer, its approval, its lineage and its newest results. */
-
-enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
-
-/* ---- the answer ---- */
-
-/* Returns the version that the answer is about, or else that of the use. */
-static const char *put_answer(struct survey *survey, struct use *use, json_t *object)
+static void put_answer(struct survey *survey, const struct tally_answer *found, json_t *object)
 {
     static const char *const kept[] = {"reason", "why", "valid_until", "warnings", "recipe"};
-    struct eligibility eligibility;
-
-    if (use->environment[0] == '\0' || !use_answer(survey, use, &eligibility))
-        return use->version;
-    const struct tally_check_result *check = &eligibility.answer.check;
-    json_t *answer = answer_add_json(json_object(), &eligibility.answer);
+    const struct tally_check_result *check = &found->check;
+    json_t *answer = answer_add_json(json_object(), found);
 
     for (size_t i = 0; i < COUNT(kept); i++)
         survey_set(survey, object, kept[i], json_incref(json_object_get(answer, kept[i])));
@@ -337,9 +384,6 @@ static const char *put_answer(struct survey *survey, struct use *use, json_t *ob
                  json_pack("{s:b, s:s, s:o}", "may_run", check->answer == TALLY_OK,
                            "checked_version", check->version, "approved",
                            survey_time(check->index == 0 ? 0 : check->time_ms)));
-    return check->version[0] == '\0'
-               ? use->version
-               : survey_copy(survey, survey->of_model, text_bytes(check->version));
 }
 
 /* ---- lineage ---- */
@@ -391,6 +435,8 @@ static void put_evaluations(struct survey *survey, struct inquiry *inquiry,
 }
 
 /* ---- monitoring ---- */
+
+enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
 
 static void put_breaches(struct survey *survey, const struct concerns *concerns, json_t *list)
 {
@@ -460,29 +506,20 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
 
 /* ---- the use ---- */
 
-static void put_version(struct survey *survey, const struct use *use, const char *version,
-                        json_t *object)
+static void put_version(struct survey *survey, struct version_facts *facts, json_t *object)
 {
-    const struct entries *entries = survey_entries(survey);
-    struct inquiry inquiry;
-    struct verdict verdict;
-    uint8_t tier = 0;
+    const struct verdict *verdict = &facts->verdict;
+    const char *hosted = verdict->registration.hosted;
 
-    if (!survey_ok(survey, inquiry_open(entries, report_moment(survey->report), &inquiry)) ||
-        !survey_ok(survey,
-                   verdict_find(&inquiry, version, text_bytes(use->environment), &verdict)) ||
-        !survey_ok(survey, ancestry_applied_tier(&inquiry, &verdict.concerns, &tier)))
-        return;
-    survey_merge(
-        survey, object,
-        json_pack("{s:o, s:s, s:s}", "approval_expires",
-                  survey_time(verdict.stage.approved ? verdict.terms.expires_ms : 0), "tier",
-                  policy_word_text(POLICY_WORD_TIER, tier), "hosted",
-                  verdict.registration.hosted == NULL ? "" : verdict.registration.hosted));
-    put_inputs(survey, &verdict.concerns.provenance, json_object_get(object, "inputs"));
-    put_evaluations(survey, &inquiry, &verdict, json_object_get(object, "evaluations"));
-    put_breaches(survey, &verdict.concerns, json_object_get(object, "breaches"));
-    if (inquiry.out_of_memory) (void)survey_has(survey, NULL);
+    survey_merge(survey, object,
+                 json_pack("{s:o, s:s, s:s}", "approval_expires",
+                           survey_time(verdict->stage.approved ? verdict->terms.expires_ms : 0),
+                           "tier", policy_word_text(POLICY_WORD_TIER, facts->tier), "hosted",
+                           hosted == NULL ? "" : hosted));
+    put_inputs(survey, &verdict->concerns.provenance, json_object_get(object, "inputs"));
+    put_evaluations(survey, &facts->inquiry, verdict, json_object_get(object, "evaluations"));
+    put_breaches(survey, &verdict->concerns, json_object_get(object, "breaches"));
+    if (facts->inquiry.out_of_memory) (void)survey_has(survey, NULL);
 }
 
 static const char *how_of(const struct use *use)
@@ -499,8 +536,8 @@ static const char *how_of(const struct use *use)
 json_t *use_json(struct survey *survey, struct use *use)
 {
     const struct report_target *target = use->target;
-    json_t *incidents = json_object(), *unused;
-    const char *incident;
+    struct names incidents = {.count = 0};
+    struct version_facts facts;
     json_t *object = json_pack(
         "{s:s, s:b, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:n, s:s, s:s, s:n, s:[], s:s, "
         "s:[], s:s, s:n, s:n, s:s, s:s, s:[], s:[], s:n, s:[], s:[]}",
@@ -513,14 +550,14 @@ json_t *use_json(struct survey *survey, struct use *use)
         "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
         "tier", "", "hosted", "", "inputs", "evaluations", "monitoring", "breaches",
         "incidents");
-    const char *version = put_answer(survey, use, object);
 
-    if (version[0] != '\0') put_version(survey, use, version, object);
+    if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
+    if (read_facts(survey, use, &facts)) put_version(survey, &facts, object);
     if (target != NULL && target->endpoint[0] != '\0')
         survey_set(survey, object, "monitoring", monitoring_json(survey, use));
-    incidents_of_use(survey, use, incidents);
-    json_object_foreach(incidents, incident, unused)
-        survey_append(survey, json_object_get(object, "incidents"), json_string(incident));
-    json_decref(incidents);
+    use_incidents(survey, use, &incidents);
+    for (uint32_t i = 0; i < incidents.count; i++)
+        survey_append(survey, json_object_get(object, "incidents"),
+                      json_string(incidents.items[i]));
     return object;
 }

@@ -93,12 +93,15 @@ SCHEMA(model_schema, "InventoryModel", "A row of `tally report inventory --json`
             "This is refused, serving, approved, ineligible, registered or empty. A model is "
             "ineligible if it has approvals, but nothing serves and none of its uses may run."),
        FLAG("attention", "The filter `attention` selects it."), TEXT("owner", "Its owner."),
-       TEXT("tier", "Its risk tier."), TIME("created", "The time of its creation."),
-       FLAG("archived", "It is archived."), PART("purpose", &purpose_schema, "Its purpose."),
+       TEXT("owner_missing",
+            "Why nobody can act as its owner: unregistered, suspended or keys_revoked.", MAYBE),
+       TEXT("tier", "Its risk tier. A higher one can apply to a use."),
+       TIME("created", "The time of its creation."), FLAG("archived", "It is archived."),
+       PART("purpose", &purpose_schema, "Its purpose."),
        NUMBER("versions_count", "The number of its versions."),
        NUMBER("serving_count", "The number of its uses that serve."),
        NUMBER("refused_count", "The number of those that may not run."),
-       NUMBER("older_approvals", "The number of approvals that are not among its uses."),
+       NUMBER("older_approvals", "The number of unlisted older approvals, which may not run."),
        NUMBER("uses_omitted", "The number of uses beyond the first 100. The CSV has them."),
        LIST("uses", &use_schema, "Its uses. Those that serve but may not run come first."),
        LIST("incidents", &incident_schema, "The open incidents that concern it."),
@@ -119,7 +122,10 @@ SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&
         TEXT("on", "In place of `at`, the state at the end of this day in UTC.", MAYBE),       \
         TEXT("name", "Only models whose name in their subject contains this text.", MAYBE),    \
         TEXT("owner", "Only the models of this principal.", MAYBE),                            \
-        TEXT("tier", "Only models of this risk tier: low, medium or high.", MAYBE),            \
+        TEXT("tier",                                                                           \
+             "Only models whose highest tier, with those of their uses, is "                   \
+             "low, medium or high.",                                                           \
+             MAYBE),                                                                           \
         TEXT("environment", "Only what serves or is approved in this environment.", MAYBE),    \
         TEXT("serving",                                                                        \
              "Only models that serve (yes), do not (no), or serve something that may "         \
@@ -128,8 +134,8 @@ SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&
         TEXT("incidents", "Only models with (open) or without (none) an open incident.",       \
              MAYBE),                                                                           \
         FLAG("attention",                                                                      \
-             "Only models with a refused use, an endpoint that differs, an approval "          \
-             "that ends within 45 days, or an open incident.",                                 \
+             "Only models with a use that may not run, differs, has a warning or ends "        \
+             "within 45 days, with an open incident, or with a missing owner.",                \
              MAYBE)
 
 /* ---- reading ---- */
@@ -287,8 +293,8 @@ const struct route route_inventory = {
     "/v1/inventory",
     "getInventory",
     "List the model inventory",
-    "Lists every model in the order of the names, with what serves where and whether it may "
-    "run.",
+    "Lists every model, with what serves where and whether it may run. The models that serve "
+    "something which may not run come first, and each part is in the order of the names.",
     .access = ACCESS_FULL,
     ROUTE_PARAMETERS(list_parameters),
     .response = &page_schema,

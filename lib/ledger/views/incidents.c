@@ -1,0 +1,177 @@
+/* The links of all incidents are inverted once, into maps from what they are attached to. A
+ * question about a version then costs one walk of its provenance, however many incidents the
+ * ledger has. That walk visits the same keys and settings as the warnings of a check
+ * (governance/eligibility/warnings.c), so it finds every incident about which they warn. */
+#include "ledger/views/incidents.h"
+
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "governance/eligibility/inquiry.h"
+#include "governance/eligibility/provenance.h"
+#include "ledger/views/keys.h"
+
+/* ---- reading ---- */
+
+/* `list` is NULL if memory ran out. */
+static enum tally_err link_incident(struct incidents *incidents, struct names *list,
+                                    const char *incident)
+{
+    const char *copy = arena_strdup(incidents->arena, incident);
+
+    return list == NULL || copy == NULL ? TALLY_E_NO_MEMORY
+                                        : names_add(incidents->arena, list, copy);
+}
+
+static enum tally_err attach(struct incidents *incidents, const char *key, const char *incident)
+{
+    return link_incident(incidents, MAP_PUT(incidents->arena, &incidents->attached, key),
+                         incident);
+}
+
+static enum tally_err read_incident(struct incidents *incidents, const struct entries *entries,
+                                    const char *subject, bool only_open)
+{
+    struct incident_links links;
+    struct subject_state state;
+    struct about about;
+    char hex[OUT_HEX_SIZE];
+    bool found = false;
+    enum tally_err err = subject_state_find(entries, subject, strlen(subject), &found, &state);
+
+    if (err != TALLY_OK || !state.registered || (state.ended && only_open)) return err;
+    err = about_get(entries, subject, strlen(subject), &about);
+    if (err == TALLY_OK) err = incident_links_get(entries, subject, &links);
+    if (err != TALLY_OK) return err;
+    struct incident *incident = MAP_PUT(incidents->arena, &incidents->all, subject);
+
+    if (incident == NULL) return TALLY_E_NO_MEMORY;
+    incident->opening = state.registration;
+    incident->severity = about.severity;
+    incident->closed_index = state.ended ? state.head_index : 0;
+    if (text_or_null(links.setting) != NULL) err = attach(incidents, links.setting, subject);
+    for (uint32_t i = 0; i < links.keys.count && err == TALLY_OK; i++)
+        err = attach(incidents, out_hex(links.keys.items[i].bytes, hex), subject);
+    return err;
+}
+
+enum tally_err incidents_read(struct incidents *incidents, struct ledger_replay *replay,
+                              bool only_open, struct tally_diag *diag)
+{
+    struct state_keys keys;
+    enum tally_err err =
+        state_keys_read(replay, 's', text_bytes("incident/"), incidents->arena, &keys, diag);
+
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = read_incident(incidents, replay_entries(replay, diag),
+                            (const char *)keys.items[i].data, only_open);
+    return err;
+}
+
+static enum tally_err link_to_model(struct incidents *incidents, const char *subject,
+                                    const char *incident)
+{
+    const char *model = subject_top(incidents->arena, subject);
+
+    return model == NULL
+               ? TALLY_E_NO_MEMORY
+               : link_incident(incidents,
+                               MAP_PUT(incidents->arena, &incidents->of_models, model),
+                               incident);
+}
+
+enum tally_err incidents_learn(struct incidents *incidents, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+
+    if ((event->type == EVENT_VERSION_QUARANTINED || event->type == EVENT_VERSION_REVOKED) &&
+        text_or_null(event->bytes_changed.named) != NULL)
+        return link_to_model(incidents, event->subject, event->bytes_changed.named);
+    if (event->type != EVENT_INCIDENT_OPENED) return TALLY_OK;
+    struct incident *incident = MAP_PUT(incidents->arena, &incidents->all, event->subject);
+    const char *about = arena_strdup(incidents->arena, event->incident.about);
+
+    if (incident == NULL || about == NULL) return TALLY_E_NO_MEMORY;
+    incident->about = about;
+    incident->index = item->record.index;
+    incident->time_ms = item->record.time_ms;
+    if (text_begins(about, "endpoint/")) return attach(incidents, about, event->subject);
+    return text_begins(about, "model/") ? link_to_model(incidents, about, event->subject)
+                                        : TALLY_OK;
+}
+
+/* ---- finding ---- */
+
+struct search {
+    const struct incidents *incidents;
+    uint64_t since;
+    struct arena *arena;
+    struct names *found;
+    enum tally_err err; /* the first one */
+};
+
+/* `list` may be NULL. */
+static void add_listed(struct search *search, const struct names *list)
+{
+    for (uint32_t i = 0; list != NULL && i < list->count && search->err == TALLY_OK; i++) {
+        const struct incident *incident = MAP_GET(&search->incidents->all, list->items[i]);
+
+        if (incident != NULL &&
+            (incident->closed_index == 0 || incident->closed_index >= search->since))
+            search->err = names_add(search->arena, search->found, map_key(incident));
+    }
+}
+
+/* `key` is NULL if memory ran out. */
+static void add_attached(struct search *search, const char *key)
+{
+    if (key == NULL)
+        search->err = TALLY_E_NO_MEMORY;
+    else
+        add_listed(search, MAP_GET(&search->incidents->attached, key));
+}
+
+/* An input that only others attributed to the weights does not count, because anybody can do
+ * that. */
+static enum tally_err add_of_lineage(struct search *search, const struct entries *entries,
+                                     const char *version)
+{
+    struct registration registration;
+    struct provenance provenance = {.count = 0};
+    struct inquiry inquiry;
+    char hex[OUT_HEX_SIZE];
+    enum tally_err err = inquiry_open(entries, 0, &inquiry);
+
+    if (err == TALLY_OK) err = registration_get(entries, version, &registration);
+    if (err == TALLY_OK)
+        err = provenance_read(entries, version, &registration, NULL, &provenance);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < provenance.count; i++) {
+        const struct provenance_item *item = &provenance.items[i];
+
+        for (uint32_t k = 0; k < item->registration.keys.count && provenance_by_makers(item);
+             k++)
+            add_attached(search, out_hex(item->registration.keys.items[k].bytes, hex));
+        if (!provenance_is_ancestor(item) || (i > 0 && !inquiry_at_level_5(&inquiry))) continue;
+        add_attached(search, subject_top(entries->arena, item->subject));
+        for (uint32_t k = 0; k < item->registration.origins.count; k++)
+            add_attached(search, item->registration.origins.items[k]);
+    }
+    return search->err;
+}
+
+enum tally_err incidents_find(const struct incidents *incidents, const struct entries *entries,
+                              const struct incident_query *query, struct arena *arena,
+                              struct names *found)
+{
+    struct search search = {incidents, query->since, arena, found, TALLY_OK};
+
+    if (found->count == incidents->all.map.count) return TALLY_OK;
+    if (query->model != NULL) add_listed(&search, MAP_GET(&incidents->of_models, query->model));
+    if (query->environment != NULL)
+        add_attached(&search,
+                     arena_printf(entries->arena, "environment/%s", query->environment));
+    if (query->endpoint != NULL) add_attached(&search, query->endpoint);
+    return text_or_null(query->version) == NULL
+               ? search.err
+               : add_of_lineage(&search, entries, query->version);
+}
