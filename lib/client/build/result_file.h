@@ -9,16 +9,6 @@
 #include "client/build/result_values.h"
 #include "client/build/workflow.h"
 
-/* The options of both commands that decide what is read from the report. */
-#define RESULT_FILE_OPTIONS                                                                    \
-    {.name = "select",                                                                         \
-     .argument = "SELECTOR[,...]",                                                             \
-     .text = "the metrics to read from the report: names, or paths in JSON such as "           \
-             "results/acc; NAME=PATH renames one, and '.' selects all"},                       \
-        {.name = "attach",                                                                     \
-         .flag = true,                                                                         \
-         .text = "record the report as it is, and read no values from it"}
-
 /* The suite, test digest, metrics, tool and result of `tally evaluate`. */
 enum tally_err take_evaluation(struct workflow_run *run);
 /* The metrics, tool and outcome of `tally monitor`, after take_version(). */

@@ -1,3 +1,10 @@
+/* The table of the commands that record one event; workflow.h explains a row.
+ *
+ * The rows are in the order of the manual, under the groups of `tally help`. A row names only
+ * what its event type does not imply: every payload field that is not `found` becomes an
+ * option. Callbacks named take_* run on every attempt, and those named find_* only on the
+ * first. Command and option names are released, and must not change. */
+#include "base/count.h"
 #include "client/build/defaults/find.h"
 #include "client/build/notes.h"
 #include "client/build/register/contents.h"
@@ -8,6 +15,7 @@
 #define FLAG_OPTION(name_, ...) {.name = name_, .flag = true, .text = __VA_ARGS__}
 #define TEXT_OPTION(name_, argument_, ...)                                                     \
     {.name = name_, .argument = (argument_), .text = __VA_ARGS__}
+#define OPTIONS(...) ((const struct workflow_option[]){__VA_ARGS__, {.name = ""}})
 
 /* The option of the commands that an emergency allows. */
 #define WORKFLOW_EMERGENCY                                                                     \
@@ -15,32 +23,20 @@
                 "act under the emergency that you opened for this incident, which bypasses "   \
                 "the policy")
 
-/* ---- audit ----------------------------------------------------------------------------- */
+#define LIVE_VERSION                                                                           \
+    TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
 
-/* The workflow commands of the help group "Audit the log". */
+/* The options of `evaluate` and `monitor` that decide what is read from the report. */
+#define RESULT_FILE_OPTIONS                                                                    \
+    TEXT_OPTION("select", "SELECTOR[,...]",                                                    \
+                "the metrics to read from the report: names, or paths in JSON such as "        \
+                "results/acc; NAME=PATH renames one, and '.' selects all"),                    \
+        FLAG_OPTION("attach", "record the report as it is, and read no values from it")
 
-static const struct workflow_option exported[] = {
-    TEXT_OPTION("log", "DIR", "the directory that 'tally export' wrote", .required = true),
+static const struct workflow_option emergency[] = {
+    WORKFLOW_EMERGENCY,
     {.name = ""},
 };
-
-static const struct workflow workflow_rows_audit[] = {
-    {.name = "export record",
-     .type = EVENT_AUDIT_EXPORTED,
-     .found = "to_size root",
-     .more = exported,
-     .find = find_exported,
-     .summary = "record that the log was exported, and for whom",
-     .text = "",
-     .example = "--ledger=acme --log=acme-log --purpose=external-audit --recipient=acme"},
-    {0},
-};
-
-/* ---- block ----------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Block or retire models and data". */
-
-static const struct workflow_option emergency[] = {WORKFLOW_EMERGENCY, {.name = ""}};
 
 static const struct workflow_option objection[] = {
     TEXT_OPTION(
@@ -53,121 +49,172 @@ static const struct workflow_option objection[] = {
     {.name = ""},
 };
 
+static const struct workflow_option environment[] = {
+    TEXT_OPTION("environment", "NAME", "the environment of the request, if several are open"),
+    {.name = ""},
+};
+
+static const struct workflow_option effort[] = {
+    TEXT_OPTION("flop", "NUMBER", "floating-point operations that the run used, such as 1.2e21",
+                .required = true),
+    TEXT_OPTION("energy", "WH", "energy in watt-hours, if it was measured", .max = INT64_MAX),
+    TEXT_OPTION("duration", "DURATION", "how long the run took, such as 3h20m"),
+    {.name = ""},
+};
+
 /* The members that `override` and its alias share. */
 #define OVERRIDE                                                                               \
     .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind", .more = objection,       \
     .take = take_override, .find = find_objection,                                             \
     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
 
-static const struct workflow workflow_rows_block[] = {
-    {.name = "base status",
-     .type = EVENT_BASE_MODEL_STATUS,
-     .found = "manifest_root",
-     .summary = "change the status of a base model, for example to revoke it",
-     .text = "",
-     .example = "--base=tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
-    {.name = "dataset quarantine",
-     .type = EVENT_DATASET_QUARANTINED,
-     .found = "manifest_root",
-     .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
-     .summary = "quarantine a data set until it is released",
-     .text = "",
-     .example = "--dataset=loans-2025 --cause=privacy"},
-    {.name = "dataset release",
-     .type = EVENT_DATASET_RELEASED,
-     .found = "manifest_root",
-     .filled = "quarantine",
-     .answers_field = "quarantine",
-     .answers = EVENT_DATASET_QUARANTINED,
-     .summary = "end the quarantine of a data set",
-     .text = "",
-     .example = "--dataset=loans-2025 --report=review.pdf"},
-    {.name = "dataset withdraw",
-     .type = EVENT_DATASET_CONSENT_WITHDRAWN,
-     .found = "manifest_root",
-     .filled = "effective_ms",
-     .find = find_now,
-     .summary = "record that people withdrew consent to the use of their data",
-     .text = "The withdrawal takes effect immediately, or at the past or future time of "
-             "--effective. From then on, no run can start on the data, and no version that was "
-             "trained on the data can be approved. Artifacts that had already served may run "
-             "until the policy's grace period ends.\n\nThe names of the people stay off the "
-             "ledger: --commit records a salted hash of the file that lists them.",
-     .example = "--dataset=loans-2025 --scope=part --records-count=3 --commit=who.txt"},
-    {.name = "quarantine",
-     .type = EVENT_VERSION_QUARANTINED,
-     .found = "manifest_root",
-     .next = "tally release --version={version} --report=FILE ends the quarantine; tally "
-             "revoke makes it permanent",
-     .more = emergency,
-     .summary = "quarantine a version's weights until they are released",
-     .text = "The quarantine follows the weights to every version that contains them or is "
-             "built from them. It blocks new approvals of all of these, and ends the approvals "
-             "of those that you could have quarantined yourself.",
-     .example = "--version=credit-scorer/7 --cause=safety --incident=2026-17"},
-    {.name = "release",
-     .type = EVENT_VERSION_RELEASED,
-     .found = "manifest_root",
-     .filled = "quarantine",
-     .answers_field = "quarantine",
-     .answers = EVENT_VERSION_QUARANTINED,
-     .summary = "end the quarantine of a version's weights",
-     .text = "",
-     .example = "--version=credit-scorer/7 --report=review.pdf"},
-    {.name = "deprecate",
-     .type = EVENT_VERSION_DEPRECATED,
-     .found = "manifest_root",
-     .summary = "deprecate a version, to advise against new uses of it",
-     .text = "",
-     .example = "--version=credit-scorer/6 --cause=replaced --successor=credit-scorer/7"},
-    {.name = "retire",
-     .type = EVENT_VERSION_RETIRED,
-     .found = "manifest_root",
-     .summary = "retire a version, which ends its use",
-     .text = "This cannot be undone.",
-     .example = "--version=credit-scorer/6 --cause=age"},
-    {.name = "override",
-     OVERRIDE,
-     .summary = "override a finding, so that it no longer applies",
-     .text = "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
-             "data. --subject is the subject under which it was recorded. Two people must "
-             "sign, and both must be allowed to revoke versions of every model. Overrides need "
-             "feature level 3, and the variants below need level 4.\n\nA plain override of a "
-             "withdrawal only lets the artifacts that had already served keep running: nothing "
-             "new is trained, approved or deployed on the data. --entirely ends a withdrawal "
-             "that was a mistake. --for exempts one version or data set from a finding, which "
-             "still "
-             "applies to everything else.\n\nA rejection, a risk assessment or a deprecation "
-             "can be overridden as well. If a finding is open under the same subject, select "
-             "the event to override with --event."},
-    {.name = "set aside",
-     .alias_of = "override",
-     OVERRIDE,
-     .summary = "run 'tally override' under another name",
-     .text = "This command is an alias of 'tally override' and has the same options; see "
-             "'tally help override'."},
-    {.name = "correct",
-     .type = EVENT_CORRECTION_RECORDED,
-     .found = "field",
-     .take = take_correction,
-     .find = find_corrected,
-     .summary = "correct a registered licence, or the kind of an environment",
-     .text = "Give --licence for a base or a data set, and --kind for an environment. --file "
-             "is the document with the reasons. Two people must sign, and both must be allowed "
-             "to revoke versions of every model. The command needs feature level 5.\n\nThe new "
-             "licence replaces the old one wherever that applied, also for the same content "
-             "under other names. Existing approvals stay. If the new kind of an environment is "
-             "stricter, its approvals get the warning stricter_policy until they are renewed.",
-     .example =
-         "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
-    {0},
-};
+static const struct workflow rows[] = {
+    /* ---- Manage people, keys and roles ---- */
+    {.name = "organisation register",
+     .type = EVENT_ORGANISATION_REGISTERED,
+     .found = "kind",
+     .find = find_organisation_kind,
+     .summary = "register an organisation, or one of its units or sites",
+     .text = "Write a unit as acme/unit/credit and a site as acme/site/oslo.",
+     .example = "--organisation=acme/unit/credit"},
+    {.name = "principal register",
+     .type = EVENT_PRINCIPAL_REGISTERED,
+     .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
+             "grant --principal={principal} --role=ROLE",
+     .summary = "register a principal: a person, service or robot",
+     .text = "The id can never be removed from the ledger, so use a random id instead of a "
+             "person's name, and record the name with 'tally principal name'.",
+     .example = "--principal=p7f3 --kind=human"},
+    {.name = "principal update",
+     .type = EVENT_PRINCIPAL_UPDATED,
+     .filled = "unit site responsible",
+     .find = find_principal_facts,
+     .summary = "change a principal's unit, site or responsible person",
+     .text = "An omitted option keeps its current value. --unit=none, --site=none and "
+             "--responsible=none clear the value.",
+     .example = "--principal=p7f3 --unit=acme/unit/credit"},
+    {.name = "principal name",
+     .type = EVENT_PRINCIPAL_NAMED,
+     .found = "commitment",
+     .more =
+         OPTIONS(TEXT_OPTION("name", "TEXT", "the name, as people write it", .required = true)),
+     .take = notes_take_name,
+     .summary = "record the name of the person or service behind a principal",
+     .text = "The name goes into the document store, and the ledger records only a salted hash "
+             "of it. 'tally pending' and the reports then show the name beside the id. The "
+             "newest name counts, and 'tally erase request' can erase it. The role admin is "
+             "enough, whatever the policy is. The command needs feature level 4.",
+     .example = "--principal=p7f3 --name='Ada Example'"},
+    {.name = "principal suspend",
+     .type = EVENT_PRINCIPAL_SUSPENDED,
+     .next = "tally principal reinstate --principal={principal} ends the suspension",
+     .summary = "suspend a principal until it is reinstated",
+     .example = "--principal=p7f3 --cause=investigation"},
+    {.name = "principal reinstate",
+     .type = EVENT_PRINCIPAL_REINSTATED,
+     .filled = "suspension",
+     .answers_field = "suspension",
+     .answers = EVENT_PRINCIPAL_SUSPENDED,
+     .summary = "end the suspension of a principal",
+     .example = "--principal=p7f3"},
+    {.name = "key enrol",
+     .type = EVENT_KEY_ENROLLED,
+     .found = "credential_id",
+     .take = take_passkey,
+     .summary = "enrol a key that signs for a principal",
+     .text = "'tally keygen' creates the secret key FILE and the public key FILE.pub. Only the "
+             "public key is needed here; the secret key stays with its owner. For a passkey, "
+             "FILE.pub comes from the page of 'tally key invite'. A person who has had a key "
+             "must consent to another one: name one of their keys in --with.",
+     .example = "--principal=p7f3 --public-key=p7f3.pub"},
+    {.name = "key rotate",
+     .type = EVENT_KEY_ROTATED,
+     .found = "credential_id",
+     .filled = "old_key_id",
+     .take = take_passkey,
+     .find = find_own_key,
+     .summary = "replace a principal's key with a new one",
+     .text = "The key that is replaced is the one of --key, unless --old-key-id names another.",
+     .example = "--principal=p7f3 --public-key=new.pub"},
+    {.name = "key revoke",
+     .type = EVENT_KEY_REVOKED,
+     .summary = "revoke a key, so that it cannot sign further events",
+     .text = "If the key was compromised, --compromised-since names the first record that an "
+             "attacker may have signed. The key's signatures on that record and on later ones "
+             "stop counting.",
+     .example = "--principal=p7f3 --public-key=p7f3.pub"},
+    {.name = "role grant",
+     .type = EVENT_ROLE_GRANTED,
+     .summary = "grant a role to a principal",
+     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer --expires=365d"},
+    {.name = "role revoke",
+     .type = EVENT_ROLE_REVOKED,
+     .summary = "revoke a role of a principal",
+     .text = "Give the role and the scope exactly as they were granted.",
+     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer"},
+    {.name = "delegation grant",
+     .type = EVENT_DELEGATION_GRANTED,
+     .found = "scopes types",
+     .more = OPTIONS(
+         TEXT_OPTION("scope", "SCOPE[,...]",
+                     "the subjects that it covers, such as dataset, model/credit-scorer or "
+                     "model/support-*",
+                     .required = true),
+         TEXT_OPTION(
+             "events", "TYPE[,...]",
+             "event types, or the tasks train, evaluate, release, deploy, monitor and retire",
+             .required = true)),
+     .take = take_delegation,
+     .summary = "let a service record events without a person's signature",
+     .text = "Only the person responsible for the service can grant a delegation. That person "
+             "counts as an author of what the service trains. The service still needs its own "
+             "roles. The task train covers registering inputs, models, runs, versions and "
+             "attestations; evaluate covers evaluations; release covers requests, promotions "
+             "and aliases; deploy covers deployments; monitor covers observations, monitoring "
+             "reports, log anchors and opening incidents; and retire covers deprecating, "
+             "retiring and archiving. The other types that can be delegated are "
+             "endpoint.registered, dataset.quarantined, version.quarantined and "
+             "annotation.added.",
+     .example = "--principal=ci --scope=model/credit-scorer,dataset --events=train,evaluate "
+                "--expires=90d"},
+    {.name = "delegation revoke",
+     .type = EVENT_DELEGATION_REVOKED,
+     .filled = "delegation",
+     .find = find_delegation,
+     .summary = "end a delegation before it expires",
+     .text = "The person who granted it or an admin can revoke it, whatever the policy is. By "
+             "default the service's only current delegation is revoked. Events that the "
+             "delegation has already covered stay valid.",
+     .example = "--principal=ci"},
+    {.name = "root rotate",
+     .type = EVENT_ROOT_ROTATED,
+     .filled = "previous",
+     .find = find_root_keys,
+     .summary = "replace the ledger's root keys",
+     .text = "The root keys are the last resort: with --as-root they can do whatever an admin "
+             "may do, and the policy is not consulted. A rotation must be signed by the "
+             "current threshold of the current keys, and by --threshold of the new keys. "
+             "--keys lists the complete new set.",
+     .example = "--ledger=acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
 
-/* ---- cluster --------------------------------------------------------------------------- */
+    /* ---- Write policies ---- */
+    {.name = "policy publish",
+     .type = EVENT_POLICY_PUBLISHED,
+     .found = "version previous_digest policy",
+     .more = OPTIONS(
+         TEXT_OPTION("file", "POLICY",
+                     "the policy file (YAML); default: the built-in policy with this name")),
+     .find = find_policy,
+     .summary = "publish a policy, which takes effect after a delay",
+     .text = "--policy must be the name in the policy file. Validate the file first with "
+             "'tally policy check' and 'tally policy test'. The first policy must be signed by "
+             "two admins, or by the only admin; the policy in force decides who must sign "
+             "later ones. Publishing the policy that is already in force records nothing. "
+             "Without --file, the command publishes the built-in policy of that name, in the "
+             "edition for the ledger's feature level.",
+     .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
 
-/* The workflow commands of the help group "Operate a cluster". */
-
-static const struct workflow workflow_rows_cluster[] = {
+    /* ---- Operate a cluster ---- */
     {.name = "cluster acknowledge",
      .type = EVENT_RECOVERY_ACKNOWLEDGED,
      .filled = "recovery",
@@ -178,195 +225,102 @@ static const struct workflow workflow_rows_cluster[] = {
              "quarantine and suspension that was made after the snapshot. The role admin is "
              "enough, whatever the policy is. By default the newest recovery is acknowledged.",
      .example = "--ledger=acme"},
-    {0},
-};
 
-/* ---- deploy ---------------------------------------------------------------------------- */
+    /* ---- Register models and their inputs ---- */
+    {.name = "base register",
+     .type = EVENT_BASE_MODEL_REGISTERED,
+     .found = "files_root",
+     .filled = "name",
+     .more =
+         OPTIONS(TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT)),
+     .find = find_name,
+     .next = "tally register --model=MODEL --version=VERSION --base={subject} ADAPTER_DIR",
+     .summary = "register a base model by its manifest root",
+     .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
+             "Face cache. The command downloads nothing, and refuses an unfinished download. "
+             "With --hosted, the base is a model at a provider, and needs no DIR.",
+     .example = "--base=tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
+                "./tiny-llama"},
+    {.name = "dataset register",
+     .type = EVENT_DATASET_REGISTERED,
+     .filled = "name",
+     .find = find_name,
+     .summary = "register a data set by its manifest root",
+     .text = "DIR may also be one file, which counts as a directory with only that "
+             "file.\n\nFrom feature level 5 on, a data set inherits the withdrawals and "
+             "quarantines of every data set that has one of its data files. The command finds "
+             "these itself, and prints them. Use --derived-from for data that were filtered, "
+             "converted or otherwise changed. Separate several names with commas.",
+     .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
+    {.name = "code register",
+     .type = EVENT_CODE_REGISTERED,
+     .filled = "name",
+     .find = find_name,
+     .summary = "register training or evaluation code by its manifest root",
+     .example = "--code=trainer-1.2 --revision=8b1f2c ./trainer"},
+    {.name = "model create",
+     .type = EVENT_MODEL_CREATED,
+     .filled = "name",
+     .find = find_name,
+     .next = "tally register --model={model} --version=1 --base=NAME ADAPTER_DIR",
+     .summary = "create a model, with an owner and a risk tier",
+     .example = "--model=credit-scorer --owner=p7f3 --risk-tier=high"},
+    {.name = "model update",
+     .type = EVENT_MODEL_UPDATED,
+     .summary = "change the owner or the risk tier of a model",
+     .text = "An omitted option keeps its current value.",
+     .example = "--model=credit-scorer --owner=p9a1"},
+    {.name = "model archive",
+     .type = EVENT_MODEL_ARCHIVED,
+     .summary = "archive a model, so that nothing new can be registered under it",
+     .text = "This cannot be undone.",
+     .example = "--model=credit-scorer --cause=replaced --successor=credit-scorer-2"},
+    {.name = "change request",
+     .type = EVENT_CHANGE_REQUESTED,
+     .summary = "request a change to a model",
+     .text = "The rationale stays off the ledger; its SHA-256 is recorded.",
+     .example = "--request=2026-4 --model=credit-scorer --kind=new-data --rationale=why.md"},
+    {.name = "run start",
+     .type = EVENT_RUN_STARTED,
+     .more = OPTIONS(
+         TEXT_OPTION("base", "NAME",
+                     "the registered base model that the run starts from, or a version as "
+                     "model/M/version/V",
+                     .required = true),
+         TEXT_OPTION("trained-on", "DATASET[,...]",
+                     "registered data sets that the run trains on"),
+         TEXT_OPTION("code", "NAME", "the registered code that the run executes")),
+     .find = find_run_inputs,
+     .next = "tally run complete --run={run}, or tally run fail",
+     .summary = "record the start of a training run, with its base and data sets",
+     .example = "--run=credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
+                "--method=lora --hyper-parameters=config.yaml --seed=42"},
+    {.name = "run complete",
+     .type = EVENT_RUN_COMPLETED,
+     .found = "effort",
+     .more = effort,
+     .find = find_effort,
+     .next = "tally register --run={run} registers the output as a version",
+     .summary = "record the output of a training run and the compute that it used",
+     .example =
+         "--run=credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
+    {.name = "run fail",
+     .type = EVENT_RUN_FAILED,
+     .found = "effort",
+     .more = effort,
+     .find = find_effort,
+     .summary = "record that a training run ended without a result",
+     .text = "The compute that the run used is still counted.",
+     .example = "--run=credit-scorer/r12 --cause=diverged --flop=3e17"},
 
-/* The workflow commands of the help group "Deploy and monitor". */
-
-#define LIVE_VERSION                                                                           \
-    TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
-
-static const struct workflow_option retired[] = {
-    LIVE_VERSION, WORKFLOW_EMERGENCY, {.name = ""}};
-
-static const struct workflow_option monitored[] = {
-    LIVE_VERSION,
-    TEXT_OPTION("suite", "NAME", "the task to read, if the report has several"),
-    RESULT_FILE_OPTIONS,
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_deploy[] = {
-    {.name = "environment register",
-     .type = EVENT_ENVIRONMENT_REGISTERED,
-     .summary = "register an environment, for which versions can be approved",
-     .text = "",
-     .example = "--environment=production --kind=production"},
-    {.name = "endpoint register",
-     .type = EVENT_ENDPOINT_REGISTERED,
-     .summary = "register an endpoint that serves models",
-     .text = "",
-     .example = "--endpoint=scoring-eu --environment=production --kind=online"},
-    {.name = "alias set",
-     .type = EVENT_ALIAS_SET,
-     .found = "new_root old_root",
-     .find = find_alias,
-     .summary = "point an alias of a model to a version",
-     .text = "",
-     .example = "--model=credit-scorer --alias=champion --version=credit-scorer/7"},
-    {.name = "alias remove",
-     .type = EVENT_ALIAS_REMOVED,
-     .found = "old_root",
-     .find = find_alias,
-     .summary = "remove an alias of a model",
-     .text = "",
-     .example = "--model=credit-scorer --alias=champion"},
-    {.name = "deploy start",
-     .type = EVENT_DEPLOYMENT_STARTED,
-     .found = "manifest_root transition",
-     .filled = "deployment",
-     .find = find_started,
-     .next = "tally deploy activate --endpoint={endpoint} --root=DIR with the artifact that "
-             "the endpoint serves, or tally deploy fail",
-     .summary = "record the start of a version's deployment to an endpoint",
-     .text = "",
-     .example = "--endpoint=scoring-eu --version=credit-scorer/7"},
-    {.name = "deploy activate",
-     .type = EVENT_DEPLOYMENT_ACTIVATED,
-     .filled = "deployment",
-     .find = find_under_way,
-     .summary = "record that the version being deployed is live",
-     .text =
-         "--root is the directory that the endpoint serves, or its manifest root as computed "
-         "there with 'tally adapter root'. Any artifact other than the approved one is "
-         "denied.\n\nThe version replaces everything that is live at the endpoint. With --add "
-         "it is served beside the other versions, up to 1,024 (from feature level 4 on).",
-     .example = "--endpoint=scoring-eu --root=/srv/model"},
-    {.name = "deploy fail",
-     .type = EVENT_DEPLOYMENT_FAILED,
-     .found = "manifest_root",
-     .filled = "deployment",
-     .find = find_under_way,
-     .summary = "record that a deployment failed",
-     .text = "",
-     .example = "--endpoint=scoring-eu --cause=health"},
-    {.name = "deploy rollback",
-     .type = EVENT_DEPLOYMENT_ROLLED_BACK,
-     .filled = "deployment from_root to_root",
-     .find = find_rolled_back,
-     .more = emergency,
-     .summary = "record that an earlier version is live again",
-     .text =
-         "A rollback replaces one live version. If several are live, --from selects the one to "
-         "replace.\n\nThe target is the version that was live before, unless --to names "
-         "another. At an endpoint that has served several versions at once, it is the previous "
-         "version of the same model that was not itself rolled back. If that version may not "
-         "run, "
-         "the newest earlier one of the same model that may run is preferred. The target must "
-         "have been "
-         "approved for the environment, and must not be revoked or in quarantine.",
-     .example = "--endpoint=scoring-eu --cause=safety"},
-    {.name = "deploy retire",
-     .type = EVENT_DEPLOYMENT_RETIRED,
-     .filled = "deployment manifest_root",
-     .more = retired,
-     .take = take_version,
-     .find = find_retired,
-     .summary = "record that a version is no longer live",
-     .text = "If several versions are live, --version or --root names the one to remove. They "
-             "can also name an artifact that was only observed at the endpoint (from feature "
-             "level 4 on).",
-     .example = "--endpoint=scoring-eu"},
-    {.name = "observe",
-     .type = EVENT_DEPLOYMENT_OBSERVED,
-     .filled = "observed_ms",
-     .take = take_observed,
-     .find = find_observed,
-     .summary = "record which artifact an endpoint serves",
-     .text =
-         "--root is the directory that is served, or its manifest root as computed there "
-         "with 'tally adapter root'.\n\nThe observation replaces the endpoint's earlier "
-         "observations. With --add it is kept beside them, up to 1,024 (from feature level "
-         "4 on).\n\nFrom feature level 5 on, --replica names one server process. The "
-         "command then changes only that replica's observations, and records nothing if they "
-         "would stay the same. --stopped ends the observation of --root, or without --root "
-         "all observations of the replica, such as one that is gone for good. No deployment "
-         "changes.",
-     .example = "--endpoint=scoring-eu --method=files --root=/srv/model"},
-    {.name = "monitor",
-     .type = EVENT_MONITORING_REPORTED,
-     .filled = "manifest_root to_ms outcome",
-     .more = monitored,
-     .take = take_monitoring,
-     .find = find_monitored,
-     .summary = "record the result of monitoring an endpoint over a period",
-     .text = "The report is about the live version. If several are live, --version or --root "
-             "selects one. The period ends at the current time, unless --to gives its end.\n\n"
-             "Without --metrics, the metrics are read from the report if it is a result file, "
-             "as in 'tally evaluate'. Without --outcome, the outcome is 'measured', and the "
-             "policy's thresholds decide.",
-     .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
-                "--report=drift.json --metrics=psi=0.04"},
-    {.name = "anchor",
-     .type = EVENT_OPLOG_ANCHORED,
-     .filled = "to_ms previous_root",
-     .find = find_previous_segment,
-     .summary = "record the hash of a segment of an operational log",
-     .text = "The log itself stays off the ledger. Segments of the same kind form a chain, and "
-             "the command finds the previous segment automatically.",
-     .example = "--endpoint=scoring-eu --kind=inference --root=./log-2026-03 --from=-30d "
-                "--entries-count=9120"},
-    {0},
-};
-
-/* ---- evaluate -------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Evaluate and review". */
-
-static const struct workflow_option evaluated[] = {
-    TEXT_OPTION("tested-on", "DATASET[,...]",
-                "registered data sets that the version was tested on"),
-    RESULT_FILE_OPTIONS,
-    {.name = ""},
-};
-
-static const struct workflow_option retracted[] = {
-    TEXT_OPTION("suite", "NAME",
-                "the suite of the evaluation to retract, if the version has several"),
-    TEXT_OPTION(
-        "event", "HASH|N",
-        "the hash of the event that recorded the evaluation, or the number of its record"),
-    {.name = ""},
-};
-
-static const struct workflow_option environment[] = {
-    TEXT_OPTION("environment", "NAME", "the environment of the request, if several are open"),
-    {.name = ""},
-};
-
-static const struct workflow_option answered[] = {
-    TEXT_OPTION("environment", "NAME", "the environment of the request, if several are open"),
-    TEXT_OPTION("question", "HASH|N",
-                "the hash of the question's event, or the number of its record"),
-    {.name = ""},
-};
-
-static const struct workflow_option withdrawn[] = {
-    TEXT_OPTION("environment", "NAME",
-                "the environment of the approval, or of the request if several are open"),
-    FLAG_OPTION("approval",
-                "end the approval that is in force for the version in that environment"),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_evaluate[] = {
+    /* ---- Evaluate and review ---- */
     {.name = "evaluate",
      .type = EVENT_EVALUATION_RECORDED,
      .found = "manifest_root",
      .filled = "suite suite_digest result",
-     .more = evaluated,
+     .more = OPTIONS(TEXT_OPTION("tested-on", "DATASET[,...]",
+                                 "registered data sets that the version was tested on"),
+                     RESULT_FILE_OPTIONS),
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",
@@ -385,16 +339,19 @@ static const struct workflow workflow_rows_evaluate[] = {
      .example = "--version=credit-scorer/7 --category=quality --report=results.json"},
     {.name = "evaluate retract",
      .type = EVENT_EVALUATION_RETRACTED,
-     .more = retracted,
+     .more = OPTIONS(
+         TEXT_OPTION("suite", "NAME",
+                     "the suite of the evaluation to retract, if the version has several"),
+         TEXT_OPTION("event", "HASH|N",
+                     "the hash of the event that recorded the evaluation, or the number of its "
+                     "record")),
      .find = find_retracted,
      .summary = "retract the result of an evaluation, so that it stops counting",
-     .text = "",
      .example = "--version=credit-scorer/7 --suite=bias-1 --cause=contamination"},
     {.name = "assess",
      .type = EVENT_RISK_ASSESSED,
      .found = "manifest_root",
      .summary = "record a risk assessment of a version",
-     .text = "",
      .example = "--version=credit-scorer/7 --tier=high --substantial-modification=no "
                 "--report=risk.pdf"},
     {.name = "ask",
@@ -410,7 +367,11 @@ static const struct workflow workflow_rows_evaluate[] = {
     {.name = "answer",
      .type = EVENT_APPROVAL_COMMENTED,
      .filled = "request",
-     .more = answered,
+     .more =
+         OPTIONS(TEXT_OPTION("environment", "NAME",
+                             "the environment of the request, if several are open"),
+                 TEXT_OPTION("question", "HASH|N",
+                             "the hash of the question's event, or the number of its record")),
      .find = find_question,
      .summary = "answer a question about an open request",
      .text = "Without --question, it answers the only unanswered question of another person. "
@@ -424,12 +385,15 @@ static const struct workflow workflow_rows_evaluate[] = {
      .find = find_rejected,
      .next = "once the cause is fixed, make a new request: tally request --version={version}",
      .summary = "reject an open request, which closes it",
-     .text = "",
      .example = "--version=credit-scorer/7 --cause=fairness"},
     {.name = "withdraw",
      .type = EVENT_APPROVAL_WITHDRAWN,
      .filled = "withdrawn",
-     .more = withdrawn,
+     .more = OPTIONS(
+         TEXT_OPTION("environment", "NAME",
+                     "the environment of the approval, or of the request if several are open"),
+         FLAG_OPTION("approval",
+                     "end the approval that is in force for the version in that environment")),
      .find = find_withdrawn,
      .summary = "withdraw your vote or request, or a version's approval",
      .text =
@@ -445,24 +409,14 @@ static const struct workflow workflow_rows_evaluate[] = {
      .text = "The SHA-256 of the note is recorded. If the note's content could be guessed, use "
              "--commit, which records a salted hash as well.",
      .example = "--subject=model/credit-scorer --kind=minutes --file=minutes.pdf"},
-    {0},
-};
 
-/* ---- everyday -------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Everyday commands". */
-
-static const struct workflow_option change[] = {
-    TEXT_OPTION("change", "ID",
-                "the change request ('tally change request') that this version implements"),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_everyday[] = {
+    /* ---- Everyday commands ---- */
     {.name = "request",
      .type = EVENT_APPROVAL_REQUESTED,
      .found = "manifest_root from_stage to_stage evidence policy_digest",
-     .more = change,
+     .more = OPTIONS(TEXT_OPTION(
+         "change", "ID",
+         "the change request ('tally change request') that this version implements")),
      .find = find_request,
      .summary = "request approval of a version for an environment",
      .text =
@@ -506,249 +460,14 @@ static const struct workflow workflow_rows_everyday[] = {
              "retired permanently. Only an override ('tally override') allows its weights to "
              "be used again.",
      .example = "--version=credit-scorer/7 --cause=safety --with=bob.pub"},
-    {0},
-};
 
-/* ---- incidents ------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Handle incidents and emergencies". */
-
-static const struct workflow workflow_rows_incidents[] = {
-    {.name = "incident open",
-     .type = EVENT_INCIDENT_OPENED,
-     .next = "tally incident update --incident={incident}, and finally tally incident close",
-     .summary = "open an incident",
-     .text = "",
-     .example = "--incident=2026-17 --severity=high --kind=discrimination "
-                "--about=endpoint/scoring-eu"},
-    {.name = "incident update",
-     .type = EVENT_INCIDENT_UPDATED,
-     .summary = "update the severity or status of an incident",
-     .text = "",
-     .example = "--incident=2026-17 --severity=serious --status=contained"},
-    {.name = "incident close",
-     .type = EVENT_INCIDENT_CLOSED,
-     .summary = "close an incident and record its resolution",
-     .text = "",
-     .example = "--incident=2026-17 --resolution=fixed --report=closing.pdf"},
-    {.name = "breakglass open",
-     .type = EVENT_BREAKGLASS_OPENED,
-     .next = "run tally quarantine, tally deploy rollback or tally deploy retire with "
-             "--emergency={incident}, then tally breakglass close; somebody else must review "
-             "the emergency before the review is due",
-     .summary = "open an emergency, which bypasses the policy for a limited time",
-     .text = "The emergency applies to one environment, and only to the actions that --actions "
-             "lists.",
-     .example = "--incident=2026-17 --environment=production --actions=roll-back,quarantine "
-                "--expires=4h --uses-max=2 --review-due=3d"},
-    {.name = "breakglass close",
-     .type = EVENT_BREAKGLASS_CLOSED,
-     .filled = "opening uses",
-     .answers_field = "opening",
-     .answers = EVENT_BREAKGLASS_OPENED,
-     .find = find_uses,
-     .summary = "close an emergency",
-     .text =
-         "The command counts how often the emergency was used, unless --uses gives the number.",
-     .example = "--incident=2026-17"},
-    {.name = "breakglass review",
-     .type = EVENT_BREAKGLASS_REVIEWED,
-     .filled = "opening",
-     .answers_field = "opening",
-     .answers = EVENT_BREAKGLASS_OPENED,
-     .summary = "review the actions that others took in an emergency",
-     .text = "",
-     .example = "--incident=2026-17 --finding=justified --report=review.pdf"},
-    {0},
-};
-
-/* ---- people ---------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Manage people, keys and roles". */
-
-static const struct workflow_option person_name[] = {
-    TEXT_OPTION("name", "TEXT", "the name, as people write it", .required = true),
-    {.name = ""},
-};
-
-static const struct workflow_option delegated[] = {
-    TEXT_OPTION("scope", "SCOPE[,...]",
-                "the subjects that it covers, such as dataset, model/credit-scorer or "
-                "model/support-*",
-                .required = true),
-    TEXT_OPTION(
-        "events", "TYPE[,...]",
-        "event types, or the tasks train, evaluate, release, deploy, monitor and retire",
-        .required = true),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_people[] = {
-    {.name = "organisation register",
-     .type = EVENT_ORGANISATION_REGISTERED,
-     .found = "kind",
-     .find = find_organisation_kind,
-     .summary = "register an organisation, or one of its units or sites",
-     .text = "Write a unit as acme/unit/credit and a site as acme/site/oslo.",
-     .example = "--organisation=acme/unit/credit"},
-    {.name = "principal register",
-     .type = EVENT_PRINCIPAL_REGISTERED,
-     .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
-             "grant --principal={principal} --role=ROLE",
-     .summary = "register a principal: a person, service or robot",
-     .text = "The id can never be removed from the ledger, so use a random id instead of a "
-             "person's name, and record the name with 'tally principal name'.",
-     .example = "--principal=p7f3 --kind=human"},
-    {.name = "principal update",
-     .type = EVENT_PRINCIPAL_UPDATED,
-     .filled = "unit site responsible",
-     .find = find_principal_facts,
-     .summary = "change a principal's unit, site or responsible person",
-     .text = "An omitted option keeps its current value. --unit=none, --site=none and "
-             "--responsible=none clear the value.",
-     .example = "--principal=p7f3 --unit=acme/unit/credit"},
-    {.name = "principal name",
-     .type = EVENT_PRINCIPAL_NAMED,
-     .found = "commitment",
-     .more = person_name,
-     .take = notes_take_name,
-     .summary = "record the name of the person or service behind a principal",
-     .text = "The name goes into the document store, and the ledger records only a salted hash "
-             "of it. 'tally pending' and the reports then show the name beside the id. The "
-             "newest name counts, and 'tally erase request' can erase it. The role admin is "
-             "enough, whatever the policy is. The command needs feature level 4.",
-     .example = "--principal=p7f3 --name='Ada Example'"},
-    {.name = "principal suspend",
-     .type = EVENT_PRINCIPAL_SUSPENDED,
-     .next = "tally principal reinstate --principal={principal} ends the suspension",
-     .summary = "suspend a principal until it is reinstated",
-     .text = "",
-     .example = "--principal=p7f3 --cause=investigation"},
-    {.name = "principal reinstate",
-     .type = EVENT_PRINCIPAL_REINSTATED,
-     .filled = "suspension",
-     .answers_field = "suspension",
-     .answers = EVENT_PRINCIPAL_SUSPENDED,
-     .summary = "end the suspension of a principal",
-     .text = "",
-     .example = "--principal=p7f3"},
-    {.name = "key enrol",
-     .type = EVENT_KEY_ENROLLED,
-     .found = "credential_id",
-     .take = take_passkey,
-     .summary = "enrol a key that signs for a principal",
-     .text = "'tally keygen' creates the secret key FILE and the public key FILE.pub. Only the "
-             "public key is needed here; the secret key stays with its owner. For a passkey, "
-             "FILE.pub comes from the page of 'tally key invite'. A person who has had a key "
-             "must consent to another one: name one of their keys in --with.",
-     .example = "--principal=p7f3 --public-key=p7f3.pub"},
-    {.name = "key rotate",
-     .type = EVENT_KEY_ROTATED,
-     .found = "credential_id",
-     .filled = "old_key_id",
-     .take = take_passkey,
-     .find = find_own_key,
-     .summary = "replace a principal's key with a new one",
-     .text = "The key that is replaced is the one of --key, unless --old-key-id names another.",
-     .example = "--principal=p7f3 --public-key=new.pub"},
-    {.name = "key revoke",
-     .type = EVENT_KEY_REVOKED,
-     .summary = "revoke a key, so that it cannot sign further events",
-     .text = "If the key was compromised, --compromised-since names the first record that an "
-             "attacker may have signed. The key's signatures on that record and on later ones "
-             "stop counting.",
-     .example = "--principal=p7f3 --public-key=p7f3.pub"},
-    {.name = "role grant",
-     .type = EVENT_ROLE_GRANTED,
-     .summary = "grant a role to a principal",
-     .text = "",
-     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer --expires=365d"},
-    {.name = "role revoke",
-     .type = EVENT_ROLE_REVOKED,
-     .summary = "revoke a role of a principal",
-     .text = "Give the role and the scope exactly as they were granted.",
-     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer"},
-    {.name = "delegation grant",
-     .type = EVENT_DELEGATION_GRANTED,
-     .found = "scopes types",
-     .more = delegated,
-     .take = take_delegation,
-     .summary = "let a service record events without a person's signature",
-     .text = "Only the person responsible for the service can grant a delegation. That person "
-             "counts as an author of what the service trains. The service still needs its own "
-             "roles. The task train covers registering inputs, models, runs, versions and "
-             "attestations; evaluate covers evaluations; release covers requests, promotions "
-             "and aliases; deploy covers deployments; monitor covers observations, monitoring "
-             "reports, log anchors and opening incidents; and retire covers deprecating, "
-             "retiring and archiving. The other types that can be delegated are "
-             "endpoint.registered, dataset.quarantined, version.quarantined and "
-             "annotation.added.",
-     .example = "--principal=ci --scope=model/credit-scorer,dataset --events=train,evaluate "
-                "--expires=90d"},
-    {.name = "delegation revoke",
-     .type = EVENT_DELEGATION_REVOKED,
-     .filled = "delegation",
-     .find = find_delegation,
-     .summary = "end a delegation before it expires",
-     .text = "The person who granted it or an admin can revoke it, whatever the policy is. By "
-             "default the service's only current delegation is revoked. Events that the "
-             "delegation has already covered stay valid.",
-     .example = "--principal=ci"},
-    {.name = "root rotate",
-     .type = EVENT_ROOT_ROTATED,
-     .filled = "previous",
-     .find = find_root_keys,
-     .summary = "replace the ledger's root keys",
-     .text = "The root keys are the last resort: with --as-root they can do whatever an admin "
-             "may do, and the policy is not consulted. A rotation must be signed by the "
-             "current threshold of the current keys, and by --threshold of the new keys. "
-             "--keys lists the complete new set.",
-     .example = "--ledger=acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
-    {0},
-};
-
-/* ---- policy ---------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Write policies". */
-
-static const struct workflow_option policy_file[] = {
-    TEXT_OPTION("file", "POLICY",
-                "the policy file (YAML); default: the built-in policy with this name"),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_policy[] = {
-    {.name = "policy publish",
-     .type = EVENT_POLICY_PUBLISHED,
-     .found = "version previous_digest policy",
-     .more = policy_file,
-     .find = find_policy,
-     .summary = "publish a policy, which takes effect after a delay",
-     .text = "--policy must be the name in the policy file. Validate the file first with "
-             "'tally policy check' and 'tally policy test'. The first policy must be signed by "
-             "two admins, or by the only admin; the policy in force decides who must sign "
-             "later ones. Publishing the policy that is already in force records nothing. "
-             "Without --file, the command publishes the built-in policy of that name, in the "
-             "edition for the ledger's feature level.",
-     .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
-    {0},
-};
-
-/* ---- recipes --------------------------------------------------------------------------- */
-
-/* The workflow commands of the help group "Approve versions automatically". */
-
-static const struct workflow_option recipe_file[] = {
-    TEXT_OPTION("file", "RECIPE", "the recipe's file (YAML)", .required = true),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_recipes[] = {
+    /* ---- Approve versions automatically ---- */
     {.name = "recipe propose",
      .type = EVENT_RECIPE_PROPOSED,
      .found = "models environment risk_tier service expires_ms base_roots code_roots "
               "data_roots datasets registrars suites",
-     .more = recipe_file,
+     .more =
+         OPTIONS(TEXT_OPTION("file", "RECIPE", "the recipe's file (YAML)", .required = true)),
      .find = find_recipe,
      .next =
          "approvers read it with 'tally recipe show --recipe={recipe}', and then run: tally "
@@ -776,126 +495,265 @@ static const struct workflow workflow_rows_recipes[] = {
      .text = "This cannot be undone. Versions that the recipe has approved keep running, with "
              "the warning recipe_withdrawn.",
      .example = "--recipe=customer-lora"},
-    {0},
-};
 
-/* ---- register -------------------------------------------------------------------------- */
+    /* ---- Deploy and monitor ---- */
+    {.name = "environment register",
+     .type = EVENT_ENVIRONMENT_REGISTERED,
+     .summary = "register an environment, for which versions can be approved",
+     .example = "--environment=production --kind=production"},
+    {.name = "endpoint register",
+     .type = EVENT_ENDPOINT_REGISTERED,
+     .summary = "register an endpoint that serves models",
+     .example = "--endpoint=scoring-eu --environment=production --kind=online"},
+    {.name = "alias set",
+     .type = EVENT_ALIAS_SET,
+     .found = "new_root old_root",
+     .find = find_alias,
+     .summary = "point an alias of a model to a version",
+     .example = "--model=credit-scorer --alias=champion --version=credit-scorer/7"},
+    {.name = "alias remove",
+     .type = EVENT_ALIAS_REMOVED,
+     .found = "old_root",
+     .find = find_alias,
+     .summary = "remove an alias of a model",
+     .example = "--model=credit-scorer --alias=champion"},
+    {.name = "deploy start",
+     .type = EVENT_DEPLOYMENT_STARTED,
+     .found = "manifest_root transition",
+     .filled = "deployment",
+     .find = find_started,
+     .next = "tally deploy activate --endpoint={endpoint} --root=DIR with the artifact that "
+             "the endpoint serves, or tally deploy fail",
+     .summary = "record the start of a version's deployment to an endpoint",
+     .example = "--endpoint=scoring-eu --version=credit-scorer/7"},
+    {.name = "deploy activate",
+     .type = EVENT_DEPLOYMENT_ACTIVATED,
+     .filled = "deployment",
+     .find = find_under_way,
+     .summary = "record that the version being deployed is live",
+     .text =
+         "--root is the directory that the endpoint serves, or its manifest root as computed "
+         "there with 'tally adapter root'. Any artifact other than the approved one is "
+         "denied.\n\nThe version replaces everything that is live at the endpoint. With --add "
+         "it is served beside the other versions, up to 1,024 (from feature level 4 on).",
+     .example = "--endpoint=scoring-eu --root=/srv/model"},
+    {.name = "deploy fail",
+     .type = EVENT_DEPLOYMENT_FAILED,
+     .found = "manifest_root",
+     .filled = "deployment",
+     .find = find_under_way,
+     .summary = "record that a deployment failed",
+     .example = "--endpoint=scoring-eu --cause=health"},
+    {.name = "deploy rollback",
+     .type = EVENT_DEPLOYMENT_ROLLED_BACK,
+     .filled = "deployment from_root to_root",
+     .find = find_rolled_back,
+     .more = emergency,
+     .summary = "record that an earlier version is live again",
+     .text =
+         "A rollback replaces one live version. If several are live, --from selects the one to "
+         "replace.\n\nThe target is the version that was live before, unless --to names "
+         "another. At an endpoint that has served several versions at once, it is the previous "
+         "version of the same model that was not itself rolled back. If that version may not "
+         "run, the newest earlier one of the same model that may run is preferred. The target "
+         "must have been approved for the environment, and must not be revoked or in "
+         "quarantine.",
+     .example = "--endpoint=scoring-eu --cause=safety"},
+    {.name = "deploy retire",
+     .type = EVENT_DEPLOYMENT_RETIRED,
+     .filled = "deployment manifest_root",
+     .more = OPTIONS(LIVE_VERSION, WORKFLOW_EMERGENCY),
+     .take = take_version,
+     .find = find_retired,
+     .summary = "record that a version is no longer live",
+     .text = "If several versions are live, --version or --root names the one to remove. They "
+             "can also name an artifact that was only observed at the endpoint (from feature "
+             "level 4 on).",
+     .example = "--endpoint=scoring-eu"},
+    {.name = "observe",
+     .type = EVENT_DEPLOYMENT_OBSERVED,
+     .filled = "observed_ms",
+     .take = take_observed,
+     .find = find_observed,
+     .summary = "record which artifact an endpoint serves",
+     .text =
+         "--root is the directory that is served, or its manifest root as computed there "
+         "with 'tally adapter root'.\n\nThe observation replaces the endpoint's earlier "
+         "observations. With --add it is kept beside them, up to 1,024 (from feature level "
+         "4 on).\n\nFrom feature level 5 on, --replica names one server process. The "
+         "command then changes only that replica's observations, and records nothing if they "
+         "would stay the same. --stopped ends the observation of --root, or without --root "
+         "all observations of the replica, such as one that is gone for good. No deployment "
+         "changes.",
+     .example = "--endpoint=scoring-eu --method=files --root=/srv/model"},
+    {.name = "monitor",
+     .type = EVENT_MONITORING_REPORTED,
+     .filled = "manifest_root to_ms outcome",
+     .more =
+         OPTIONS(LIVE_VERSION,
+                 TEXT_OPTION("suite", "NAME", "the task to read, if the report has several"),
+                 RESULT_FILE_OPTIONS),
+     .take = take_monitoring,
+     .find = find_monitored,
+     .summary = "record the result of monitoring an endpoint over a period",
+     .text = "The report is about the live version. If several are live, --version or --root "
+             "selects one. The period ends at the current time, unless --to gives its end.\n\n"
+             "Without --metrics, the metrics are read from the report if it is a result file, "
+             "as in 'tally evaluate'. Without --outcome, the outcome is 'measured', and the "
+             "policy's thresholds decide.",
+     .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
+                "--report=drift.json --metrics=psi=0.04"},
+    {.name = "anchor",
+     .type = EVENT_OPLOG_ANCHORED,
+     .filled = "to_ms previous_root",
+     .find = find_previous_segment,
+     .summary = "record the hash of a segment of an operational log",
+     .text = "The log itself stays off the ledger. Segments of the same kind form a chain, and "
+             "the command finds the previous segment automatically.",
+     .example = "--endpoint=scoring-eu --kind=inference --root=./log-2026-03 --from=-30d "
+                "--entries-count=9120"},
 
-/* The workflow commands of the help group "Register models and their inputs". */
-
-static const struct workflow_option run_inputs[] = {
-    TEXT_OPTION("base", "NAME",
-                "the registered base model that the run starts from, or a version as "
-                "model/M/version/V",
-                .required = true),
-    TEXT_OPTION("trained-on", "DATASET[,...]", "registered data sets that the run trains on"),
-    TEXT_OPTION("code", "NAME", "the registered code that the run executes"),
-    {.name = ""},
-};
-
-static const struct workflow_option effort[] = {
-    TEXT_OPTION("flop", "NUMBER", "floating-point operations that the run used, such as 1.2e21",
-                .required = true),
-    TEXT_OPTION("energy", "WH", "energy in watt-hours, if it was measured", .max = INT64_MAX),
-    TEXT_OPTION("duration", "DURATION", "how long the run took, such as 3h20m"),
-    {.name = ""},
-};
-
-static const struct workflow_option base_options[] = {
-    TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
-    {.name = ""},
-};
-
-static const struct workflow workflow_rows_register[] = {
-    {.name = "base register",
-     .type = EVENT_BASE_MODEL_REGISTERED,
-     .found = "files_root",
-     .filled = "name",
-     .more = base_options,
-     .find = find_name,
-     .next = "tally register --model=MODEL --version=VERSION --base={subject} ADAPTER_DIR",
-     .summary = "register a base model by its manifest root",
-     .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
-             "Face cache. The command downloads nothing, and refuses an unfinished download. "
-             "With --hosted, the base is a model at a provider, and needs no DIR.",
-     .example = "--base=tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
-                "./tiny-llama"},
-    {.name = "dataset register",
-     .type = EVENT_DATASET_REGISTERED,
-     .filled = "name",
-     .find = find_name,
-     .summary = "register a data set by its manifest root",
-     .text = "DIR may also be one file, which counts as a directory with only that "
-             "file.\n\nFrom feature level 5 on, a data set inherits the withdrawals and "
-             "quarantines of every data set that has one of its data files. The command finds "
-             "these itself, and prints them. Use --derived-from for data that were filtered, "
-             "converted or otherwise changed. Separate several names with commas.",
-     .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
-    {.name = "code register",
-     .type = EVENT_CODE_REGISTERED,
-     .filled = "name",
-     .find = find_name,
-     .summary = "register training or evaluation code by its manifest root",
-     .text = "",
-     .example = "--code=trainer-1.2 --revision=8b1f2c ./trainer"},
-    {.name = "model create",
-     .type = EVENT_MODEL_CREATED,
-     .filled = "name",
-     .find = find_name,
-     .next = "tally register --model={model} --version=1 --base=NAME ADAPTER_DIR",
-     .summary = "create a model, with an owner and a risk tier",
-     .text = "",
-     .example = "--model=credit-scorer --owner=p7f3 --risk-tier=high"},
-    {.name = "model update",
-     .type = EVENT_MODEL_UPDATED,
-     .summary = "change the owner or the risk tier of a model",
-     .text = "An omitted option keeps its current value.",
-     .example = "--model=credit-scorer --owner=p9a1"},
-    {.name = "model archive",
-     .type = EVENT_MODEL_ARCHIVED,
-     .summary = "archive a model, so that nothing new can be registered under it",
+    /* ---- Block or retire models and data ---- */
+    {.name = "base status",
+     .type = EVENT_BASE_MODEL_STATUS,
+     .found = "manifest_root",
+     .summary = "change the status of a base model, for example to revoke it",
+     .example = "--base=tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
+    {.name = "dataset quarantine",
+     .type = EVENT_DATASET_QUARANTINED,
+     .found = "manifest_root",
+     .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
+     .summary = "quarantine a data set until it is released",
+     .example = "--dataset=loans-2025 --cause=privacy"},
+    {.name = "dataset release",
+     .type = EVENT_DATASET_RELEASED,
+     .found = "manifest_root",
+     .filled = "quarantine",
+     .answers_field = "quarantine",
+     .answers = EVENT_DATASET_QUARANTINED,
+     .summary = "end the quarantine of a data set",
+     .example = "--dataset=loans-2025 --report=review.pdf"},
+    {.name = "dataset withdraw",
+     .type = EVENT_DATASET_CONSENT_WITHDRAWN,
+     .found = "manifest_root",
+     .filled = "effective_ms",
+     .find = find_now,
+     .summary = "record that people withdrew consent to the use of their data",
+     .text = "The withdrawal takes effect immediately, or at the past or future time of "
+             "--effective. From then on, no run can start on the data, and no version that was "
+             "trained on the data can be approved. Artifacts that had already served may run "
+             "until the policy's grace period ends.\n\nThe names of the people stay off the "
+             "ledger: --commit records a salted hash of the file that lists them.",
+     .example = "--dataset=loans-2025 --scope=part --records-count=3 --commit=who.txt"},
+    {.name = "quarantine",
+     .type = EVENT_VERSION_QUARANTINED,
+     .found = "manifest_root",
+     .next = "tally release --version={version} --report=FILE ends the quarantine; tally "
+             "revoke makes it permanent",
+     .more = emergency,
+     .summary = "quarantine a version's weights until they are released",
+     .text = "The quarantine follows the weights to every version that contains them or is "
+             "built from them. It blocks new approvals of all of these, and ends the approvals "
+             "of those that you could have quarantined yourself.",
+     .example = "--version=credit-scorer/7 --cause=safety --incident=2026-17"},
+    {.name = "release",
+     .type = EVENT_VERSION_RELEASED,
+     .found = "manifest_root",
+     .filled = "quarantine",
+     .answers_field = "quarantine",
+     .answers = EVENT_VERSION_QUARANTINED,
+     .summary = "end the quarantine of a version's weights",
+     .example = "--version=credit-scorer/7 --report=review.pdf"},
+    {.name = "deprecate",
+     .type = EVENT_VERSION_DEPRECATED,
+     .found = "manifest_root",
+     .summary = "deprecate a version, to advise against new uses of it",
+     .example = "--version=credit-scorer/6 --cause=replaced --successor=credit-scorer/7"},
+    {.name = "retire",
+     .type = EVENT_VERSION_RETIRED,
+     .found = "manifest_root",
+     .summary = "retire a version, which ends its use",
      .text = "This cannot be undone.",
-     .example = "--model=credit-scorer --cause=replaced --successor=credit-scorer-2"},
-    {.name = "change request",
-     .type = EVENT_CHANGE_REQUESTED,
-     .summary = "request a change to a model",
-     .text = "The rationale stays off the ledger; its SHA-256 is recorded.",
-     .example = "--request=2026-4 --model=credit-scorer --kind=new-data --rationale=why.md"},
-    {.name = "run start",
-     .type = EVENT_RUN_STARTED,
-     .more = run_inputs,
-     .find = find_run_inputs,
-     .next = "tally run complete --run={run}, or tally run fail",
-     .summary = "record the start of a training run, with its base and data sets",
-     .text = "",
-     .example = "--run=credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
-                "--method=lora --hyper-parameters=config.yaml --seed=42"},
-    {.name = "run complete",
-     .type = EVENT_RUN_COMPLETED,
-     .found = "effort",
-     .more = effort,
-     .find = find_effort,
-     .next = "tally register --run={run} registers the output as a version",
-     .summary = "record the output of a training run and the compute that it used",
-     .text = "",
+     .example = "--version=credit-scorer/6 --cause=age"},
+    {.name = "override",
+     OVERRIDE,
+     .summary = "override a finding, so that it no longer applies",
+     .text =
+         "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
+         "data. --subject is the subject under which it was recorded. Two people must "
+         "sign, and both must be allowed to revoke versions of every model. Overrides need "
+         "feature level 3, and the variants below need level 4.\n\nA plain override of a "
+         "withdrawal only lets the artifacts that had already served keep running: nothing "
+         "new is trained, approved or deployed on the data. --entirely ends a withdrawal "
+         "that was a mistake. --for exempts one version or data set from a finding, which "
+         "still applies to everything else.\n\nA rejection, a risk assessment or a deprecation "
+         "can be overridden as well. If a finding is open under the same subject, select "
+         "the event to override with --event."},
+    {.name = "set aside",
+     .alias_of = "override",
+     OVERRIDE,
+     .summary = "run 'tally override' under another name",
+     .text = "This command is an alias of 'tally override' and has the same options; see "
+             "'tally help override'."},
+    {.name = "correct",
+     .type = EVENT_CORRECTION_RECORDED,
+     .found = "field",
+     .take = take_correction,
+     .find = find_corrected,
+     .summary = "correct a registered licence, or the kind of an environment",
+     .text = "Give --licence for a base or a data set, and --kind for an environment. --file "
+             "is the document with the reasons. Two people must sign, and both must be allowed "
+             "to revoke versions of every model. The command needs feature level 5.\n\nThe new "
+             "licence replaces the old one wherever that applied, also for the same content "
+             "under other names. Existing approvals stay. If the new kind of an environment is "
+             "stricter, its approvals get the warning stricter_policy until they are renewed.",
      .example =
-         "--run=credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
-    {.name = "run fail",
-     .type = EVENT_RUN_FAILED,
-     .found = "effort",
-     .more = effort,
-     .find = find_effort,
-     .summary = "record that a training run ended without a result",
-     .text = "The compute that the run used is still counted.",
-     .example = "--run=credit-scorer/r12 --cause=diverged --flop=3e17"},
-    {0},
-};
+         "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
 
-/* ---- retention ------------------------------------------------------------------------- */
+    /* ---- Handle incidents and emergencies ---- */
+    {.name = "incident open",
+     .type = EVENT_INCIDENT_OPENED,
+     .next = "tally incident update --incident={incident}, and finally tally incident close",
+     .summary = "open an incident",
+     .example = "--incident=2026-17 --severity=high --kind=discrimination "
+                "--about=endpoint/scoring-eu"},
+    {.name = "incident update",
+     .type = EVENT_INCIDENT_UPDATED,
+     .summary = "update the severity or status of an incident",
+     .example = "--incident=2026-17 --severity=serious --status=contained"},
+    {.name = "incident close",
+     .type = EVENT_INCIDENT_CLOSED,
+     .summary = "close an incident and record its resolution",
+     .example = "--incident=2026-17 --resolution=fixed --report=closing.pdf"},
+    {.name = "breakglass open",
+     .type = EVENT_BREAKGLASS_OPENED,
+     .next = "run tally quarantine, tally deploy rollback or tally deploy retire with "
+             "--emergency={incident}, then tally breakglass close; somebody else must review "
+             "the emergency before the review is due",
+     .summary = "open an emergency, which bypasses the policy for a limited time",
+     .text = "The emergency applies to one environment, and only to the actions that --actions "
+             "lists.",
+     .example = "--incident=2026-17 --environment=production --actions=roll-back,quarantine "
+                "--expires=4h --uses-max=2 --review-due=3d"},
+    {.name = "breakglass close",
+     .type = EVENT_BREAKGLASS_CLOSED,
+     .filled = "opening uses",
+     .answers_field = "opening",
+     .answers = EVENT_BREAKGLASS_OPENED,
+     .find = find_uses,
+     .summary = "close an emergency",
+     .text =
+         "The command counts how often the emergency was used, unless --uses gives the number.",
+     .example = "--incident=2026-17"},
+    {.name = "breakglass review",
+     .type = EVENT_BREAKGLASS_REVIEWED,
+     .filled = "opening",
+     .answers_field = "opening",
+     .answers = EVENT_BREAKGLASS_OPENED,
+     .summary = "review the actions that others took in an emergency",
+     .example = "--incident=2026-17 --finding=justified --report=review.pdf"},
 
-/* The workflow commands of the help group "Retain and erase data". */
-
-static const struct workflow workflow_rows_retention[] = {
+    /* ---- Retain and erase data ---- */
     {.name = "erase request",
      .type = EVENT_ERASURE_REQUESTED,
      .filled = "target commitments",
@@ -925,59 +783,34 @@ static const struct workflow workflow_rows_retention[] = {
      .type = EVENT_HOLD_PLACED,
      .next = "tally hold release --hold={hold} --order=FILE ends the hold",
      .summary = "place a legal hold, which forbids erasure within a scope",
-     .text = "",
      .example =
          "--hold=2026-1 --scope=model/credit-scorer --authority=court --order=order.pdf"},
     {.name = "hold release",
      .type = EVENT_HOLD_RELEASED,
      .summary = "release a legal hold",
-     .text = "",
      .example = "--hold=2026-1 --order=order.pdf"},
     {.name = "retention set",
      .type = EVENT_RETENTION_SET,
      .summary = "set the retention period of a subject's off-ledger data",
-     .text = "",
      .example = "--subject=model/credit-scorer --retention=ten-years"},
-    {0},
-};
 
-/* ---- rows ------------------------------------------------------------------------------ */
-
-/* The tables of the workflow commands, one for each group of `tally help`.
- *
- * Each table is constant, and ends with a row that has no name. workflow_row() enumerates
- * them. */
-
-/* In the order in which the manual lists the commands. The last entry is NULL. */
-static const struct workflow *const tables[] = {
-    workflow_rows_people,
-    workflow_rows_policy,
-    workflow_rows_cluster,
-    workflow_rows_register,
-    workflow_rows_evaluate,
-    workflow_rows_everyday,
-    workflow_rows_recipes,
-    workflow_rows_deploy,
-    workflow_rows_block,
-    workflow_rows_incidents,
-    workflow_rows_retention,
-    workflow_rows_audit,
-    NULL,
+    /* ---- Audit the log ---- */
+    {.name = "export record",
+     .type = EVENT_AUDIT_EXPORTED,
+     .found = "to_size root",
+     .more = OPTIONS(TEXT_OPTION("log", "DIR", "the directory that 'tally export' wrote",
+                                 .required = true)),
+     .find = find_exported,
+     .summary = "record that the log was exported, and for whom",
+     .example = "--ledger=acme --log=acme-log --purpose=external-audit --recipient=acme"},
 };
 
 const struct workflow *workflow_row(size_t n)
 {
-    for (const struct workflow *const *table = tables; *table != NULL; table++)
-        for (const struct workflow *row = *table; row->name != NULL; row++)
-            if (n-- == 0) return row;
-    return NULL;
+    return n < COUNT(rows) ? &rows[n] : NULL;
 }
 
 size_t workflow_rows_count(void)
 {
-    size_t count = 0;
-
-    for (const struct workflow *const *table = tables; *table != NULL; table++)
-        for (const struct workflow *row = *table; row->name != NULL; row++) count++;
-    return count;
+    return COUNT(rows);
 }

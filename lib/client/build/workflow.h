@@ -9,7 +9,7 @@
  * A retry passes the event of the earlier attempt. Its looked-up fields are reused, so the same
  * options produce the same event.
  *
- * Read a table in rows/ first, then workflow_make(). One thread. */
+ * Read the table in rows.c first, then workflow_make(). One thread. */
 #ifndef BUILD_WORKFLOW_H
 #define BUILD_WORKFLOW_H
 
@@ -63,7 +63,7 @@ struct workflow {
     enum tally_err (*find)(struct workflow_run *run);
     const char *next;    /* the suggested next step; {subject} and {OPTION} are replaced */
     const char *summary; /* one line, without a full stop */
-    const char *text;    /* further help, or "" */
+    const char *text;    /* further help, or NULL */
     const char *example; /* the options and arguments of an example */
 };
 
@@ -125,7 +125,7 @@ void workflow_end(struct workflow_run *run); /* also after an error, or if zeroe
 /* ---- rows ---------------------------------------------------------------------------- */
 
 extern const struct workflow workflow_register; /* which reads a folder: register.c */
-/* Return the n-th row of the tables in rows/, or NULL after the last. */
+/* Return the n-th row of the table in rows.c, or NULL after the last. */
 const struct workflow *workflow_row(size_t n);
 size_t workflow_rows_count(void);
 /* Return the row with this name, which may be workflow_register; or NULL. */

@@ -518,7 +518,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
                 ? ""
                 : " Identify the artifact by its directory (DIR) or by its manifest root "
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
-            row->text[0] == '\0' ? "" : "\n\n", row->text),
+            row->text == NULL ? "" : "\n\n", row->text == NULL ? "" : row->text),
         .examples = text_of("tally %s --key=alice %s", row->name, row->example),
         CLI_EXITS(exits),
         .run = run_workflow,
