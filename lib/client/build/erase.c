@@ -1,3 +1,8 @@
+/* Deletes erased documents from a store, and says what stays.
+ *
+ * A document is deleted only if every record that names it has been erased. Each registration
+ * has its own salted copy of a text, so the hashes of the documents do not show that two of
+ * them share it. Their file lists do, and the user is warned of such copies. */
 #include "client/build/erase.h"
 
 #include <jansson.h>
@@ -14,12 +19,7 @@
 #include "client/read/history.h"
 #include "crypto/hash.h"
 
-/* ---- contents copies ------------------------------------------------------------------- */
-
-/* Warns that other registrations hold the texts that are being erased.
- *
- * Each registration has its own salted copy of a text, so the hashes of the documents do not
- * show that two of them share it. Their file lists do. One thread. */
+/* ---- copies of the texts in other registrations ------------------------------------------ */
 
 enum { COPIES_SHOWN = 10, PATH_SHOWN_SIZE = 200 };
 
@@ -103,8 +103,9 @@ static enum tally_err warn_of_copy(void *context, const struct history_event *it
     return TALLY_OK;
 }
 
-static enum tally_err scan(struct search *search, enum event_type first, enum event_type second,
-                           history_visit *visit, struct tally_diag *diag)
+static enum tally_err scan_two_types(struct search *search, enum event_type first,
+                                     enum event_type second, history_visit *visit,
+                                     struct tally_diag *diag)
 {
     const struct cluster cluster = search->run->cluster;
     const enum tally_err err = history_scan_type(cluster, first, visit, search, diag);
@@ -114,21 +115,21 @@ static enum tally_err scan(struct search *search, enum event_type first, enum ev
 
 /* Call this before the documents with these hashes are deleted. The erasure does not depend on
  * the result, so a failure is only a further warning. */
-static void contents_copies_warn(const struct workflow_run *run, const struct documents *store,
-                                 const struct tally_hash *hashes, size_t count)
+static void warn_of_copies(const struct workflow_run *run, const struct documents *store,
+                           const struct tally_hash *hashes, size_t count)
 {
     struct search search = {run, store, hashes, count, .erased = json_object()};
     struct tally_diag diag = {""};
-    enum tally_err err =
-        scan(&search, EVENT_VERSION_REGISTERED, EVENT_BASE_MODEL_REGISTERED, add_erased, &diag);
+    enum tally_err err = scan_two_types(&search, EVENT_VERSION_REGISTERED,
+                                        EVENT_BASE_MODEL_REGISTERED, add_erased, &diag);
     const bool any = json_object_size(search.erased) > 0;
 
     if (err == TALLY_OK && any)
-        err =
-            scan(&search, EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, add_erasure, &diag);
+        err = scan_two_types(&search, EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED,
+                             add_erasure, &diag);
     if (err == TALLY_OK && any)
-        err = scan(&search, EVENT_VERSION_REGISTERED, EVENT_BASE_MODEL_REGISTERED, warn_of_copy,
-                   &diag);
+        err = scan_two_types(&search, EVENT_VERSION_REGISTERED, EVENT_BASE_MODEL_REGISTERED,
+                             warn_of_copy, &diag);
     if (search.copies > COPIES_SHOWN)
         context_note(run->context, "warning: %zu further registrations store some of the texts",
                      search.copies - COPIES_SHOWN);
@@ -141,7 +142,7 @@ static void contents_copies_warn(const struct workflow_run *run, const struct do
     json_decref(search.erased);
 }
 
-/* ---- erase ----------------------------------------------------------------------------- */
+/* ---- deleting ---------------------------------------------------------------------------- */
 
 static enum tally_err add_event(void *inventory, const struct history_event *event)
 {
@@ -226,7 +227,7 @@ enum tally_err erase_documents(struct workflow_run *run, const struct tally_hash
     *ret_deleted = 0;
     if (err == TALLY_E_INVALID && !store.configured) return TALLY_OK; /* there is no store */
     if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    contents_copies_warn(run, &store, hashes, count);
+    warn_of_copies(run, &store, hashes, count);
     /* The private folder has the originals of uploads, and what a stop could not upload. */
     if (store.configured && workflow_default_store(run, &own, NULL) == TALLY_OK)
         err = erase_in_folder(run, &own, hashes, count, &own_deleted);

@@ -11,7 +11,7 @@
 #include "base/text/out_values.h"
 #include "client/build/erase.h"
 #include "client/build/once.h"
-#include "client/build/register/register_hosted.h"
+#include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
@@ -21,7 +21,7 @@
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
-/* ---- messages ----------------------------------------------------------------------- */
+/* ---- messages ---------------------------------------------------------------------------- */
 
 struct listener {
     const struct tally_workflow *workflow;
@@ -46,7 +46,7 @@ static void show(void *context, uint64_t done, uint64_t total)
     if (total > 0) workflow->progress(workflow->context, done, total);
 }
 
-/* ---- arguments ----------------------------------------------------------------------- */
+/* ---- arguments --------------------------------------------------------------------------- */
 
 const struct workflow *workflow_named(const char *name)
 {
@@ -117,7 +117,7 @@ enum tally_err workflow_check(const struct command_context *context, const struc
     return TALLY_OK;
 }
 
-/* ---- the event ----------------------------------------------------------------------- */
+/* ---- the event --------------------------------------------------------------------------- */
 
 /* Names the record that the option "once" found, in place of an event. */
 static enum tally_err name_repeated(struct workflow_run *run, char **ret_event)
@@ -274,7 +274,7 @@ void tally_event_free(char *event)
     free(event);
 }
 
-/* ---- documents ----------------------------------------------------------------------- */
+/* ---- documents --------------------------------------------------------------------------- */
 
 /* A run that has only what the functions for documents need. */
 struct store_run {

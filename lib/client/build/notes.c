@@ -6,7 +6,7 @@
 
 #include "base/os/file.h"
 #include "base/text/lines.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/names.h"
 #include "formats/event/level.h"

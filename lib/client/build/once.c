@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"

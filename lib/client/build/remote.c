@@ -7,9 +7,9 @@
 #include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/prompts.h"
-#include "client/build/register/register_hosted.h"
+#include "client/build/register/register.h"
 
-/* ---- classifying options ------------------------------------------------------------- */
+/* ---- classifying options ----------------------------------------------------------------- */
 
 /* The placeholders of options that are not fields and are never paths. */
 static const char plain_arguments[] =
@@ -68,7 +68,7 @@ bool remote_offers(const struct workflow *row)
     return true;
 }
 
-/* ---- admitting options --------------------------------------------------------------- */
+/* ---- admitting options ------------------------------------------------------------------- */
 
 static bool is_hash(const char *text, size_t size)
 {

@@ -1,3 +1,11 @@
+/* Fills an evaluation or a monitoring report from a tool's result file.
+ *
+ * result_values.c reads the suite and the metrics without a ledger. This file adds what needs
+ * one: the test digest that earlier results use, and whether the file is about this version.
+ *
+ * Typed options have priority over the file, but must not pass off an incomplete run as a
+ * success. A file that seems to be about another model gets a remark, which is recorded so that
+ * approvers see it. Below feature level 5, neither the samples nor the model are recorded. */
 #include "client/build/result_file.h"
 
 #include <ctype.h>
@@ -13,7 +21,7 @@
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/metrics.h"
 #include "client/build/result_values.h"
 #include "client/build/workflow.h"
@@ -21,13 +29,13 @@
 #include "client/read/history.h"
 #include "formats/event/level.h"
 
-/* ---- test digest ----------------------------------------------------------------------- */
+/* ---- the test digest --------------------------------------------------------------------- */
 
 /* Chooses the test digest that an evaluation from a result file records.
  *
  * A ledger may know the file's test under an alias: the digest that an earlier release derived,
  * or that of a run without samples. Only equal digests are compared and clear failures, so the
- * evaluation continues with the digest that is in use. One thread. */
+ * evaluation continues with the digest that is in use. */
 
 /* Where a digest is in use. A higher rank has priority. */
 enum rank { RANK_NONE, RANK_MODEL, RANK_RECIPE, RANK_VERSION };
@@ -63,7 +71,8 @@ static bool is_of_task(const struct results_task *task, const struct tally_hash 
 }
 
 /* `test` is an evaluation or a suite of a recipe. The records of one rank arrive in order. */
-static void consider(struct search *search, const json_t *test, enum rank rank, uint64_t index)
+static void consider_use(struct search *search, const json_t *test, enum rank rank,
+                         uint64_t index)
 {
     const json_t *own = search->run->payload;
     struct use use = {.rank = rank, .index = index};
@@ -107,9 +116,9 @@ static enum tally_err search_results(struct search *search, struct tally_diag *d
             continue;
         json_t *payload = history_payload(event, search->arena);
 
-        consider(search, payload,
-                 strcmp(event->subject, run->subject) == 0 ? RANK_VERSION : RANK_MODEL,
-                 history.events[i].index);
+        consider_use(search, payload,
+                     strcmp(event->subject, run->subject) == 0 ? RANK_VERSION : RANK_MODEL,
+                     history.events[i].index);
         json_decref(payload);
     }
     return err;
@@ -131,13 +140,14 @@ static enum tally_err search_recipes(struct search *search, struct tally_diag *d
         const json_t *suites = json_object_get(recipe, "suites");
 
         for (size_t n = 0; n < json_array_size(suites); n++)
-            consider(search, json_array_get(suites, n), RANK_RECIPE, history.events[i].index);
+            consider_use(search, json_array_get(suites, n), RANK_RECIPE,
+                         history.events[i].index);
         json_decref(recipe);
     }
     return err;
 }
 
-static void tell(const struct search *search)
+static void explain_digest(const struct search *search)
 {
     const struct command_context *context = search->run->context;
     const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
@@ -199,11 +209,11 @@ static enum tally_err find_test_digest(struct workflow_run *run,
             "warning: cannot look up the test digests of earlier results (%s); if they "
             "have another one, give it with --tests",
             diag.text[0] == '\0' ? tally_err_text(err) : diag.text);
-    tell(&search);
+    explain_digest(&search);
     return workflow_set_hash(run, "suite_digest", search.same.digest.bytes);
 }
 
-/* ---- measured run ---------------------------------------------------------------------- */
+/* ---- the samples and the measured model -------------------------------------------------- */
 
 enum {
     KIND_ADAPTER = 1, /* of VersionKind in event.proto */
@@ -214,8 +224,7 @@ enum {
 };
 
 /* Take the samples of the selected task. It refuses a --samples that the file contradicts. */
-static enum tally_err measured_run_samples(struct workflow_run *run,
-                                           const struct result_values *file)
+static enum tally_err take_samples(struct workflow_run *run, const struct result_values *file)
 {
     const uint64_t samples = file->task->samples;
     const uint64_t typed = context_number(run->context, "samples", samples);
@@ -229,8 +238,6 @@ static enum tally_err measured_run_samples(struct workflow_run *run,
                              typed, file->path, samples);
     return workflow_set(run, "samples", json_integer((json_int_t)samples));
 }
-
-/* ---- which model was measured ---- */
 
 struct question {
     struct workflow_run *run;
@@ -438,8 +445,8 @@ static enum tally_err refuse_service(struct workflow_run *run, const char *path,
 /* Take the model of an evaluation. It refuses --measured-model if the file names one, and a
  * service's result of the base or of another version. Unless
  * the caller is remote, this hashes the model folder that the file names, if it exists here. */
-static enum tally_err measured_run_model(struct workflow_run *run,
-                                         const struct result_values *file)
+static enum tally_err take_measured_model(struct workflow_run *run,
+                                          const struct result_values *file)
 {
     const struct results *results = &file->results;
     const bool has_model = results->model[0] != '\0', has_adapter = results->adapter[0] != '\0';
@@ -477,14 +484,90 @@ static enum tally_err measured_run_model(struct workflow_run *run,
                : workflow_set(run, "measured_model", json_string(measured));
 }
 
-/* ---- result file ----------------------------------------------------------------------- */
+/* ---- the path of the file ---------------------------------------------------------------- */
+
+enum { NAMES_SIZE = 640 };
+
+/* With `may_stay`, a folder with several result files is returned as it is. */
+static enum tally_err resolve_folder(const struct command_context *context, const char *path,
+                                     bool may_stay, struct arena *arena, const char **ret_path)
+{
+    struct tally_diag diag = {""};
+    char names[NAMES_SIZE];
+    struct text text = text_begin(names, sizeof names);
+    struct stat info;
+
+    *ret_path = path;
+    if (context->remote != NULL || stat(path, &info) != 0 || !S_ISDIR(info.st_mode))
+        return TALLY_OK;
+    struct output_folder *found = arena_alloc(arena, sizeof *found);
+    const enum tally_err err =
+        found == NULL ? TALLY_E_NO_MEMORY : output_folder_search(path, found, &diag);
+
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    if (found->count == 0) {
+        context_note(context, "the folder %s has no file named like results*.json or *.eval",
+                     path);
+        return TALLY_OK;
+    }
+    if (found->count == 1) {
+        *ret_path = found->paths[0];
+        context_note(context, "the report is %s", *ret_path);
+        return TALLY_OK;
+    }
+    for (uint32_t i = 0; i < found->count && i < OUTPUT_FOLDER_SHOWN; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ", found->paths[i]);
+    if (found->count > OUTPUT_FOLDER_SHOWN)
+        text_put(&text, " and %u more", found->count - OUTPUT_FOLDER_SHOWN);
+    if (!may_stay)
+        return context_failf(
+            context, TALLY_E_INVALID,
+            "the folder %s has %u result files; give one of them as --report: %s", path,
+            found->count, names);
+    context_note(context,
+                 "the folder %s has %u result files, so none is read; to record metrics, give "
+                 "one of them as --report: %s",
+                 path, found->count, names);
+    return TALLY_OK;
+}
+
+enum tally_err report_path_resolve(const struct command_context *context, const char *path,
+                                   struct arena *arena, const char **ret_path)
+{
+    return resolve_folder(context, path, false, arena, ret_path);
+}
+
+/* Return whether the options describe the event without a result file. */
+static bool is_typed(const struct workflow_run *run)
+{
+    const bool monitors = run->row->type == EVENT_MONITORING_REPORTED;
+    const char *verdict = context_text(run->context, monitors ? "outcome" : "result");
+
+    return verdict != NULL && strcmp(verdict, "measured") != 0 &&
+           (monitors || (context_text(run->context, "suite") != NULL &&
+                         context_text(run->context, "tests") != NULL));
+}
+
+enum tally_err report_path_take(struct workflow_run *run)
+{
+    const bool has_results = run->row->type == EVENT_EVALUATION_RECORDED ||
+                             run->row->type == EVENT_MONITORING_REPORTED;
+    struct tally_hash digest;
+
+    run->report = context_text(run->context, "report");
+    if (run->report == NULL || !has_results || context_text(run->context, "metrics") != NULL ||
+        context_flag(run->context, "attach") ||
+        bytes_unhex(run->report, strlen(run->report), digest.bytes, sizeof digest.bytes))
+        return TALLY_OK;
+    return resolve_folder(run->context, run->report, is_typed(run), run->arena, &run->report);
+}
+
+/* ---- the file ---------------------------------------------------------------------------- */
 
 struct report {
     struct workflow_run *run;
     struct result_values file;
 };
-
-/* ---- the file ------------------------------------------------------------------------ */
 
 static enum tally_err read_report(struct report *report)
 {
@@ -520,7 +603,7 @@ static enum tally_err take_metrics(struct report *report)
     json_t *list = NULL;
     enum tally_err err = result_values_metrics(&report->file, &list);
 
-    if (err == TALLY_OK) err = measured_run_samples(run, &report->file);
+    if (err == TALLY_OK) err = take_samples(run, &report->file);
     if (err == TALLY_OK && json_array_size(list) > 0)
         err = workflow_set(run, "metrics", json_incref(list));
     json_decref(list);
@@ -530,7 +613,7 @@ static enum tally_err take_metrics(struct report *report)
     return err;
 }
 
-/* ---- a report beside typed values ---------------------------------------------------- */
+/* ---- a report beside typed values -------------------------------------------------------- */
 
 static void say_nothing(void *context, enum tally_err err, const char *text)
 {
@@ -599,7 +682,7 @@ static enum tally_err check_options(const struct report *report)
     return TALLY_OK;
 }
 
-/* ---- the commands -------------------------------------------------------------------- */
+/* ---- the commands ------------------------------------------------------------------------ */
 
 /* `failures` are the typed verdicts, separated by spaces, that never count as a pass. */
 static struct report report_of(struct workflow_run *run, const char *field,
@@ -618,7 +701,8 @@ static struct report report_of(struct workflow_run *run, const char *field,
 }
 
 /* `options` begins with "--", and `several` says whether it names more than one. */
-static enum tally_err missing(const struct report *report, const char *options, bool several)
+static enum tally_err fail_missing(const struct report *report, const char *options,
+                                   bool several)
 {
     const struct command_context *context = report->run->context;
     const char *verb = several ? "are" : "is", *pronoun = several ? "them" : "it";
@@ -653,7 +737,7 @@ static enum tally_err check_complete(const struct report *report)
         lacking[count++] = "--result (or --metrics)";
     for (uint32_t i = 0; i < count; i++)
         text_put(&text, "%s%s", i == 0 ? "" : i + 1 == count ? " and " : ", ", lacking[i]);
-    return count == 0 ? TALLY_OK : missing(report, options, count > 1);
+    return count == 0 ? TALLY_OK : fail_missing(report, options, count > 1);
 }
 
 /* Without a typed verdict, the ledger compares the metrics with the policy's thresholds. */
@@ -665,7 +749,7 @@ static enum tally_err default_verdict(const struct report *report, const char *f
 
     if (workflow_has(run, field)) return TALLY_OK;
     (void)snprintf(action, sizeof action, "leaving out --%s", field);
-    if (!workflow_has(run, "metrics")) return missing(report, strchr(action, '-'), false);
+    if (!workflow_has(run, "metrics")) return fail_missing(report, strchr(action, '-'), false);
     const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, action);
 
     return err == TALLY_OK ? workflow_set(run, field, json_string(measured)) : err;
@@ -722,7 +806,7 @@ static enum tally_err take_evaluation_file(struct report *report)
             report->file.path);
     err = take_metrics(report);
     if (err == TALLY_OK) err = take_test(report);
-    if (err == TALLY_OK) err = measured_run_model(run, &report->file);
+    if (err == TALLY_OK) err = take_measured_model(run, &report->file);
     if (report->file.level < LEVEL_ELIGIBILITY)
         (void)json_object_del(run->payload, "report_digest");
     return err;

@@ -6,24 +6,26 @@
 #ifndef BUILD_RESULT_FILE_H
 #define BUILD_RESULT_FILE_H
 
-#include "client/build/result_values.h"
 #include "client/build/workflow.h"
+
+/* What precedes the remark that an evaluation may be about another model. */
+#define MEASURED_RUN_WARNING " (warning: "
 
 /* The suite, test digest, metrics, tool and result of `tally evaluate`. */
 enum tally_err take_evaluation(struct workflow_run *run);
 /* The metrics, tool and outcome of `tally monitor`, after take_version(). */
 enum tally_err take_monitoring(struct workflow_run *run);
 
-/* ---- measured run ---------------------------------------------------------------------- */
+/* ---- the path of the file ---------------------------------------------------------------- */
 
-/* Records how many samples a result file covers and which model it names, and
- * remarks if that model is not the version.
- *
- * The remark also becomes part of the field `measured_model`, so that approvers see it. Below
- * feature level 5 no field is set. Errors, reported: TALLY_E_INVALID,
- * TALLY_E_NO_MEMORY, and those of the client. One thread. */
-
-/* What precedes the remark in `measured_model`. */
-#define MEASURED_RUN_WARNING " (warning: "
+/* Return the only result file of a tool's output folder `path`, in the arena, and name it in a
+ * note. Return `path` itself if it is no folder, if it has no result file, or if the context is
+ * remote. A folder with several is TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err report_path_resolve(const struct command_context *context,
+                                                   const char *path, struct arena *arena,
+                                                   const char **ret_path);
+/* Set run->report from --report. Only `tally evaluate` and `tally monitor` resolve a folder,
+ * and only if they need to read it. */
+TALLY_NODISCARD enum tally_err report_path_take(struct workflow_run *run);
 
 #endif

@@ -1,3 +1,11 @@
+/* Turns one task of a result file into the suite and the metrics of an event.
+ *
+ * Invariants: different tasks never share a suite without the user's choice, and a value that
+ * is incomplete or not finite is left out only of a failure, never of a pass.
+ *
+ * The usual suite is the name after its last "/", in lower case, with "-" for a space. If that
+ * would lose more of the name, or another task has the same one, the task's suite ends in a
+ * hash of its whole name, and the user must confirm a name with --suite. */
 #include "client/build/result_values.h"
 
 #include <jansson.h>
@@ -13,16 +21,8 @@
 #include "formats/event/level.h"
 #include "formats/event/metric.h"
 
-/* ---- suite ----------------------------------------------------------------------------- */
-
-/* Maps the tasks of a result file to suites, so that different tasks never share
- * a suite without the user's choice.
- *
- * The usual suite is the name after its last "/", in lower case, with "-" for a space. If that
- * would lose more of the name, or another task has the same one, the task's suite ends in a
- * hash of its whole name, and the user must confirm a name with --suite. One thread. */
-
 enum {
+    NAMES_SIZE = 600,
     SUITE_NAMES_SIZE = 700,
     SUITE_SIZE = LIMIT_NAME_SIZE + 1,
     HASH_DIGITS = 8,
@@ -32,7 +32,7 @@ enum {
 static const char kept[] = "abcdefghijklmnopqrstuvwxyz0123456789._";
 static const char inspect_evals[] = "inspect_evals/";
 
-/* ---- names --------------------------------------------------------------------------- */
+/* ---- names of suites --------------------------------------------------------------------- */
 
 static char character_of(char c)
 {
@@ -120,7 +120,7 @@ static const char *shown(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
     return to;
 }
 
-/* ---- selecting ----------------------------------------------------------------------- */
+/* ---- selecting a task -------------------------------------------------------------------- */
 
 static bool is_usual(const struct results_task *task, const char *wanted)
 {
@@ -176,7 +176,7 @@ static enum tally_err list_tasks(const struct result_values *values)
 
 /* Find the only task, the one of --suite, or the group that aggregates all the others. Errors,
  * reported: TALLY_E_INVALID. */
-static enum tally_err result_suite_find(const struct result_values *values, uint32_t *ret_index)
+static enum tally_err find_task(const struct result_values *values, uint32_t *ret_index)
 {
     const struct results *results = &values->results;
     const char *wanted = values->suite;
@@ -226,11 +226,7 @@ enum tally_err result_values_suite(const struct result_values *values, const cha
     return TALLY_OK;
 }
 
-/* ---- result values --------------------------------------------------------------------- */
-
-enum { NAMES_SIZE = 600 };
-
-/* ---- names --------------------------------------------------------------------------- */
+/* ---- names of metrics -------------------------------------------------------------------- */
 
 bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
 {
@@ -249,7 +245,7 @@ bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
     return encoded[0] != '\0' && strlen(encoded) <= LIMIT_METRIC_NAME_SIZE;
 }
 
-/* ---- the task ------------------------------------------------------------------------ */
+/* ---- the task ---------------------------------------------------------------------------- */
 
 bool result_values_of_tool(const struct result_values *values)
 {
@@ -313,7 +309,7 @@ static enum tally_err select_task(struct result_values *values)
     struct results *results = &values->results;
     char why[LIMIT_METRIC_NAME_SIZE + 1];
     uint32_t index = 0;
-    enum tally_err err = result_suite_find(values, &index);
+    enum tally_err err = find_task(values, &index);
 
     if (err != TALLY_OK) return err;
     values->task = &results->tasks[index];
@@ -332,7 +328,7 @@ static enum tally_err select_task(struct result_values *values)
 }
 
 /* Says what the file contains but the event will not, and what the parser had to assume. */
-static void explain(const struct result_values *values)
+static void note_ignored(const struct result_values *values)
 {
     const struct results *results = &values->results;
     const struct results_task *task = values->task;
@@ -363,7 +359,7 @@ static void explain(const struct result_values *values)
                      values->path, names);
 }
 
-/* ---- metrics ------------------------------------------------------------------------- */
+/* ---- metrics ----------------------------------------------------------------------------- */
 
 /* Leaving out one group could hide the largest gap between groups. */
 static bool other_group_has(const struct results_task *task,
@@ -497,7 +493,7 @@ enum tally_err result_values_metrics(struct result_values *values, json_t **ret_
     json_t *list = json_array();
     enum tally_err err = select_task(values);
 
-    if (err == TALLY_OK) explain(values);
+    if (err == TALLY_OK) note_ignored(values);
     for (uint32_t i = 0; err == TALLY_OK && i < values->task->metrics_count; i++)
         if (!values->task->metrics[i].is_setting)
             err = add_metric(values, &values->task->metrics[i], list);

@@ -5,7 +5,7 @@
  * option. Callbacks named take_* run on every attempt, and those named find_* only on the
  * first. Command and option names are released, and must not change. */
 #include "base/count.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/notes.h"
 #include "client/build/register/contents.h"
 #include "client/build/result_file.h"

@@ -1,3 +1,10 @@
+/* Turns a row of rows.c and a command's options into the JSON of an event.
+ *
+ * The options are derived from the event's fields, and each value is parsed by the form of its
+ * field, so a new field needs no code here. workflow_make() has two phases. The `take` steps
+ * read the options and files, on every attempt. The `find` steps ask a node for the rest, and a
+ * retry copies their results from the earlier event, so that it is identical and is not
+ * recorded twice. Nothing is signed, sent or stored here. */
 #include "client/build/workflow.h"
 
 #include <ctype.h>
@@ -18,17 +25,15 @@
 #include "base/text/moment.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/metrics.h"
 #include "client/build/notes.h"
 #include "client/build/once.h"
-#include "client/build/register/data_set.h"
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
 #include "client/build/register/register.h"
-#include "client/build/register/register_hosted.h"
 #include "client/build/remote.h"
-#include "client/build/report_path.h"
+#include "client/build/result_file.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
 #include "crypto/keys/public_file.h"
@@ -37,9 +42,7 @@
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 
-/* ---- options --------------------------------------------------------------------------- */
-
-/* Derives each command's options from its event's fields. */
+/* ---- words ------------------------------------------------------------------------------- */
 
 bool workflow_word_in(const char *words, const char *word)
 {
@@ -55,7 +58,7 @@ bool workflow_word_in(const char *words, const char *word)
 }
 
 /* Return whether this is the field `mode`, whose only value is offered as the flag --add. */
-static bool workflow_is_add(const struct event_field *field)
+static bool is_add_flag(const struct event_field *field)
 {
     return strcmp(field->name, "mode") == 0;
 }
@@ -67,7 +70,7 @@ bool workflow_ends(const char *text, const char *ending)
     return size >= tail && strcmp(text + size - tail, ending) == 0;
 }
 
-/* ---- names of options ---------------------------------------------------------------- */
+/* ---- names of options -------------------------------------------------------------------- */
 
 const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
 {
@@ -119,7 +122,7 @@ const char *workflow_words(const struct event_message *message, const struct eve
     return to;
 }
 
-/* ---- all options --------------------------------------------------------------------- */
+/* ---- the options of a row ---------------------------------------------------------------- */
 
 static struct workflow_option option_of(const struct workflow *row,
                                         const struct event_field *field)
@@ -130,7 +133,7 @@ static struct workflow_option option_of(const struct workflow *row,
                                      .field = field};
 
     (void)workflow_option(field->name, option.name);
-    if (workflow_is_add(field) || field->form == FORM_FLAG) {
+    if (is_add_flag(field) || field->form == FORM_FLAG) {
         option.flag = true;
         option.field = NULL;
         option.text =
@@ -174,11 +177,7 @@ bool workflow_option_at(const struct workflow *row, size_t n,
     return true;
 }
 
-/* ---- values ---------------------------------------------------------------------------- */
-
-/* Parses option values (subjects, times, files, keys) into the JSON values of an event. */
-
-/* ---- subjects ------------------------------------------------------------------------ */
+/* ---- values: subjects -------------------------------------------------------------------- */
 
 enum tally_err workflow_subject(const struct command_context *context, const char *option,
                                 enum event_subject_kind kind, const char *text,
@@ -248,7 +247,7 @@ static enum tally_err text_value(struct workflow_run *run, const struct event_fi
                                "each command");
 }
 
-/* ---- enum values --------------------------------------------------------------------- */
+/* ---- values: enum values ----------------------------------------------------------------- */
 
 /* Returns whether `text` spells the JSON enum value `word`, such as roll-back for ROLL_BACK. */
 static bool same_word(const char *text, size_t size, const char *word)
@@ -293,7 +292,7 @@ static enum tally_err enum_value(struct workflow_run *run, const struct event_fi
     return TALLY_OK;
 }
 
-/* ---- times and numbers --------------------------------------------------------------- */
+/* ---- values: times and numbers ----------------------------------------------------------- */
 
 static enum tally_err time_of(struct workflow_run *run, const char *option, const char *text,
                               uint64_t *ret_time_ms)
@@ -354,7 +353,7 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
     return TALLY_OK;
 }
 
-/* ---- files --------------------------------------------------------------------------- */
+/* ---- values: files ----------------------------------------------------------------------- */
 
 /* Computes the SHA-256 of a file that is not stored, or its commitment with FILE.salt. */
 static enum tally_err hash_file(const struct command_context *context, const char *path,
@@ -524,7 +523,7 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
     return err;
 }
 
-/* ---- any field ----------------------------------------------------------------------- */
+/* ---- values: any field ------------------------------------------------------------------- */
 
 static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
                                const char *option, const char *text, json_t **ret_value)
@@ -582,7 +581,7 @@ enum tally_err workflow_value(struct workflow_run *run, const struct event_field
     return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
-/* ---- the payload --------------------------------------------------------------------- */
+/* ---- the payload ------------------------------------------------------------------------- */
 
 bool workflow_has(const struct workflow_run *run, const char *field)
 {
@@ -622,7 +621,7 @@ static enum tally_err take_options(struct workflow_run *run)
         if (text == NULL || workflow_is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
         if (strcmp(option, "report") == 0) text = run->report;
-        if (workflow_is_add(field)) {
+        if (is_add_flag(field)) {
             err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
             text = "add";
         }
@@ -634,7 +633,7 @@ static enum tally_err take_options(struct workflow_run *run)
 }
 
 /* Add the artifact that the subject is registered with, from a directory or a manifest root. */
-static enum tally_err take_bytes(struct workflow_run *run)
+static enum tally_err take_artifact(struct workflow_run *run)
 {
     const char *role = event_type_info(run->row->type)->artifact;
     const char *text = run->context->directory;
@@ -653,7 +652,7 @@ static enum tally_err take_bytes(struct workflow_run *run)
                : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
-/* ---- fields that are looked up ------------------------------------------------------- */
+/* ---- fields that are looked up ----------------------------------------------------------- */
 
 /* Reuses the values that an earlier attempt looked up, so that the event is identical. */
 static enum tally_err find_again(struct workflow_run *run)
@@ -710,7 +709,7 @@ static enum tally_err find_answered(struct workflow_run *run)
 }
 
 /* Look up the subject's manifest root and newest change, if the event needs them. */
-static enum tally_err find_subject(struct workflow_run *run)
+static enum tally_err find_root_and_head(struct workflow_run *run)
 {
     const bool wants_root = workflow_word_in(run->row->found, "manifest_root") &&
                             !workflow_has(run, "manifest_root");
@@ -757,10 +756,10 @@ static enum tally_err find_all(struct workflow_run *run)
         err = find_answered(run);
     if (err == TALLY_OK && row->find != NULL) err = row->find(run);
     if (err == TALLY_OK) err = find_emergency(run);
-    return err == TALLY_OK ? find_subject(run) : err;
+    return err == TALLY_OK ? find_root_and_head(run) : err;
 }
 
-/* ---- one event ----------------------------------------------------------------------- */
+/* ---- one event --------------------------------------------------------------------------- */
 
 enum tally_err workflow_begin(struct workflow_run *run)
 {
@@ -825,7 +824,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     if (err == TALLY_OK) err = check_cause(run);
     if (err == TALLY_OK) err = notes_take(run);
-    if (err == TALLY_OK) err = take_bytes(run);
+    if (err == TALLY_OK) err = take_artifact(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
     if (err == TALLY_OK) err = find_all(run);
     if (err == TALLY_OK) err = once_find(run);

@@ -122,7 +122,7 @@ TALLY_NODISCARD enum tally_err workflow_encode(const struct workflow_run *run,
                                                struct tally_diag *diag);
 void workflow_end(struct workflow_run *run); /* also after an error, or if zeroed */
 
-/* ---- rows ---------------------------------------------------------------------------- */
+/* ---- rows -------------------------------------------------------------------------------- */
 
 extern const struct workflow workflow_register; /* which reads a folder: register.c */
 /* Return the n-th row of the table in rows.c, or NULL after the last. */
@@ -150,7 +150,7 @@ bool workflow_is_none(const struct workflow *row, const struct event_field *fiel
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
 bool workflow_ends(const char *text, const char *ending);
 
-/* ---- values -------------------------------------------------------------------------- */
+/* ---- values ------------------------------------------------------------------------------ */
 
 /* Expand a bare name or a full subject to a subject of this kind. For a version,
  * "credit-scorer/7" becomes model/credit-scorer/version/7. Errors, reported:
@@ -171,7 +171,7 @@ TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
                                               const char *option, const char *text,
                                               struct json_t **ret_value);
 
-/* ---- for find ------------------------------------------------------------------------ */
+/* ---- for find ---------------------------------------------------------------------------- */
 
 bool workflow_has(const struct workflow_run *run, const char *field);
 /* Set a field of the payload, taking ownership of `value`. Errors, reported:

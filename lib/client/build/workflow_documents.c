@@ -188,8 +188,8 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     return same;
 }
 
-static enum tally_err commit(struct workflow_run *run, const char *kind, struct bytes content,
-                             bool only_copy, bool optional)
+static enum tally_err commit_content(struct workflow_run *run, const char *kind,
+                                     struct bytes content, bool only_copy, bool optional)
 {
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct tally_diag diag = {""};
@@ -216,18 +216,18 @@ static enum tally_err commit(struct workflow_run *run, const char *kind, struct 
 enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
                                bool only_copy)
 {
-    return commit(run, kind, content, only_copy, false);
+    return commit_content(run, kind, content, only_copy, false);
 }
 
 enum tally_err workflow_commit_optional(struct workflow_run *run, const char *kind,
                                         struct bytes content)
 {
-    return commit(run, kind, content, false, true);
+    return commit_content(run, kind, content, false, true);
 }
 
 /* Keeps a document of a stop, which the store did not take, in the private store. */
-static void keep(struct workflow_run *run, const struct workflow_staged *staged,
-                 const struct tally_diag *why)
+static void keep_privately(struct workflow_run *run, const struct workflow_staged *staged,
+                           const struct tally_diag *why)
 {
     struct documents own;
 
@@ -268,7 +268,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
         if (err != TALLY_E_TOO_LARGE && stop) {
-            keep(run, at, &diag);
+            keep_privately(run, at, &diag);
             continue;
         }
         if (err != TALLY_E_TOO_LARGE &&

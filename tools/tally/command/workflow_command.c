@@ -8,7 +8,7 @@
 #include "artifact/file_list.h"
 #include "base/assert.h"
 #include "cli/cli.h"
-#include "client/build/register/register_hosted.h"
+#include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "command/options.h"
 #include "explain/builtin_policies.h"

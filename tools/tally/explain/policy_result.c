@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "client/build/report_path.h"
+#include "client/build/result_file.h"
 #include "client/build/result_values.h"
 #include "formats/event/level.h"
 #include "output/out.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "config/recipe_config.h"
 #include "formats/event/level.h"
 #include "output/out.h"

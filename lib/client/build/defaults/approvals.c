@@ -1,3 +1,10 @@
+/* Completes the events that approve a version: recipes, requests, votes, questions and
+ * promotions.
+ *
+ * One approvals query supplies the open requests and what each step is bound to: the artifact,
+ * the stages, the results and the policy. A vote and a promotion copy those from their request,
+ * so they are about exactly what was requested. If the query names an environment, its last row
+ * describes a promotion without a request. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +14,7 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/discussion.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
@@ -15,14 +22,12 @@
 #include "client/read/history.h"
 #include "formats/event/level.h"
 
-/* ---- recipe ---------------------------------------------------------------------------- */
-
-/* The fields of recipe.* events. */
+/* ---- recipes ----------------------------------------------------------------------------- */
 
 enum { JSON_SIZE_MAX = 1024 * 1024 };
 
 /* The library reads the payload as JSON, which is checked with the rest of the event. */
-static enum tally_err read_json(struct workflow_run *run, const char *path)
+static enum tally_err read_recipe_json(struct workflow_run *run, const char *path)
 {
     struct tally_diag diag = {""};
     struct bytes text = {0};
@@ -51,7 +56,7 @@ enum tally_err find_recipe(struct workflow_run *run)
     const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
 
     if (err != TALLY_OK) return err;
-    return run->recipe == NULL ? read_json(run, path) : run->recipe(run, path);
+    return run->recipe == NULL ? read_recipe_json(run, path) : run->recipe(run, path);
 }
 
 enum tally_err find_proposal(struct workflow_run *run)
@@ -68,15 +73,12 @@ enum tally_err find_proposal(struct workflow_run *run)
     return workflow_set_hash(run, "proposal", history.events[0].event.hash.bytes);
 }
 
-/* ---- readable -------------------------------------------------------------------------- */
-
-/* Warns the author of an approval request about documents that an approver could not
- * read. One thread. */
+/* ---- documents that approvers cannot read ------------------------------------------------ */
 
 enum { LISTED_MAX = 5 };
 
-static enum tally_err add_subject(struct workflow_run *run, const char *subject,
-                                  struct inventory *inventory, struct tally_diag *diag)
+static enum tally_err add_documents_of(struct workflow_run *run, const char *subject,
+                                       struct inventory *inventory, struct tally_diag *diag)
 {
     struct history history;
     enum tally_err err = history_read(run->cluster, subject, 0, run->arena, &history, diag);
@@ -99,8 +101,9 @@ static void warn_lacking(const struct workflow_run *run, const struct documents 
                  out_hex(entry->id.hash.bytes, hex));
 }
 
-static enum tally_err warn(struct workflow_run *run, const struct inventory *inventory,
-                           struct tally_diag *diag)
+static enum tally_err warn_of_inventory(struct workflow_run *run,
+                                        const struct inventory *inventory,
+                                        struct tally_diag *diag)
 {
     uint32_t stored = run->staged == NULL ? 0 : 1, lacking = 0;
     struct documents store;
@@ -135,18 +138,18 @@ static enum tally_err warn(struct workflow_run *run, const struct inventory *inv
 /* Looks in the store for the documents that the events of run->subject name, and those of the
  * change request `change`, which may be NULL. The request does not depend on the result, so a
  * failure is only a further warning. */
-static void readable_warn(struct workflow_run *run, const struct history_event *change)
+static void warn_of_unreadable(struct workflow_run *run, const struct history_event *change)
 {
     struct inventory inventory = {0};
     struct tally_diag diag = {""};
 
     if (run->context->remote != NULL) return; /* the warnings would name the server's files */
-    enum tally_err err = add_subject(run, run->subject, &inventory, &diag);
+    enum tally_err err = add_documents_of(run, run->subject, &inventory, &diag);
     if (err == TALLY_OK && change != NULL)
-        err = add_subject(run, change->event.subject, &inventory, &diag);
+        err = add_documents_of(run, change->event.subject, &inventory, &diag);
     inventory_finish(&inventory);
     if (err == TALLY_OK && (inventory.count > 0 || run->staged != NULL))
-        err = warn(run, &inventory, &diag);
+        err = warn_of_inventory(run, &inventory, &diag);
     inventory_close(&inventory);
     if (err == TALLY_OK) return;
     context_note(run->context,
@@ -154,21 +157,10 @@ static void readable_warn(struct workflow_run *run, const struct history_event *
     if (run->context->documents != NULL) run->context->documents->warned = true;
 }
 
-/* ---- stage ----------------------------------------------------------------------------- */
-
-/* Looks up approval requests, votes and stage transitions by querying a node. */
+/* ---- open requests ----------------------------------------------------------------------- */
 
 /* The two stages that a version can have in an environment. */
 static const char registered[] = "registered", approved[] = "approved";
-
-const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
-{
-    const char *model = subject + strlen("model/"), *end = strchr(model, '/');
-
-    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s/%s", (int)(end - model), model,
-                   strrchr(subject, '/') + 1);
-    return to;
-}
 
 static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_SIZE + 16])
 {
@@ -178,8 +170,8 @@ static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_S
 
 /* Set run->approvals to the version's open requests. If an environment is given, a last row
  * describes promotion without a request. */
-static enum tally_err ask(struct workflow_run *run, const char *version,
-                          const char *environment)
+static enum tally_err read_approvals(struct workflow_run *run, const char *version,
+                                     const char *environment)
 {
     char person[LIMIT_NAME_SIZE + 16];
     const struct tally_approvals_query query = {
@@ -223,10 +215,11 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
                : err;
 }
 
-/* ---- requesting approval ------------------------------------------------------------- */
+/* ---- requesting approval ----------------------------------------------------------------- */
 
 /* Suggest the next step, given the number of missing approvals. */
-static void tell_missing(struct workflow_run *run, const char *environment, uint32_t missing)
+static void suggest_next_step(struct workflow_run *run, const char *environment,
+                              uint32_t missing)
 {
     char version[LIMIT_SUBJECT_SIZE + 1];
 
@@ -319,19 +312,19 @@ enum tally_err find_request(struct workflow_run *run)
     uint32_t missing = 0;
     enum tally_err err = check_end(run);
 
-    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err == TALLY_OK) err = read_approvals(run, run->subject, environment);
     if (err == TALLY_OK)
         err =
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
     if (err == TALLY_OK) err = set_results(run);
     if (err == TALLY_OK) err = set_change(run, &change);
     if (err == TALLY_OK) err = count_missing(run, &missing);
-    if (err == TALLY_OK) tell_missing(run, environment, missing);
-    if (err == TALLY_OK) readable_warn(run, change);
+    if (err == TALLY_OK) suggest_next_step(run, environment, missing);
+    if (err == TALLY_OK) warn_of_unreadable(run, change);
     return err;
 }
 
-/* ---- approving and rejecting --------------------------------------------------------- */
+/* ---- approving and rejecting ------------------------------------------------------------- */
 
 /* Did the event with this hash, in hexadecimal, repeat the request? A later request would have
  * replaced it otherwise. */
@@ -415,7 +408,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     char version[LIMIT_SUBJECT_SIZE + 1], nothing[512];
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
@@ -436,7 +429,8 @@ static enum tally_err set_request(struct workflow_run *run, const struct tally_a
 }
 
 /* Copy the fields that an approval and a transition repeat from their request. */
-static enum tally_err repeat(struct workflow_run *run, const struct tally_approval *row)
+static enum tally_err copy_from_request(struct workflow_run *run,
+                                        const struct tally_approval *row)
 {
     enum tally_err err = set_request(run, row);
 
@@ -449,8 +443,8 @@ enum tally_err find_approved(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     enum tally_err err = find_open(run, false, &row);
 
-    if (err == TALLY_OK) err = repeat(run, row);
-    if (err == TALLY_OK) tell_missing(run, row->environment, row->votes_missing_then);
+    if (err == TALLY_OK) err = copy_from_request(run, row);
+    if (err == TALLY_OK) suggest_next_step(run, row->environment, row->votes_missing_then);
     return err;
 }
 
@@ -472,7 +466,7 @@ static enum tally_err find_open_request(struct workflow_run *run,
     return err == TALLY_OK ? set_request(run, *ret_row) : err;
 }
 
-/* ---- withdrawing --------------------------------------------------------------------- */
+/* ---- withdrawing ------------------------------------------------------------------------- */
 
 /* Add the signer's vote on an open request, or else the request if the signer made it. */
 static enum tally_err add_given(struct workflow_run *run, const struct tally_approval *row,
@@ -501,7 +495,7 @@ static enum tally_err find_approval(struct workflow_run *run)
                              "--approval withdraws the approval for one environment: give "
                              "--environment=NAME, and no --event");
     enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--approval");
-    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err == TALLY_OK) err = read_approvals(run, run->subject, environment);
     if (err != TALLY_OK) return err;
     if (is_none(without_request(run)->transition))
         return context_failf(run->context, TALLY_E_NOT_FOUND,
@@ -517,7 +511,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
 
     if (context_flag(run->context, "approval")) return find_approval(run);
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
@@ -529,7 +523,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
 }
 
-/* ---- promoting ----------------------------------------------------------------------- */
+/* ---- promoting --------------------------------------------------------------------------- */
 
 static enum tally_err set_votes(struct workflow_run *run, const struct tally_approval *row)
 {
@@ -569,7 +563,7 @@ enum tally_err find_promoted(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     struct find_choice choice = {0};
     const struct history_event *found = NULL;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
         err = context_failf(run->context, TALLY_E_NOT_FOUND,
@@ -580,11 +574,11 @@ enum tally_err find_promoted(struct workflow_run *run)
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);
     err = find_choose(run, &choice, "request", "", &found);
-    if (err == TALLY_OK) err = repeat(run, row);
+    if (err == TALLY_OK) err = copy_from_request(run, row);
     return err == TALLY_OK ? set_votes(run, row) : err;
 }
 
-/* ---- going live ---------------------------------------------------------------------- */
+/* ---- going live -------------------------------------------------------------------------- */
 
 enum tally_err find_transition(struct workflow_run *run, const char *version)
 {
@@ -595,7 +589,7 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     enum tally_err err = run->cluster.calls->check(run->cluster.client, &query, &where, &diag);
 
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    err = ask(run, version, where->environment);
+    err = read_approvals(run, version, where->environment);
     if (err == TALLY_OK) {
         row = without_request(run);
         if (is_none(row->transition))
@@ -610,9 +604,7 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     return err;
 }
 
-/* ---- question -------------------------------------------------------------------------- */
-
-/* Looks up the request of a question, and the question of an answer. */
+/* ---- questions and answers --------------------------------------------------------------- */
 
 static enum tally_err find_discussed(struct workflow_run *run,
                                      const struct tally_approval **ret_row)

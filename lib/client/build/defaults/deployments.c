@@ -1,3 +1,9 @@
+/* Completes the events about what serves: deployments, aliases, observations, monitoring and
+ * the emergencies under which some of them are recorded.
+ *
+ * What is live comes from a node's state. Only the target of a rollback, the previous log
+ * segment, the previous target of an alias and the uses of an emergency are read from events.
+ * If several versions are live, the user must choose one. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -5,19 +11,17 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 
-/* ---- deploy ---------------------------------------------------------------------------- */
-
-/* Looks up deployments, log segments and aliases. */
+/* ---- deployments in progress ------------------------------------------------------------- */
 
 /* Query the endpoint's live and in-progress deployments. The caller frees *ret_result. */
-static enum tally_err ask_endpoint(struct workflow_run *run,
-                                   const struct tally_live_result **ret_result)
+static enum tally_err read_endpoint(struct workflow_run *run,
+                                    const struct tally_live_result **ret_result)
 {
     const struct tally_live_query query = {.endpoint = run->subject};
     struct tally_diag diag = {""};
@@ -52,8 +56,8 @@ enum tally_err find_started(struct workflow_run *run)
 }
 
 /* Set the deployment's name, and its root in `field`, unless options give them. */
-static enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
-                                          const char *field, const uint8_t manifest_root[32])
+static enum tally_err set_deployment(struct workflow_run *run, const char *deployment,
+                                     const char *field, const uint8_t manifest_root[32])
 {
     enum tally_err err = TALLY_OK;
 
@@ -72,16 +76,16 @@ static enum tally_err find_set_deployment(struct workflow_run *run, const char *
 enum tally_err find_under_way(struct workflow_run *run)
 {
     const struct tally_live_result *result = NULL;
-    enum tally_err err = ask_endpoint(run, &result);
+    enum tally_err err = read_endpoint(run, &result);
 
     if (err != TALLY_OK) return err;
-    err = find_set_deployment(run, result->endpoints[0].next_deployment, "manifest_root",
-                              result->endpoints[0].next_root);
+    err = set_deployment(run, result->endpoints[0].next_deployment, "manifest_root",
+                         result->endpoints[0].next_root);
     run->cluster.calls->free_result(result);
     return err;
 }
 
-/* ---- serving artifacts --------------------------------------------------------------- */
+/* ---- log segments ------------------------------------------------------------------------ */
 
 /* Set to_ms to the present time, unless an option gives it. */
 static enum tally_err find_end_now(struct workflow_run *run)
@@ -110,7 +114,7 @@ enum tally_err find_previous_segment(struct workflow_run *run)
     return root == NULL ? TALLY_OK : workflow_set(run, "previous_root", root);
 }
 
-/* ---- aliases ------------------------------------------------------------------------- */
+/* ---- aliases ----------------------------------------------------------------------------- */
 
 static bool same_alias(const struct workflow_run *run, const struct event *event)
 {
@@ -141,14 +145,14 @@ enum tally_err find_alias(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "new_root", root.bytes) : err;
 }
 
-/* ---- rollback target ------------------------------------------------------------------- */
+/* ---- rollback target --------------------------------------------------------------------- */
 
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
  * back. If the endpoint has ever served several versions at once, other models are skipped, and
  * so are artifacts whose last deployment there ended in a rollback. If the target may not
- * run, the newest such artifact before it that may run is preferred. One thread. */
+ * run, the newest such artifact before it that may run is preferred. */
 
 struct rollback_target {
     bool found;
@@ -271,9 +275,7 @@ static enum tally_err rollback_target_find(struct cluster cluster,
     return TALLY_OK;
 }
 
-/* ---- live ------------------------------------------------------------------------------ */
-
-/* Selects the live version at an endpoint that a command applies to. */
+/* ---- one of the live versions ------------------------------------------------------------ */
 
 /* The deployment name with which an artifact that was only observed is retired. */
 static const char observed[] = "observed";
@@ -296,8 +298,8 @@ static bool fits(const struct workflow_run *run, const char *field, const char *
 
 /* The only live version that fits the options; NULL if none does. If several do, they are
  * listed as values of `option`: TALLY_E_INVALID. It sets run->serving. */
-static enum tally_err choose(struct workflow_run *run, const char *field, const char *option,
-                             const struct tally_serving **ret_item)
+static enum tally_err choose_live(struct workflow_run *run, const char *field,
+                                  const char *option, const struct tally_serving **ret_item)
 {
     const struct tally_serving_query query = {.endpoint = run->subject,
                                               .without_answers = true};
@@ -379,11 +381,11 @@ static const struct tally_serving *observation(const struct workflow_run *run)
 enum tally_err find_retired(struct workflow_run *run)
 {
     const struct tally_serving *item = NULL;
-    enum tally_err err = choose(run, "manifest_root", "version", &item);
+    enum tally_err err = choose_live(run, "manifest_root", "version", &item);
 
     if (err != TALLY_OK) return err;
     if (item != NULL)
-        return find_set_deployment(run, item->name, "manifest_root", item->manifest_root);
+        return set_deployment(run, item->name, "manifest_root", item->manifest_root);
     item = observation(run);
     if (item == NULL) return fail_not_live(run);
     if (item->name[0] != '\0')
@@ -405,11 +407,11 @@ enum tally_err find_rolled_back(struct workflow_run *run)
     const struct tally_serving *item = NULL;
     struct tally_diag diag = {""};
     struct rollback_target target;
-    enum tally_err err = choose(run, "from_root", "from", &item);
+    enum tally_err err = choose_live(run, "from_root", "from", &item);
 
     if (err != TALLY_OK) return err;
     if (item == NULL) return fail_not_live(run);
-    err = find_set_deployment(run, item->name, "from_root", item->manifest_root);
+    err = set_deployment(run, item->name, "from_root", item->manifest_root);
     if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
     err = rollback_target_find(run->cluster, item, run->arena, &target, &diag);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
@@ -433,7 +435,7 @@ enum tally_err find_monitored(struct workflow_run *run)
     enum tally_err err = find_end_now(run);
 
     if (err != TALLY_OK || workflow_has(run, "manifest_root")) return err;
-    err = choose(run, "manifest_root", "version", &item);
+    err = choose_live(run, "manifest_root", "version", &item);
     if (err != TALLY_OK) return err;
     if (item == NULL)
         return context_failf(
@@ -443,9 +445,7 @@ enum tally_err find_monitored(struct workflow_run *run)
     return workflow_set_hash(run, "manifest_root", item->manifest_root);
 }
 
-/* ---- observed -------------------------------------------------------------------------- */
-
-/* Completes the event of `tally observe`. */
+/* ---- observations ------------------------------------------------------------------------ */
 
 enum tally_err take_observed(struct workflow_run *run)
 {
@@ -465,7 +465,7 @@ enum tally_err take_observed(struct workflow_run *run)
 }
 
 /* Sets run->unchanged if the endpoint's observations would stay the same. */
-static enum tally_err find_unchanged(struct workflow_run *run, const char *replica)
+static enum tally_err note_if_unchanged(struct workflow_run *run, const char *replica)
 {
     const struct tally_serving_query query = {.endpoint = run->subject,
                                               .without_answers = true};
@@ -502,13 +502,11 @@ enum tally_err find_observed(struct workflow_run *run)
     enum tally_err err = find_now(run);
 
     if (err == TALLY_OK && (replica != NULL || workflow_has(run, "stopped")))
-        err = find_unchanged(run, replica == NULL ? "" : replica);
+        err = note_if_unchanged(run, replica == NULL ? "" : replica);
     return err;
 }
 
-/* ---- emergency ------------------------------------------------------------------------- */
-
-/* Looks up the emergency under which an action is taken, and counts its uses. */
+/* ---- emergencies ------------------------------------------------------------------------- */
 
 enum tally_err find_emergency(struct workflow_run *run)
 {

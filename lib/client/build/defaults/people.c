@@ -1,3 +1,8 @@
+/* Completes the events about who may act, and under which rules: principals, keys, delegations
+ * and policies.
+ *
+ * The checks here only give an early and specific message for what the ledger would deny or
+ * call malformed, or for a passkey that could never sign once it is enrolled. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,17 +11,95 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/read/delegations.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "crypto/keys/public_file.h"
+#include "crypto/pubkey.h"
 #include "formats/event/delegation.h"
 #include "formats/event/level.h"
 
-/* ---- delegation ------------------------------------------------------------------------ */
+/* ---- organisations, principals and root keys --------------------------------------------- */
 
-/* The fields of `tally delegation grant` and `tally delegation revoke`. */
+enum tally_err find_organisation_kind(struct workflow_run *run)
+{
+    const enum event_subject_kind kind = event_subject_kind(run->subject, NULL);
+    const char *word = kind == SUBJECT_UNIT   ? "ORGANISATION_KIND_UNIT"
+                       : kind == SUBJECT_SITE ? "ORGANISATION_KIND_SITE"
+                                              : "ORGANISATION_KIND_ORGANISATION";
+
+    return workflow_set(run, "kind", json_string(word));
+}
+
+/* Keep the current value of a field whose option is absent. */
+static enum tally_err keep_fact(struct workflow_run *run, const char *field, const char *was)
+{
+    if (context_text(run->context, field) != NULL || was[0] == '\0') return TALLY_OK;
+    return workflow_set(run, field, json_string(was));
+}
+
+enum tally_err find_principal_facts(struct workflow_run *run)
+{
+    const struct history_event *last = NULL;
+    struct tally_diag diag = {""};
+    struct history history;
+    enum tally_err err = history_read(run->cluster, run->subject, EVENT_PRINCIPAL_UPDATED,
+                                      run->arena, &history, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    last = history_newest(&history, EVENT_PRINCIPAL_UPDATED);
+    err = keep_fact(run, "unit", last == NULL ? "" : last->event.principal_updated.unit);
+    if (err == TALLY_OK)
+        err = keep_fact(run, "site", last == NULL ? "" : last->event.principal_updated.site);
+    if (err == TALLY_OK)
+        err = keep_fact(run, "responsible",
+                        last == NULL ? "" : last->event.principal_updated.responsible);
+    return err;
+}
+
+enum tally_err find_own_key(struct workflow_run *run)
+{
+    struct tally_hash key_id;
+
+    if (workflow_has(run, "old_key_id")) return TALLY_OK;
+    pubkey_id(pubkey_unwrap(run->signer->public_key), &key_id);
+    return workflow_set_hash(run, "old_key_id", key_id.bytes);
+}
+
+enum tally_err find_root_keys(struct workflow_run *run)
+{
+    struct history history = {0};
+    const struct history_event *set_by;
+    enum tally_err err;
+
+    if (workflow_has(run, "previous")) return TALLY_OK;
+    err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    set_by = history_newest(&history, EVENT_ROOT_ROTATED);
+    if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);
+    if (set_by == NULL)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s is not the name of this ledger; check --ledger", run->subject);
+    return workflow_set_hash(run, "previous", set_by->event.hash.bytes);
+}
+
+enum tally_err find_recovery(struct workflow_run *run)
+{
+    struct history history = {0};
+
+    if (workflow_has(run, "recovery")) return TALLY_OK;
+    const enum tally_err err =
+        find_history(run, run->subject, EVENT_LEDGER_RECOVERED, &history);
+    if (err != TALLY_OK) return err;
+    const struct history_event *newest = history_newest(&history, EVENT_LEDGER_RECOVERED);
+    if (newest == NULL)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s has no recovery to acknowledge; check --ledger", run->subject);
+    return workflow_set_hash(run, "recovery", newest->event.hash.bytes);
+}
+
+/* ---- delegations ------------------------------------------------------------------------- */
 
 /* The words that --events accepts for the types of a whole task. */
 static const char *const tasks[][2] = {
@@ -124,12 +207,10 @@ enum tally_err find_delegation(struct workflow_run *run)
                            : err;
 }
 
-/* ---- passkey --------------------------------------------------------------------------- */
+/* ---- passkeys ---------------------------------------------------------------------------- */
 
-/* Checks the public key file of a passkey before the key is enrolled. */
-
-static enum tally_err check_ledger(struct workflow_run *run, const char *path,
-                                   const struct public_file *file)
+static enum tally_err check_passkey_ledger(struct workflow_run *run, const char *path,
+                                           const struct public_file *file)
 {
     const struct tally_status_result *status = NULL;
     struct tally_diag diag = {""};
@@ -155,8 +236,8 @@ static enum tally_err check_ledger(struct workflow_run *run, const char *path,
 }
 
 /* A passkey whose trial assertion the ledger would refuse could never sign. */
-static enum tally_err check_level(struct workflow_run *run, const char *path,
-                                  const struct public_file *file)
+static enum tally_err check_passkey_level(struct workflow_run *run, const char *path,
+                                          const struct public_file *file)
 {
     uint32_t level = 0;
 
@@ -201,8 +282,8 @@ enum tally_err take_passkey(struct workflow_run *run)
                              "%s: the passkey was created for the principal %s, not %s; check "
                              "--principal, or send a new link from 'tally key invite'",
                              path, file.name, principal);
-    err = check_ledger(run, path, &file);
-    if (err == TALLY_OK) err = check_level(run, path, &file);
+    err = check_passkey_ledger(run, path, &file);
+    if (err == TALLY_OK) err = check_passkey_level(run, path, &file);
     if (err != TALLY_OK) return err;
     context_note(run->context, "the passkey has the code %s, and signs only at %.*s",
                  public_file_code(&file, code), (int)origin.size, (const char *)origin.data);
@@ -210,10 +291,7 @@ enum tally_err take_passkey(struct workflow_run *run)
                         out_json_hex(file.credential_id, file.credential_size));
 }
 
-/* ---- policy ---------------------------------------------------------------------------- */
-
-/* The fields of a policy.published event: the encoded policy, its version and its
- * predecessor. */
+/* ---- policies ---------------------------------------------------------------------------- */
 
 /* A policy that 'tally policy compile' wrote. */
 static enum tally_err read_compiled(struct workflow_run *run, const char *path,
@@ -269,7 +347,7 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
 
 /* Handles a repeated publication of the newest policy. Nothing needs recording if that version
  * is already in force, rather than only scheduled. */
-static enum tally_err find_unchanged(struct workflow_run *run, uint64_t version)
+static enum tally_err note_if_in_force(struct workflow_run *run, uint64_t version)
 {
     struct tally_diag diag = {""};
     struct history_policy now;
@@ -298,6 +376,6 @@ enum tally_err find_policy(struct workflow_run *run)
     if (err == TALLY_OK) err = workflow_set(run, "version", out_json_number(version + 1));
     if (err != TALLY_OK || last == NULL) return err;
     policy_digest(last->event.policy_published.policy, &previous);
-    if (hash_equal(&previous, &digest)) err = find_unchanged(run, version);
+    if (hash_equal(&previous, &digest)) err = note_if_in_force(run, version);
     return err == TALLY_OK ? workflow_set_hash(run, "previous_digest", previous.bytes) : err;
 }

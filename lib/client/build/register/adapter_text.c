@@ -5,7 +5,7 @@
 
 #include "base/text/out_values.h"
 
-/* ---- JSON ---------------------------------------------------------------------------- */
+/* ---- JSON -------------------------------------------------------------------------------- */
 
 /* Set `key` unless the value is empty: that means absent. */
 static void set_text(json_t *object, const char *key, const char *value)
@@ -142,7 +142,7 @@ json_t *adapter_json(const struct tally_manifest *manifest, const struct adapter
     return object;
 }
 
-/* ---- warnings ------------------------------------------------------------------------ */
+/* ---- warnings ---------------------------------------------------------------------------- */
 
 void adapter_warn_calls(const struct command_context *context, const char *file,
                         const struct adapter_call *calls, uint32_t count)

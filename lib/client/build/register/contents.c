@@ -1,3 +1,9 @@
+/* Stores and reads back the documents that describe an artifact's contents.
+ *
+ * Both directions are here, because they define one format. What is read comes from a
+ * registrant and is checked before it is returned: the file list against the manifest root, a
+ * text against the file list, and the tensors against the event's weight digests. What is
+ * stored never includes the text of a withheld file, of a copy of one, or of a private key. */
 #include "client/build/register/contents.h"
 
 #include <ctype.h>
@@ -24,11 +30,6 @@
 #include "client/command_context.h"
 #include "crypto/hash.h"
 
-/* ---- tensors --------------------------------------------------------------------------- */
-
-/* Parses a stored list of tensors for contents.c, and compares it with the
- * weight digests of the event. One thread. */
-
 /* A listed file, with the members that it adds to a weight digest. */
 struct member {
     struct content_tensor_file *file;
@@ -36,7 +37,7 @@ struct member {
 };
 
 /* The member `state` of an object, if a registrant may state it; otherwise CONTENT_DAMAGED. */
-static enum content_state contents_stated(const struct json_t *object)
+static enum content_state stated_state(const struct json_t *object)
 {
     const char *word = out_text_or_null(object, "state");
 
@@ -46,7 +47,7 @@ static enum content_state contents_stated(const struct json_t *object)
     return CONTENT_DAMAGED;
 }
 
-/* ---- parsing ------------------------------------------------------------------------- */
+/* ---- reading: the list of tensors -------------------------------------------------------- */
 
 static enum content_state parse_tensor(const json_t *json, struct arena *arena,
                                        struct content_tensor *tensor,
@@ -94,7 +95,7 @@ static enum content_state parse_file(const json_t *json, struct arena *arena,
     file->count = json_array_size(list);
     file->tensors = tensors;
     file->metadata = json_is_object(metadata) ? metadata : NULL;
-    file->metadata_state = file->metadata != NULL ? CONTENT_PRESENT : contents_stated(json);
+    file->metadata_state = file->metadata != NULL ? CONTENT_PRESENT : stated_state(json);
     member->digests = arena_zalloc(arena, file->count, sizeof *member->digests);
     if (tensors == NULL || member->digests == NULL) return CONTENT_UNREADABLE;
     if (!json_is_array(list) || file->format == NULL ||
@@ -110,7 +111,7 @@ static enum content_state parse_file(const json_t *json, struct arena *arena,
     return CONTENT_PRESENT;
 }
 
-/* ---- weight digests ------------------------------------------------------------------ */
+/* ---- reading: weight digests ------------------------------------------------------------- */
 
 /* Orders files by their paths without the digits, so that the shards of a set are adjacent. */
 static int by_set(const void *a, const void *b)
@@ -126,8 +127,8 @@ static int by_set(const void *a, const void *b)
 }
 
 /* Marks the files and the event's digest if they agree. Returns false without memory. */
-static bool match(const struct member *members, size_t count,
-                  const struct event_artifact *artifact, bool *matched)
+static bool match_digest(const struct member *members, size_t count,
+                         const struct event_artifact *artifact, bool *matched)
 {
     struct weight_digests weights = {0};
     struct digests digests = {0};
@@ -157,9 +158,9 @@ static bool match_all(struct member *members, const struct event_artifact *artif
     qsort(members, count, sizeof *members, by_set);
     for (size_t first = 0, end = 0; good && first < count; first = end) {
         for (; good && end < count && by_set(&members[first], &members[end]) == 0; end++)
-            good = match(&members[end], 1, artifact, matched);
+            good = match_digest(&members[end], 1, artifact, matched);
         if (good && end - first > 1)
-            good = match(&members[first], end - first, artifact, matched);
+            good = match_digest(&members[first], end - first, artifact, matched);
     }
     tensors->complete = good && artifact->primary_count > 0;
     for (uint32_t k = 0; tensors->complete && k < artifact->primary_count; k++)
@@ -171,11 +172,11 @@ static bool match_all(struct member *members, const struct event_artifact *artif
 
 /* Parse the member `files` of the document. The result borrows from it, from `manifest` and
  * from the arena, and is valid only with CONTENT_PRESENT. */
-static enum content_state contents_tensors_parse(const struct json_t *files,
-                                                 const struct tally_manifest *manifest,
-                                                 const struct event_artifact *artifact,
-                                                 struct arena *arena,
-                                                 struct content_tensors *ret_tensors)
+static enum content_state parse_tensors(const struct json_t *files,
+                                        const struct tally_manifest *manifest,
+                                        const struct event_artifact *artifact,
+                                        struct arena *arena,
+                                        struct content_tensors *ret_tensors)
 {
     const size_t count = json_object_size(files);
     struct content_tensor_file *listed = arena_zalloc(arena, count, sizeof *listed);
@@ -198,7 +199,7 @@ static enum content_state contents_tensors_parse(const struct json_t *files,
                                                             : CONTENT_UNREADABLE;
 }
 
-/* ---- contents -------------------------------------------------------------------------- */
+/* ---- reading: the state of a reader ------------------------------------------------------ */
 
 /* One document, which is read at most once. */
 struct part {
@@ -262,10 +263,10 @@ void contents_close(struct contents *contents)
     free(contents);
 }
 
-/* ---- documents ----------------------------------------------------------------------- */
+/* ---- reading: documents ------------------------------------------------------------------ */
 
-static enum content_state fetch(const struct contents *contents, const char *kind,
-                                struct document *ret_document)
+static enum content_state fetch_document(const struct contents *contents, const char *kind,
+                                         struct document *ret_document)
 {
     const struct event_document *named = event_document(&contents->named, kind);
 
@@ -286,12 +287,12 @@ static bool read_once(const struct contents *contents, const char *kind, struct 
 {
     if (part->read) return false;
     part->read = true;
-    part->state = fetch(contents, kind, &part->document);
+    part->state = fetch_document(contents, kind, &part->document);
     return part->state == CONTENT_PRESENT;
 }
 
 /* A value takes up to a hundred times its bytes in a tree, so the values are counted first. */
-static enum content_state screen(const struct document *document)
+static enum content_state count_values(const struct document *document)
 {
     enum { VALUES_MAX = 1024 * 1024 };
     struct json_scan scan = json_scan(bytes_of(document->data, (size_t)document->size));
@@ -307,11 +308,11 @@ static enum content_state screen(const struct document *document)
 }
 
 /* Replaces the part's document with its JSON. */
-static void parse(struct part *part)
+static void parse_part(struct part *part)
 {
     json_error_t error;
 
-    part->state = screen(&part->document);
+    part->state = count_values(&part->document);
     if (part->state != CONTENT_PRESENT) {
         document_free(&part->document);
         return;
@@ -324,10 +325,10 @@ static void parse(struct part *part)
     else if (out_number_in(part->json, "format") != 1)
         part->state = CONTENT_DAMAGED;
     else if (!json_is_object(json_object_get(part->json, "files")))
-        part->state = contents_stated(part->json);
+        part->state = stated_state(part->json);
 }
 
-/* ---- files --------------------------------------------------------------------------- */
+/* ---- reading: the list of files ---------------------------------------------------------- */
 
 /* A root can be computed over any order, and over a path that occurs twice. */
 static bool is_ordered(const struct tally_manifest_file *files, size_t count)
@@ -372,7 +373,7 @@ enum content_state contents_files(struct contents *contents,
     return state;
 }
 
-/* ---- texts --------------------------------------------------------------------------- */
+/* ---- reading: texts ---------------------------------------------------------------------- */
 
 static enum content_state find_text(struct contents *contents,
                                     const struct tally_manifest_file *file,
@@ -386,13 +387,13 @@ static enum content_state find_text(struct contents *contents,
         *ret_text = bytes_of(card->document.data, (size_t)card->document.size);
         if (card->state != CONTENT_NOT_STORED) return card->state;
     }
-    if (read_once(contents, CONTENTS_TEXTS, texts)) parse(texts);
+    if (read_once(contents, CONTENTS_TEXTS, texts)) parse_part(texts);
     if (texts->state != CONTENT_PRESENT) return texts->state;
     const json_t *entry = json_object_get(json_object_get(texts->json, "files"), file->path);
     const json_t *text = json_object_get(entry, "text");
 
     if (entry == NULL) return CONTENT_NOT_STORED;
-    if (!json_is_string(text)) return contents_stated(entry);
+    if (!json_is_string(text)) return stated_state(entry);
     *ret_text = bytes_of(json_string_value(text), json_string_length(text));
     return CONTENT_PRESENT;
 }
@@ -416,8 +417,6 @@ enum content_state contents_text(struct contents *contents, const char *path,
     return CONTENT_PRESENT;
 }
 
-/* ---- tensors ------------------------------------------------------------------------- */
-
 enum content_state contents_tensors(struct contents *contents,
                                     struct content_tensors *ret_tensors)
 {
@@ -427,17 +426,17 @@ enum content_state contents_tensors(struct contents *contents,
     *ret_tensors = (struct content_tensors){0};
     if (state != CONTENT_PRESENT) return state;
     if (read_once(contents, CONTENTS_TENSORS, part)) {
-        parse(part);
+        parse_part(part);
         if (part->state == CONTENT_PRESENT)
-            part->state = contents_tensors_parse(json_object_get(part->json, "files"),
-                                                 &contents->manifest, contents->artifact,
-                                                 contents->arena, &contents->listed);
+            part->state =
+                parse_tensors(json_object_get(part->json, "files"), &contents->manifest,
+                              contents->artifact, contents->arena, &contents->listed);
     }
     if (part->state == CONTENT_PRESENT) *ret_tensors = contents->listed;
     return part->state;
 }
 
-/* ---- take ------------------------------------------------------------------------------ */
+/* ---- storing ----------------------------------------------------------------------------- */
 
 /* It ends the first line of a private key in PEM, also inside a JSON string. */
 #define KEY_MARK "PRIVATE KEY-----"
@@ -470,8 +469,8 @@ static void add_name(struct names *names, const char *path)
                    (int)inert_copy(bytes_of(path, size), false, shown), shown);
 }
 
-static void tell(const struct taking *taking, const struct names *names, const char *before,
-                 const char *after)
+static void note_names(const struct taking *taking, const struct names *names,
+                       const char *before, const char *after)
 {
     char more[32] = "";
 
@@ -492,7 +491,7 @@ static bool is_wanted(const struct workflow_run *run, const char *kind)
            event_document(&named, kind) != NULL;
 }
 
-/* ---- withholding --------------------------------------------------------------------- */
+/* ---- storing: withheld files ------------------------------------------------------------- */
 
 /* Marks the files that match, and their copies under other names. False: none matches. */
 static bool withhold(struct taking *taking, char *pattern)
@@ -539,11 +538,12 @@ static enum tally_err take_patterns(struct taking *taking)
     return TALLY_OK;
 }
 
-/* ---- texts --------------------------------------------------------------------------- */
+/* ---- storing: texts ---------------------------------------------------------------------- */
 
 /* Reads a file of the manifest. `data` stays NULL if a remote caller has not uploaded it. */
-static enum tally_err load(const struct workflow_run *run,
-                           const struct tally_manifest_file *file, struct document *ret_file)
+static enum tally_err load_file(const struct workflow_run *run,
+                                const struct tally_manifest_file *file,
+                                struct document *ret_file)
 {
     const struct command_context *context = run->context;
     char path[DISK_PATH_MAX + MANIFEST_PATH_MAX + 1];
@@ -583,7 +583,7 @@ static enum tally_err take_card(struct taking *taking)
                      file->path, MODEL_CARD_SIZE_MAX);
         return TALLY_OK;
     }
-    enum tally_err err = load(run, file, &card);
+    enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
     err = workflow_commit(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), false);
     document_free(&card);
@@ -619,7 +619,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
         if (rank <= TEXT_SETTINGS) add_name(&taking->too_large, file->path);
         return set_state(taking, file->path, CONTENT_TOO_LARGE);
     }
-    enum tally_err err = load(taking->run, file, &text);
+    enum tally_err err = load_file(taking->run, file, &text);
     if (err != TALLY_OK) return err;
     if (text.data == NULL) {
         if (rank <= TEXT_OTHER) add_name(&taking->absent, file->path);
@@ -648,7 +648,8 @@ static char *document_text(json_t *files)
     return text;
 }
 
-static enum tally_err commit(struct workflow_run *run, const char *kind, const char *text)
+static enum tally_err commit_document(struct workflow_run *run, const char *kind,
+                                      const char *text)
 {
     return text == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
                         : workflow_commit_optional(run, kind, bytes_of(text, strlen(text)));
@@ -671,14 +672,14 @@ static enum tally_err take_texts(struct taking *taking)
     if (err == TALLY_OK && json_object_size(taking->texts) > 0) {
         char *text = document_text(taking->texts);
 
-        err = commit(taking->run, CONTENTS_TEXTS, text);
+        err = commit_document(taking->run, CONTENTS_TEXTS, text);
         free(text);
     }
     json_decref(taking->texts);
     return err;
 }
 
-/* ---- tensors ------------------------------------------------------------------------- */
+/* ---- storing: tensors -------------------------------------------------------------------- */
 
 /* Returns path -> header; NULL without memory. */
 static json_t *headers_of(struct taking *taking, struct tensors *tensors)
@@ -724,16 +725,16 @@ static enum tally_err take_tensors(struct taking *taking, struct tensors *tensor
         context_note(taking->run->context, "the list of tensors is too large to be stored, so "
                                            "a review cannot show which of them change");
         taking->stored = before;
-        err = commit(taking->run, CONTENTS_TENSORS, too_large);
+        err = commit_document(taking->run, CONTENTS_TENSORS, too_large);
     } else if (text == NULL || json_object_size(files) > 0) {
-        err = commit(taking->run, CONTENTS_TENSORS, text);
+        err = commit_document(taking->run, CONTENTS_TENSORS, text);
     }
     free(text);
     json_decref(files);
     return err;
 }
 
-/* ---- the registration ---------------------------------------------------------------- */
+/* ---- storing: the registration ----------------------------------------------------------- */
 
 enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
 {
@@ -762,10 +763,11 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
     if (err == TALLY_OK && listed && tensors != NULL && is_wanted(run, CONTENTS_TENSORS))
         err = take_tensors(&taking, tensors);
     if (err != TALLY_OK) return err;
-    tell(&taking, &taking.stored, "text for the document store",
-         "; --withhold keeps a file out");
-    tell(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
-    tell(&taking, &taking.too_large, "warning: too large for a review to show their text", "");
-    tell(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");
+    note_names(&taking, &taking.stored, "text for the document store",
+               "; --withhold keeps a file out");
+    note_names(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
+    note_names(&taking, &taking.too_large, "warning: too large for a review to show their text",
+               "");
+    note_names(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");
     return TALLY_OK;
 }

@@ -1,5 +1,5 @@
-/* contents - Reads and verifies what a registration has stored about its artifact: the list of
- * files, the small text files, and the list of tensors.
+/* contents - Stores, reads and verifies what a registration tells about its artifact: the list
+ * of files, the small text files, and the list of tensors.
  *
  * docs/reference/formats.md, "Contents of an artifact", defines the documents. No function
  * returns bytes that failed a check; each gives a state instead. Paths, texts, names and
@@ -101,13 +101,7 @@ struct content_tensors {
 enum content_state contents_tensors(struct contents *contents,
                                     struct content_tensors *ret_tensors);
 
-/* ---- take ------------------------------------------------------------------------------ */
-
-/* Adds the documents that describe an artifact to its registration: the model
- * card, the list of files, the small text files and the list of tensors.
- *
- * Each is a commitment with a new salt, so the ledger does not help to guess a text, and no two
- * registrations share a document. contents.h reads them back. One thread. */
+/* ---- storing ----------------------------------------------------------------------------- */
 
 #define CONTENTS_WITHHOLD_ARGUMENT "PATTERN[,...]"
 #define CONTENTS_WITHHOLD_TEXT                                                                 \
@@ -115,10 +109,11 @@ enum content_state contents_tensors(struct contents *contents,
     "matches anything"
 
 /* Stage the documents of run->manifest, except for the files of the option "withhold", and say
- * in a note what they hold. `tensors` was opened with tensors_open_listed(), or is NULL. A
- * remote caller's texts are those that it has uploaded. Errors, reported: TALLY_E_INVALID (a
- * pattern matches no file), TALLY_E_MISMATCH (a file changed after it was hashed),
- * TALLY_E_NO_MEMORY, and those of files. */
+ * in a note what they hold. Each is a commitment with a new salt, so the ledger does not help
+ * to guess a text, and no two registrations share a document. `tensors` was opened with
+ * tensors_open_listed(), or is NULL. A remote caller's texts are those that it has uploaded.
+ * Errors, reported: TALLY_E_INVALID (a pattern matches no file), TALLY_E_MISMATCH (a file
+ * changed after it was hashed), TALLY_E_NO_MEMORY, and those of files. */
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 
 #endif

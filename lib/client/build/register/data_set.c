@@ -1,4 +1,10 @@
-#include "client/build/register/data_set.h"
+/* Connects a new data set with the registered ones that have a file in common with it.
+ *
+ * The ledger connects data sets that list the same file, and a registration lists only
+ * OVERLAPS_LISTED_MAX files. The search therefore prefers files that earlier registrations
+ * list. It compares the other files with stored file lists, and names each data set that no
+ * listed file connects. */
+#include "client/build/register/register.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -10,7 +16,7 @@
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/register/model_card.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
@@ -19,14 +25,7 @@
 #include "formats/event/event_documents.h"
 #include "formats/event/level.h"
 
-/* ---- overlaps -------------------------------------------------------------------------- */
-
-/* Finds the registered data sets that have a file in common with a new one.
- *
- * The ledger connects data sets that list the same file, and a registration lists only
- * OVERLAPS_LISTED_MAX files. The search therefore prefers files that earlier registrations
- * list. It compares the other files with stored file lists, and names each data set that no
- * listed file connects. One thread. */
+/* ---- the search for overlaps ------------------------------------------------------------- */
 
 enum { OVERLAPS_LISTED_MAX = 64 };
 
@@ -131,7 +130,7 @@ static int add_related(const struct overlaps *found, const char *subject, bool n
            (named ? json_object_set(found->to_name, subject, json_true()) : 0);
 }
 
-static enum tally_err visit(void *context, const struct history_event *item)
+static enum tally_err compare_registration(void *context, const struct history_event *item)
 {
     struct search *search = context;
     struct overlaps *found = search->found;
@@ -186,7 +185,7 @@ static enum tally_err resolve_unknown(const struct search *search)
 
 /* Fill in the second group of members. Errors, reported: those of the client,
  * TALLY_E_NO_MEMORY. */
-static enum tally_err overlaps_find(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err find_overlaps(struct workflow_run *run, struct overlaps *overlaps)
 {
     struct search search = {
         .run = run, .found = overlaps, .unknown = json_object(), .compared = json_object()};
@@ -194,10 +193,10 @@ static enum tally_err overlaps_find(struct workflow_run *run, struct overlaps *o
 
     search.has_store = workflow_store(run, &search.store, NULL) == TALLY_OK;
     overlaps->listed = arena_zalloc(run->arena, overlaps->files.count, sizeof(bool));
-    enum tally_err err =
-        overlaps->listed == NULL
-            ? TALLY_E_NO_MEMORY
-            : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED, visit, &search, &diag);
+    enum tally_err err = overlaps->listed == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
+                                                 compare_registration, &search, &diag);
 
     if (err == TALLY_OK) err = resolve_unknown(&search);
     /* Data sets that are registered at the same time then tend to list the same files. */
@@ -212,12 +211,7 @@ static enum tally_err overlaps_find(struct workflow_run *run, struct overlaps *o
                            : cluster_refused(run->context, err, &diag);
 }
 
-/* ---- inherited ------------------------------------------------------------------------- */
-
-/* Warns of findings that a new data set may inherit without the ledger knowing it.
- *
- * The node's remarks name those that the ledger knows. The JSON objects are sets of subjects.
- * Errors, reported: those of the client, TALLY_E_NO_MEMORY. One thread. */
+/* ---- findings that may be inherited unnoticed -------------------------------------------- */
 
 enum { UNCOMPARED_SHOWN = 5 };
 
@@ -228,7 +222,7 @@ static enum tally_err add_subject(void *context, const struct history_event *ite
 }
 
 /* Add the data sets that were ever withdrawn or quarantined. */
-static enum tally_err inherited_find_flagged(struct workflow_run *run, json_t *flagged)
+static enum tally_err find_flagged(struct workflow_run *run, json_t *flagged)
 {
     struct tally_diag diag = {""};
     enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
@@ -240,9 +234,9 @@ static enum tally_err inherited_find_flagged(struct workflow_run *run, json_t *f
     return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
-/* Print a note for each open finding of a data set that could not be compared. */
-static enum tally_err inherited_tell_uncompared(struct workflow_run *run,
-                                                const struct overlaps *overlaps)
+/* Print a note for each open finding of a data set that could not be compared. The node's
+ * remarks name those that the ledger knows of. */
+static enum tally_err tell_uncompared(struct workflow_run *run, const struct overlaps *overlaps)
 {
     enum tally_err err = TALLY_OK;
     uint32_t told = 0;
@@ -272,7 +266,7 @@ static enum tally_err inherited_tell_uncompared(struct workflow_run *run,
     return err;
 }
 
-/* ---- data set -------------------------------------------------------------------------- */
+/* ---- the registration -------------------------------------------------------------------- */
 
 static const char shares_field[] = "shares_files_with";
 
@@ -387,7 +381,7 @@ static void tell_related(const struct workflow_run *run, json_t *related)
                      run->subject, line);
 }
 
-static enum tally_err describe(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err describe_new(struct workflow_run *run, struct overlaps *overlaps)
 {
     const json_t *given = json_object_get(run->payload, shares_field);
     struct weight_digests weights = {.count = 0};
@@ -413,14 +407,14 @@ static enum tally_err connect_data_set(struct workflow_run *run)
                                 .related = json_object(),
                                 .to_name = json_object(),
                                 .uncompared = json_object()};
-    enum tally_err err = inherited_find_flagged(run, overlaps.flagged);
+    enum tally_err err = find_flagged(run, overlaps.flagged);
 
-    if (err == TALLY_OK) err = describe(run, &overlaps);
-    if (err == TALLY_OK) err = overlaps_find(run, &overlaps);
+    if (err == TALLY_OK) err = describe_new(run, &overlaps);
+    if (err == TALLY_OK) err = find_overlaps(run, &overlaps);
     if (err == TALLY_OK) err = list_files(run, &overlaps);
     if (err == TALLY_OK) err = name_data_sets(run, &overlaps);
     if (err == TALLY_OK) tell_related(run, overlaps.related);
-    if (err == TALLY_OK) err = inherited_tell_uncompared(run, &overlaps);
+    if (err == TALLY_OK) err = tell_uncompared(run, &overlaps);
     json_decref(overlaps.flagged);
     json_decref(overlaps.related);
     json_decref(overlaps.to_name);

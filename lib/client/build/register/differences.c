@@ -1,3 +1,8 @@
+/* Explains why a folder is not a registered version.
+ *
+ * It compares the folder with the best description at hand: the checksums in the registration,
+ * a file list that has the registered root, or else the counts and sizes. A checksum has only
+ * 32 bits, so the result is a hint for people, and no verdict may depend on it. */
 #include "client/build/register/differences.h"
 
 #include <jansson.h>
@@ -16,7 +21,7 @@
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
 
-/* ---- differences ----------------------------------------------------------------------- */
+/* ---- checksums --------------------------------------------------------------------------- */
 
 static const char alias_kind[] = "files";
 
@@ -68,7 +73,7 @@ bool differences_add_aliases(const struct tally_manifest *manifest, struct json_
     return true;
 }
 
-/* ---- the registered files ------------------------------------------------------------ */
+/* ---- the registered files ---------------------------------------------------------------- */
 
 /* The checksums among the aliases of the event's artifact. */
 static enum tally_err read_aliases(const struct event *event,
@@ -131,7 +136,7 @@ static void read_list(const char *directory, const struct tally_manifest *manife
     }
 }
 
-/* ---- the comparison ------------------------------------------------------------------ */
+/* ---- the comparison ---------------------------------------------------------------------- */
 
 struct names {
     const char *paths[NAMES_SHOWN];
@@ -177,8 +182,8 @@ static int compare_paths(const void *a, const void *b)
     return memcmp(x->path, y->path, sizeof x->path);
 }
 
-static void compare(struct checksums *registered, const struct tally_hash *root,
-                    const struct tally_manifest *manifest, struct text *text)
+static void compare_files(struct checksums *registered, const struct tally_hash *root,
+                          const struct tally_manifest *manifest, struct text *text)
 {
     struct names added = {0}, changed = {0};
 
@@ -215,9 +220,10 @@ static void compare_totals(const struct event_artifact *artifact,
                  manifest->files_count, (unsigned long long)manifest->size);
 }
 
-static enum tally_err describe(const struct event *event, const char *directory,
-                               const struct tally_manifest *manifest, struct arena *arena,
-                               struct text *text, struct tally_diag *diag)
+static enum tally_err describe_registration(const struct event *event, const char *directory,
+                                            const struct tally_manifest *manifest,
+                                            struct arena *arena, struct text *text,
+                                            struct tally_diag *diag)
 {
     const struct event_artifact *artifact = event_artifact(event, "adapter");
     struct checksums registered = {0};
@@ -233,7 +239,7 @@ static enum tally_err describe(const struct event *event, const char *directory,
     if (err != TALLY_OK) return err;
     if (registered.count == 0)
         read_list(directory, manifest, &artifact->files_root, arena, &registered);
-    if (registered.count > 0) compare(&registered, &artifact->files_root, manifest, text);
+    if (registered.count > 0) compare_files(&registered, &artifact->files_root, manifest, text);
     if (text->at == 0) compare_totals(artifact, manifest, text);
     return TALLY_OK;
 }
@@ -256,12 +262,13 @@ enum tally_err differences_describe(struct cluster cluster, const char *version,
     err = arena_open(0, &arena);
     if (err == TALLY_OK) err = history_event(cluster, &hash, arena, &registration, diag);
     if (err == TALLY_OK)
-        err = describe(&registration.event, directory, manifest, arena, &text, diag);
+        err =
+            describe_registration(&registration.event, directory, manifest, arena, &text, diag);
     arena_close(arena);
     return err;
 }
 
-/* ---- same weights ---------------------------------------------------------------------- */
+/* ---- same weights ------------------------------------------------------------------------ */
 
 enum tally_err same_weights_find(struct cluster cluster, const char *environment,
                                  const char *directory, const struct tally_manifest *manifest,

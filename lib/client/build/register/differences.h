@@ -36,13 +36,8 @@ TALLY_NODISCARD enum tally_err differences_describe(struct cluster cluster, cons
 TALLY_NODISCARD bool differences_add_aliases(const struct tally_manifest *manifest,
                                              struct json_t *aliases);
 
-/* ---- same weights ---------------------------------------------------------------------- */
-
-/* Finds a registered version that has the same weights as an unknown folder.
- *
- * The result only explains an answer; no verdict depends on it. One thread for each client. */
-
-/* Like tally_client_same_weights(), through a struct cluster. */
+/* Find a registered version with the weights of an unknown folder, like
+ * tally_client_same_weights(). */
 TALLY_NODISCARD enum tally_err same_weights_find(struct cluster cluster,
                                                  const char *environment, const char *directory,
                                                  const struct tally_manifest *manifest,

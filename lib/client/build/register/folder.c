@@ -1,3 +1,8 @@
+/* Hashes a folder, and makes it the artifact of an event.
+ *
+ * A model's files are read once: the manifest and the tensors come from the same pass. A retry
+ * and a run's output must get the root that was recorded before, so those keep the leftovers
+ * and the aliases that an earlier release included. */
 #include "client/build/register/folder.h"
 
 #include <jansson.h>
@@ -17,7 +22,7 @@
 #include "client/build/remote.h"
 #include "crypto/hash.h"
 
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- reading a folder -------------------------------------------------------------------- */
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 
@@ -110,7 +115,7 @@ const struct tally_manifest *folder_recorded(const struct command_context *conte
     return ret_whole;
 }
 
-/* ---- faults -------------------------------------------------------------------------- */
+/* ---- faults ------------------------------------------------------------------------------ */
 
 enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note)
@@ -146,7 +151,7 @@ enum tally_err folder_check(const struct command_context *context, const char *d
     return err == TALLY_OK ? refused : context_fail(context, err, &diag);
 }
 
-/* ---- workflow -------------------------------------------------------------------------- */
+/* ---- the artifact of an event ------------------------------------------------------------ */
 
 static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
 {

@@ -1,4 +1,5 @@
-/* folder - Reads a model's directory and compares it with a recorded manifest root.
+/* folder - Reads a directory, compares it with a recorded manifest root, and makes it the
+ * artifact of an event.
  *
  * Leftovers, the files that other programs leave in a directory (artifact/leftovers.h), are not
  * part of the model and are ignored when it is recorded or compared. The first release included
@@ -48,9 +49,7 @@ const struct tally_manifest *folder_recorded(const struct command_context *conte
 enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note);
 
-/* ---- workflow -------------------------------------------------------------------------- */
-
-/* Hashes the directory that an event registers, and adds it to the event. */
+/* ---- the artifact of an event ------------------------------------------------------------ */
 
 struct weight_digests;
 
@@ -58,7 +57,7 @@ struct weight_digests;
  * `role`. Leftovers are ignored and listed in a note. A retry keeps the artifact of the earlier
  * event. `recorded` is the manifest root (32 bytes) that the ledger expects, or NULL. If an
  * older release included the leftovers in the earlier event or in `recorded`, they are included
- * here too. The documents of a model are staged (contents_take.h).
+ * here too. The documents of a model are staged (contents.h).
  * Errors, reported: as tally_manifest_read_model; those of folder_check for an incomplete
  * model; TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_folder(struct workflow_run *run, const char *role,

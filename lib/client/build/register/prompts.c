@@ -7,14 +7,14 @@
 #include "artifact/formats/pickle.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/register/folder.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
 
-/* ---- the weights ---- */
+/* ---- the weights ------------------------------------------------------------------------- */
 
 static enum tally_err check_options(const struct command_context *context)
 {
@@ -88,7 +88,7 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
     return TALLY_OK;
 }
 
-/* ---- the artifact ---- */
+/* ---- the artifact ------------------------------------------------------------------------ */
 
 const char *prompts_weights_file(const struct tally_manifest *manifest)
 {
@@ -167,7 +167,7 @@ enum tally_err prompts_set_artifact(struct workflow_run *run,
                         out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES));
 }
 
-/* ---- deployments ---- */
+/* ---- deployments ------------------------------------------------------------------------- */
 
 void prompts_find_rollout(struct workflow_run *run, const struct tally_manifest *manifest,
                           struct tally_hash *root)

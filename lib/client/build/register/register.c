@@ -1,3 +1,10 @@
+/* Builds the version.registered event of `tally register`.
+ *
+ * The artifact is a folder, a remote caller's list of files, a hosted model, or prompts for
+ * other weights. register_make() chooses among them, and each ends in the same payload and
+ * references. A registration is permanent, so what is incomplete or contradicts the files is
+ * refused, and what is inferred is said in a note. The base is never taken from a
+ * configuration, whose name for it identifies no artifact. */
 #include "client/build/register/register.h"
 
 #include <glob.h>
@@ -13,26 +20,23 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
-#include "client/build/register/register_hosted.h"
 #include "client/build/remote.h"
 #include "client/build/workflow.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 
-/* ---- described ------------------------------------------------------------------------- */
-
-/* Inspects a version that a remote caller has described by a list of files. */
+/* ---- a list of files from a remote caller ------------------------------------------------ */
 
 /* Add the artifact to the event, and fill the zeroed `adapter` and `view` with what the names
  * of the files and an uploaded adapter_config.json show. adapter->pickles stays NULL. Errors,
  * reported: those of workflow_described() and adapter_parse(), and TALLY_E_TOO_LARGE. */
-static enum tally_err described_inspect(struct workflow_run *run, struct adapter *adapter,
+static enum tally_err inspect_described(struct workflow_run *run, struct adapter *adapter,
                                         struct kind_view *view)
 {
     static const char name[] = "adapter_config.json";
@@ -62,7 +66,7 @@ static enum tally_err described_inspect(struct workflow_run *run, struct adapter
     return err == TALLY_OK ? err : context_failf(run->context, err, "%s: %s", name, diag.text);
 }
 
-/* ---- base ------------------------------------------------------------------------------ */
+/* ---- the base model ---------------------------------------------------------------------- */
 
 /* Determines the base model of a version that `tally register` records.
  *
@@ -70,9 +74,7 @@ static enum tally_err described_inspect(struct workflow_run *run, struct adapter
  *   --base=DIR                      the only registered base that has the directory's files
  *   no --base                       the base that all of --merges and --quantises share
  *
- * A remote caller cannot name a directory. One thread. */
-
-/* ---- errors -------------------------------------------------------------------------- */
+ * A remote caller cannot name a directory. */
 
 static bool is_directory(const struct command_context *context, const char *path)
 {
@@ -109,7 +111,8 @@ static void find_hint(const struct command_context *context, struct arena *arena
 
 /* Refuse a missing --base, or a hub name or missing path, which does not identify an artifact.
  * The error suggests a subject. */
-static enum tally_err refuse(const struct command_context *context, struct arena *arena)
+static enum tally_err fail_unidentified_base(const struct command_context *context,
+                                             struct arena *arena)
 {
     static const char *const kinds[] = {"", "a name", "a path"};
     const char *base = context_text(context, "base");
@@ -136,10 +139,9 @@ static enum tally_err refuse(const struct command_context *context, struct arena
         base, kinds[adapter_base_kind(base)], hint, subject);
 }
 
-/* Report that `base`, a result of register_base(), is not registered. Returns
+/* Report that `base`, a result of choose_base(), is not registered. Returns
  * TALLY_E_NOT_FOUND. */
-static enum tally_err register_base_absent(const struct command_context *context,
-                                           const char *base)
+static enum tally_err fail_absent_base(const struct command_context *context, const char *base)
 {
     const char *text = context_text(context, "base");
     const bool also_directory = text != NULL && is_directory(context, text);
@@ -150,8 +152,6 @@ static enum tally_err register_base_absent(const struct command_context *context
         base, also_directory ? ", or, if you mean the directory, write --base=./" : "",
         also_directory ? text : "");
 }
-
-/* ---- from a directory ---------------------------------------------------------------- */
 
 /* Find the base that was registered with this root. `ret_base` stays empty if there is none. */
 static enum tally_err find_by_root(const struct command_context *context,
@@ -175,8 +175,8 @@ static enum tally_err find_by_root(const struct command_context *context,
     return TALLY_OK;
 }
 
-static enum tally_err from_directory(struct workflow_run *run, const char *directory,
-                                     char ret_base[LIMIT_SUBJECT_SIZE + 1])
+static enum tally_err base_from_directory(struct workflow_run *run, const char *directory,
+                                          char ret_base[LIMIT_SUBJECT_SIZE + 1])
 {
     const struct command_context *context = run->context;
     struct tally_manifest manifest = {0}, whole = {0};
@@ -202,8 +202,6 @@ static enum tally_err from_directory(struct workflow_run *run, const char *direc
     context_note(context, "%s has the files of %s", directory, ret_base);
     return TALLY_OK;
 }
-
-/* ---- from the source versions -------------------------------------------------------- */
 
 /* Return the base of a registered version. The text is in the run's arena. */
 static enum tally_err base_of(struct workflow_run *run, const char *version,
@@ -235,8 +233,8 @@ static enum tally_err base_of(struct workflow_run *run, const char *version,
 
 /* Take the base of each version that the option lists. It must equal `base` unless that is
  * empty. */
-static enum tally_err from_sources(struct workflow_run *run, const char *option,
-                                   char base[LIMIT_SUBJECT_SIZE + 1])
+static enum tally_err base_from_sources(struct workflow_run *run, const char *option,
+                                        char base[LIMIT_SUBJECT_SIZE + 1])
 {
     char name[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
     const char *at = context_text(run->context, option);
@@ -259,24 +257,22 @@ static enum tally_err from_sources(struct workflow_run *run, const char *option,
     return TALLY_OK;
 }
 
-/* ---- any form ------------------------------------------------------------------------ */
-
 /* Write the subject of the base model. A subject that --base names need not be registered.
  * Errors, reported: TALLY_E_INVALID, TALLY_E_NOT_FOUND, those of the client and of
  * folder_read(). */
-static enum tally_err register_base(struct workflow_run *run,
-                                    char ret_base[LIMIT_SUBJECT_SIZE + 1])
+static enum tally_err choose_base(struct workflow_run *run,
+                                  char ret_base[LIMIT_SUBJECT_SIZE + 1])
 {
     const struct command_context *context = run->context;
     const char *text = context_text(context, "base");
 
     ret_base[0] = '\0';
     if (text == NULL) {
-        enum tally_err err = from_sources(run, "merges", ret_base);
+        enum tally_err err = base_from_sources(run, "merges", ret_base);
 
-        if (err == TALLY_OK) err = from_sources(run, "quantises", ret_base);
+        if (err == TALLY_OK) err = base_from_sources(run, "quantises", ret_base);
         if (err != TALLY_OK) return err;
-        if (ret_base[0] == '\0') return refuse(context, run->arena);
+        if (ret_base[0] == '\0') return fail_unidentified_base(context, run->arena);
         context_note(context, "using %s, the base of every source version", ret_base);
         return TALLY_OK;
     }
@@ -287,13 +283,11 @@ static enum tally_err register_base(struct workflow_run *run,
     }
     /* A program that puts base/ before an untrusted name must never make Tally read a path. */
     if (!text_begins(text, "base/") && is_directory(context, text))
-        return from_directory(run, text, ret_base);
-    return refuse(context, run->arena);
+        return base_from_directory(run, text, ret_base);
+    return fail_unidentified_base(context, run->arena);
 }
 
-static struct register_names register_names(const struct command_context *context);
-
-/* ---- names ----------------------------------------------------------------------------- */
+/* ---- the names of the model, the version and the run ------------------------------------- */
 
 /* Parses the options of `tally register` that name a subject.
  *
@@ -303,7 +297,7 @@ static struct register_names register_names(const struct command_context *contex
  *   --version  7           scorer/7      model/scorer/version/7
  *   --run      r12         scorer/r12    model/scorer/run/r12
  *
- * The returned names point into the options. One thread. */
+ * The returned names point into the options. */
 
 /* The bare names. `run` is NULL without --run. */
 struct register_names {
@@ -375,7 +369,7 @@ static enum tally_err register_names_check(const struct command_context *context
     return TALLY_OK;
 }
 
-/* ---- register -------------------------------------------------------------------------- */
+/* ---- inputs ------------------------------------------------------------------------------ */
 
 /* Add a reference to the base model's registration. A retry reuses the earlier reference. */
 static enum tally_err add_base(struct workflow_run *run, const char *base, json_t *refs)
@@ -391,7 +385,7 @@ static enum tally_err add_base(struct workflow_run *run, const char *base, json_
     }
     const enum tally_err err =
         run->cluster.calls->subject(run->cluster.client, base, &result, &diag);
-    if (err == TALLY_E_NOT_FOUND) return register_base_absent(run->context, base);
+    if (err == TALLY_E_NOT_FOUND) return fail_absent_base(run->context, base);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     (void)json_array_append_new(refs, find_ref("REL_BASE", result->registered));
     run->cluster.calls->free_result(result);
@@ -452,6 +446,8 @@ static enum tally_err check_names(const struct command_context *context)
         context, TALLY_E_INVALID,
         "--quantises accepts only one version; name further sources with --merges");
 }
+
+/* ---- the folder and its kind ------------------------------------------------------------- */
 
 /* Print the configuration's name for the base next to the chosen base. */
 static void tell_base(const struct command_context *context, const char *base,
@@ -568,8 +564,8 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
 }
 
 /* Print the warnings and notes that precede the registration. */
-static void tell(const struct command_context *context, const char *base,
-                 const struct adapter *adapter, const struct kind_view *kind)
+static void note_findings_in_files(const struct command_context *context, const char *base,
+                                   const struct adapter *adapter, const struct kind_view *kind)
 {
     const struct adapter_view *config = &adapter->config;
 
@@ -673,7 +669,7 @@ static enum tally_err inspect_directory(struct workflow_run *run, struct adapter
     return check_adapter(run->context, adapter, view);
 }
 
-/* ---- the event ----------------------------------------------------------------------- */
+/* ---- the event --------------------------------------------------------------------------- */
 
 static enum tally_err set_payload(struct workflow_run *run, const char *base,
                                   const struct adapter *adapter, enum kind kind)
@@ -761,16 +757,16 @@ enum tally_err register_make(struct workflow_run *run)
     struct kind_view view = {.calls_count = 0};
     enum kind kind = KIND_UNKNOWN;
     char base[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = register_base(run, base);
+    enum tally_err err = choose_base(run, base);
 
     if (err == TALLY_OK && register_is_hosted(run->context)) return make_hosted(run, base);
     if (err == TALLY_OK)
-        err = run->context->remote != NULL ? described_inspect(run, &adapter, &view)
+        err = run->context->remote != NULL ? inspect_described(run, &adapter, &view)
                                            : inspect_directory(run, &adapter, &view);
     if (err == TALLY_OK) err = choose_kind(run, &view, &kind);
     /* Some models come with adapters in folders: their configuration is not the model's. */
     if (view.whole != NULL && kind != KIND_ADAPTER) adapter.config = adapter_nothing();
-    if (err == TALLY_OK) tell(run->context, base, &adapter, &view);
+    if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) advise_on_sources(run, kind);
     return err == TALLY_OK ? set_payload(run, base, &adapter, kind) : err;
@@ -779,7 +775,7 @@ enum tally_err register_make(struct workflow_run *run)
 /* The help texts of these options are in the command 'tally register'. */
 static const struct workflow_option options[] = {
     {.name = "model", .argument = "NAME", .required = true},
-    {.name = "base", .argument = "NAME"}, /* register_base() decides whether it is required */
+    {.name = "base", .argument = "NAME"}, /* choose_base() decides whether it is required */
     {.name = "trained-on", .argument = "DATASET[,...]"},
     {.name = "merges", .argument = "MODEL/VERSION[,...]"},
     {.name = "quantises", .argument = "MODEL/VERSION"},

@@ -1,10 +1,12 @@
-#include "client/build/register/register_hosted.h"
+/* Adds a model that runs at a provider to the registration of a base or a version, with its
+ * folder of prompts and settings if there is one. */
+#include "client/build/register/register.h"
 
 #include <jansson.h>
 
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/folder.h"
 #include "client/build/remote.h"

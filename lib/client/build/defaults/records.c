@@ -1,9 +1,9 @@
-/* Looks up the event and the documents that an erasure is about. */
+/* Completes the events about records and their documents: erasures and exports. */
 #include <jansson.h>
 #include <string.h>
 
 #include "base/text/out_values.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/notes.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/model_card.h"
@@ -12,6 +12,7 @@
 #include "client/read/names.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "formats/note/export_checkpoint.h"
 
 /* The kinds of the commitments that commands add themselves. */
 static const char own_kinds[] =
@@ -168,4 +169,16 @@ enum tally_err find_requested(struct workflow_run *run)
     const uint32_t count = found->event.erasure.commitments_count;
     for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
     return find_set_hashes(run, "commitments", hashes, count);
+}
+
+enum tally_err find_exported(struct workflow_run *run)
+{
+    struct export_checkpoint found;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        export_checkpoint_read(context_text(run->context, "log"), run->arena, &found, &diag);
+
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = workflow_set(run, "to_size", out_json_number(found.checkpoint.size));
+    return err == TALLY_OK ? workflow_set_hash(run, "root", found.checkpoint.root.bytes) : err;
 }

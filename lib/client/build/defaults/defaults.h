@@ -1,12 +1,15 @@
-/* find - The `find` callbacks of workflow rows, which look up fields in the ledger.
+/* defaults - The `take` and `find` callbacks of workflow rows, and the look-ups that they
+ * share.
  *
  * Each callback fills in the fields that the command's options left unset. Errors, reported:
- * those of the client, TALLY_E_NOT_FOUND, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
-#ifndef DEFAULTS_FIND_H
-#define DEFAULTS_FIND_H
+ * those of the client, TALLY_E_NOT_FOUND, TALLY_E_INVALID, TALLY_E_NO_MEMORY. One thread. */
+#ifndef DEFAULTS_DEFAULTS_H
+#define DEFAULTS_DEFAULTS_H
 
 #include "client/build/workflow.h"
 #include "client/read/history.h"
+
+/* ---- people.c ---------------------------------------------------------------------------- */
 
 /* The kind of an organisation, from the form of its subject. */
 enum tally_err find_organisation_kind(struct workflow_run *run);
@@ -21,16 +24,30 @@ enum tally_err take_passkey(struct workflow_run *run);
 enum tally_err find_root_keys(struct workflow_run *run);
 /* The ledger's newest recovery. */
 enum tally_err find_recovery(struct workflow_run *run);
+/* The scopes of --scope and the event types of --events. */
+enum tally_err take_delegation(struct workflow_run *run);
+/* The service's only current delegation. */
+enum tally_err find_delegation(struct workflow_run *run);
+/* The compiled policy of --file, its version number and the digest of its predecessor. */
+enum tally_err find_policy(struct workflow_run *run);
+
+/* ---- training.c -------------------------------------------------------------------------- */
+
+/* The registrations of what a run uses: --base, --trained-on, --code. */
+enum tally_err find_run_inputs(struct workflow_run *run);
+/* The compute that a run used: --flop, --energy, --duration. */
+enum tally_err find_effort(struct workflow_run *run);
 /* The display name: the last segment of the subject. */
 enum tally_err find_name(struct workflow_run *run);
-/* The time of an observation or a withdrawal: the current time. */
-enum tally_err find_now(struct workflow_run *run);
 /* The registrations of the data sets of --tested-on. */
 enum tally_err find_tested_on(struct workflow_run *run);
-/* Warn if the evaluation in `run` used training data. A failed look-up is ignored. */
-void find_warn_of_training_data(struct workflow_run *run);
 /* The evaluation that --suite or --event selects. */
 enum tally_err find_retracted(struct workflow_run *run);
+
+/* ---- findings.c -------------------------------------------------------------------------- */
+
+/* The time of a withdrawal: the current time. */
+enum tally_err find_now(struct workflow_run *run);
 /* The kind of an override, from --for and --entirely; and the finding that it names. */
 enum tally_err take_override(struct workflow_run *run);
 enum tally_err find_objection(struct workflow_run *run);
@@ -39,14 +56,8 @@ const struct history_event *find_open_data_finding(const struct history *history
 /* The field that --licence or --kind corrects; and the registration of the subject. */
 enum tally_err take_correction(struct workflow_run *run);
 enum tally_err find_corrected(struct workflow_run *run);
-/* The registrations of what a run uses: --base, --trained-on, --code. */
-enum tally_err find_run_inputs(struct workflow_run *run);
-/* The compute that a run used: --flop, --energy, --duration. */
-enum tally_err find_effort(struct workflow_run *run);
-/* The compiled policy of --file, its version number and the digest of its predecessor. */
-enum tally_err find_policy(struct workflow_run *run);
 
-/* ---- requests and stages: stage.c ---- */
+/* ---- approvals.c ------------------------------------------------------------------------- */
 
 /* The fields that a request is bound to: artifact, stages, results and the policy in force. */
 enum tally_err find_request(struct workflow_run *run);
@@ -61,20 +72,16 @@ enum tally_err find_promoted(struct workflow_run *run);
 /* The event that approved a version for the endpoint's environment, and its manifest root. */
 enum tally_err find_transition(struct workflow_run *run, const char *version);
 
-/* ---- questions and answers: question.c ---- */
-
 /* The open request that a question is about; for an answer, also the question. */
 enum tally_err find_asked(struct workflow_run *run);
 enum tally_err find_question(struct workflow_run *run);
-
-/* ---- recipes: recipe.c ---- */
 
 /* The terms of a recipe, from --file. */
 enum tally_err find_recipe(struct workflow_run *run);
 /* The event that proposed the recipe. */
 enum tally_err find_proposal(struct workflow_run *run);
 
-/* ---- deployments and aliases: deploy.c ---- */
+/* ---- deployments.c ----------------------------------------------------------------------- */
 
 enum tally_err find_started(struct workflow_run *run);
 /* The deployment that is in progress. */
@@ -82,8 +89,6 @@ enum tally_err find_under_way(struct workflow_run *run);
 enum tally_err find_alias(struct workflow_run *run);
 /* The previous segment of the same kind of log. The period ends at the current time. */
 enum tally_err find_previous_segment(struct workflow_run *run);
-
-/* ---- one of the live versions: live.c ---- */
 
 /* The manifest root of the version of --version. */
 enum tally_err take_version(struct workflow_run *run);
@@ -94,28 +99,17 @@ enum tally_err find_rolled_back(struct workflow_run *run);
 /* The only live artifact. The period ends at the current time. */
 enum tally_err find_monitored(struct workflow_run *run);
 
-/* ---- observations: observed.c ---- */
-
 /* Check that the options fit together, and that the feature level supports them. */
 enum tally_err take_observed(struct workflow_run *run);
 /* The current time. Sets run->unchanged if a stop or a replica's event changes nothing. */
 enum tally_err find_observed(struct workflow_run *run);
-
-/* ---- delegations: delegation.c ---- */
-
-/* The scopes of --scope and the event types of --events. */
-enum tally_err take_delegation(struct workflow_run *run);
-/* The service's only current delegation. */
-enum tally_err find_delegation(struct workflow_run *run);
-
-/* ---- emergencies: emergency.c ---- */
 
 /* Name the emergency of --emergency, which this principal opened, as the cause of the event. */
 enum tally_err find_emergency(struct workflow_run *run);
 /* How often the emergency that is closed was used. */
 enum tally_err find_uses(struct workflow_run *run);
 
-/* ---- records: find.c ---- */
+/* ---- records.c --------------------------------------------------------------------------- */
 
 /* The event that names the documents to be destroyed, and their hashes. */
 enum tally_err find_committed(struct workflow_run *run);
@@ -124,7 +118,7 @@ enum tally_err find_requested(struct workflow_run *run);
 /* The size and root of the log in the directory of --log. */
 enum tally_err find_exported(struct workflow_run *run);
 
-/* ---- helpers of the callbacks ---- */
+/* ---- lookup.c ---------------------------------------------------------------------------- */
 
 /* The candidate events, of which the command must select one. */
 enum { FIND_CHOICES_MAX = 32 };

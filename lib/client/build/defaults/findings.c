@@ -1,17 +1,28 @@
-/* Selects the finding that `tally override` applies to, and the kind of the override. */
+/* Completes the events that withdraw data, correct a registration or override a finding.
+ *
+ * Without --event, an override is offered the findings that the subject's own records leave
+ * open. That is only a default: --event can name any finding, and the ledger decides. */
 #include <jansson.h>
 #include <string.h>
 
-#include "client/build/defaults/find.h"
+#include "base/text/out_values.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/workflow.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/policy/licence.h"
 
-/* ---- correction ------------------------------------------------------------------------ */
+enum tally_err find_now(struct workflow_run *run)
+{
+    const char *field =
+        run->row->type == EVENT_DEPLOYMENT_OBSERVED ? "observed_ms" : "effective_ms";
 
-/* Completes the event of `tally correct`. */
+    return workflow_has(run, field) ? TALLY_OK
+                                    : workflow_set(run, field, out_json_number(run->now_ms));
+}
+
+/* ---- corrections ------------------------------------------------------------------------- */
 
 enum tally_err take_correction(struct workflow_run *run)
 {
@@ -56,7 +67,7 @@ enum tally_err find_corrected(struct workflow_run *run)
     return find_set_refs(run, err, refs);
 }
 
-/* ---- objection ------------------------------------------------------------------------- */
+/* ---- overrides --------------------------------------------------------------------------- */
 
 static bool is_finding(const struct event *event)
 {

@@ -1,0 +1,233 @@
+/* The queries, references and choices on which the callbacks of this folder are built.
+ *
+ * A node's responses are unverified. They only fill in fields, and the ledger validates the
+ * event, so a wrong response cannot make it allow more. A command never guesses: if several
+ * events match, it lists them as values of an option and fails. */
+#include "client/build/defaults/defaults.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+
+/* ---- queries ----------------------------------------------------------------------------- */
+
+enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
+                            struct history *ret_history)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        history_read(run->cluster, subject, type, run->arena, ret_history, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+/* Query a subject. Free the result with run->cluster.calls->free_result(). */
+static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
+                                  const struct tally_subject_result **ret_result)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->subject(run->cluster.client, subject, ret_result, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return context_failf(
+            run->context, err,
+            "%s is not registered in this ledger; check the name, or register it first",
+            subject);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+enum tally_err find_root(struct workflow_run *run, const char *subject,
+                         struct tally_hash *ret_root)
+{
+    const struct tally_subject_result *result = NULL;
+    enum tally_err err = ask_subject(run, subject, &result);
+
+    if (err != TALLY_OK) return err;
+    memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
+    if (!result->has_manifest_root) /* it is only mentioned by other events */
+        err = context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "%s is not registered in this ledger; check the name, or register it first",
+            subject);
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index)
+{
+    struct tally_diag diag = {""};
+    char time[OUT_TIME_SIZE];
+    const enum tally_err err =
+        history_since(run->cluster, time_ms, run->arena, ret_index, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return context_failf(run->context, err, "the ledger has no record at or after %s",
+                             out_time_ms(time_ms, time));
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    *ret_level = status->feature_level;
+    run->cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option)
+{
+    uint32_t now = 0;
+    const enum tally_err err = find_level(run, &now);
+
+    if (err != TALLY_OK || now >= level) return err;
+    return context_failf(
+        run->context, TALLY_E_LEVEL,
+        "%s needs feature level %u, but the ledger is at level %u; an admin can "
+        "raise the level with 'tally cluster upgrade'",
+        OPTION_WORDS(run->context, option), level, now);
+}
+
+const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *model = subject + strlen("model/"), *end = strchr(model, '/');
+
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s/%s", (int)(end - model), model,
+                   strrchr(subject, '/') + 1);
+    return to;
+}
+
+enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
+                               const struct tally_hash *const *hashes, uint32_t count)
+{
+    char(*hexes)[OUT_HEX_SIZE] = arena_zalloc(run->arena, count, sizeof *hexes);
+    const char **sorted = arena_zalloc(run->arena, count, sizeof *sorted);
+    json_t *list = json_array();
+
+    if (count == 0) {
+        json_decref(list);
+        return TALLY_OK;
+    }
+    if (hexes != NULL && sorted != NULL) {
+        for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
+        qsort(sorted, count, sizeof *sorted, text_compare);
+        for (uint32_t i = 0; i < count; i++)
+            (void)json_array_append_new(list, json_string(sorted[i]));
+    }
+    return workflow_set(run, field, list);
+}
+
+/* ---- references -------------------------------------------------------------------------- */
+
+struct json_t *find_ref(const char *rel, const uint8_t event_hash[32])
+{
+    return json_pack("{s:s, s:o}", "rel", rel, "event_hash",
+                     out_json_hex(event_hash, TALLY_HASH_BYTES));
+}
+
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
+                          json_t *refs)
+{
+    const struct tally_subject_result *result = NULL;
+    const enum tally_err err = ask_subject(run, subject, &result);
+
+    if (err != TALLY_OK) return err;
+    (void)json_array_append_new(refs, find_ref(rel, result->registered));
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs)
+{
+    if (err == TALLY_OK && json_array_size(refs) > 0 &&
+        json_object_set(run->event, "refs", refs) != 0)
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    json_decref(refs);
+    return err;
+}
+
+/* ---- choosing one event ------------------------------------------------------------------ */
+
+void find_add(struct find_choice *choice, const struct history_event *item)
+{
+    if (choice->count < FIND_CHOICES_MAX) choice->items[choice->count] = item;
+    choice->count++;
+}
+
+/* The environment of a request or a vote; "" for other events. */
+static const char *environment_of(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED
+               ? event->environment
+               : "";
+}
+
+bool find_is_named(const struct history_event *item, const char *name)
+{
+    char hex[OUT_HEX_SIZE];
+
+    if (strcmp(name, out_hex(item->event.hash.bytes, hex)) == 0) return true;
+    (void)snprintf(hex, sizeof hex, "%llu", (unsigned long long)item->index);
+    return strcmp(name, hex) == 0;
+}
+
+/* What tells one evaluation from another. The verdict is the one that was recorded. */
+static void put_evaluation(struct text *text, const struct event *event)
+{
+    enum { METRICS_SHOWN = 3 };
+    /* Result of event.proto */
+    static const char *const verdicts[] = {"", "passed", "failed", "inconclusive", "measured"};
+    char number[METRIC_NUMBER_SIZE];
+
+    text_put(text, ", suite %s, recorded as %s", event->judged.suite,
+             event->judged.verdict <= METRIC_MEASURED ? verdicts[event->judged.verdict] : "");
+    if (event->measured_model[0] != '\0') text_put(text, ", of %s", event->measured_model);
+    for (uint32_t i = 0; i < event->metrics.count && i < METRICS_SHOWN; i++) {
+        const struct metric *metric = &event->metrics.items[i];
+
+        text_put(text, ", %s%s%s %s", metric->name, metric->group[0] == '\0' ? "" : " for ",
+                 metric->group, metric_number_print(metric->value, number));
+    }
+}
+
+enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
+                           const char *option, const char *nothing,
+                           const struct history_event **ret_item)
+{
+    char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
+
+    if (choice->count == 0) {
+        (void)context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject,
+                            OPTION_WORDS(run->context, nothing));
+        return TALLY_E_NOT_FOUND;
+    }
+    *ret_item = choice->items[0];
+    if (choice->count == 1) return TALLY_OK;
+    for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
+        const struct event *event = &choice->items[i]->event;
+        const char *environment = environment_of(event);
+        char details[1024];
+        struct text text = text_begin(details, sizeof details);
+
+        if (choice->items[i]->index != 0)
+            text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
+        if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
+        context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
+                     out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
+                     environment[0] == '\0' ? "" : " for ", environment,
+                     out_actor(event->actor), out_time_ms(choice->items[i]->time_ms, time),
+                     details);
+    }
+    (void)context_failf(run->context, TALLY_E_INVALID,
+                        "%u events match; select one with one of the options listed above",
+                        choice->count);
+    return TALLY_E_INVALID;
+}
