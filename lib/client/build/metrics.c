@@ -61,14 +61,10 @@ static bool is_not_finite(const char *number)
 static enum tally_err check_level(struct workflow_run *run, const char *option,
                                   const char *name)
 {
-    const struct tally_status_result *status = NULL;
+    uint32_t level = 0;
 
-    if (run->cluster.calls->status(run->cluster.client, &status, NULL) != TALLY_OK)
+    if (cluster_level(run->cluster, &level, NULL) != TALLY_OK || level >= LEVEL_ELIGIBILITY)
         return TALLY_OK;
-    const uint32_t level = status->feature_level;
-
-    run->cluster.calls->free_result(status);
-    if (level >= LEVEL_ELIGIBILITY) return TALLY_OK;
     return context_failf(
         run->context, TALLY_E_INVALID,
         "--%s: the name '%s' needs feature level %d, and this ledger has level %u; use "
@@ -113,10 +109,8 @@ static enum tally_err add_metric(const struct command_context *context, const ch
             "digits, such as accuracy=0.93 or loss=1.5e-05",
             option, name, number, METRIC_DIGITS_MAX);
     *at = equals + 1 + size + (equals[1 + size] == ',' ? 1 : 0);
-    return json_array_append_new(list, json_pack("{s:s, s:o}", "name", name, "value", value)) ==
-                   0
-               ? TALLY_OK
-               : context_fail(context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_append(context, list,
+                           json_pack("{s:s, s:o}", "name", name, "value", value));
 }
 
 enum tally_err metrics_parse(struct workflow_run *run, const char *option, const char *text,

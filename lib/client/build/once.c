@@ -8,7 +8,6 @@
 #include "client/build/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
-#include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 
 bool once_is_offered(enum event_type type)
@@ -24,16 +23,6 @@ bool once_is_offered(enum event_type type)
     return false;
 }
 
-/* Returns NULL if memory is short. */
-static json_t *json_of(struct bytes event, struct arena *arena)
-{
-    struct bytes text = {0};
-
-    return event_json_encode(event, false, arena, &text, NULL) == TALLY_OK
-               ? json_loadb((const char *)text.data, text.size, 0, NULL)
-               : NULL;
-}
-
 /* Converts run->event to the canonical form that recorded events have. */
 static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
 {
@@ -41,7 +30,7 @@ static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
     struct bytes event = {0};
     enum tally_err err = workflow_encode(run, 1, NULL, &event, &diag);
 
-    *ret_event = err == TALLY_OK ? json_of(event, run->arena) : NULL;
+    *ret_event = err == TALLY_OK ? workflow_event_json(event, run->arena) : NULL;
     if (err == TALLY_OK && *ret_event == NULL) err = TALLY_E_NO_MEMORY;
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
 }
@@ -104,15 +93,11 @@ static enum tally_err check_approval(struct workflow_run *run)
 {
     const struct tally_check_query query = {.version = run->subject,
                                             .environment = run->repeated->event.environment};
-    const struct tally_check_result *result = NULL;
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        run->cluster.calls->check(run->cluster.client, &query, &result, &diag);
+    bool may_run = false;
+    const enum tally_err err = find_may_run(run, &query, &may_run);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    if (result->answer != TALLY_OK) run->repeated = NULL;
-    run->cluster.calls->free_result(result);
-    return TALLY_OK;
+    if (err == TALLY_OK && !may_run) run->repeated = NULL;
+    return err;
 }
 
 /* A test can fail in the same way again after its failure was cleared or overridden. */
@@ -121,11 +106,10 @@ static enum tally_err check_failure(struct workflow_run *run)
     const struct tally_approvals_query query = {.version = run->subject};
     const uint64_t index = run->repeated->index;
     const struct tally_approvals_result *version = NULL;
-    struct tally_diag diag = {""};
     const enum tally_err err =
-        run->cluster.calls->approvals(run->cluster.client, &query, &version, &diag);
+        run->cluster.calls->approvals(run->cluster.client, &query, &version, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     for (size_t i = 0; i < version->judged_count; i++) {
         const struct tally_version_result *result = &version->judged[i];
 
@@ -156,14 +140,13 @@ static enum tally_err check_newest(struct workflow_run *run, const struct histor
 /* Clears run->repeated if the ledger must decide about the event again. */
 static enum tally_err check_repeated(struct workflow_run *run, const struct history *history)
 {
-    struct tally_diag diag = {""};
     uint32_t level = 0;
 
     if (run->row->type == EVENT_STAGE_TRANSITIONED) return check_approval(run);
     if (run->row->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
-    const enum tally_err err = cluster_level(run->cluster, &level, &diag);
+    const enum tally_err err = find_level(run, &level);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return err;
     return level < LEVEL_EVIDENCE ? check_newest(run, history) : check_failure(run);
 }
 
@@ -173,7 +156,7 @@ static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
     const enum tally_err err = find_history(run, run->subject, run->row->type, &history);
 
     for (uint32_t i = history.count; err == TALLY_OK && i > 0 && run->repeated == NULL; i--) {
-        json_t *earlier = json_of(history.events[i - 1].event.bytes, run->arena);
+        json_t *earlier = workflow_event_json(history.events[i - 1].event.bytes, run->arena);
 
         if (earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
         /* cppcheck-suppress autoVariables ; the events are in the arena */

@@ -70,19 +70,13 @@ bool remote_offers(const struct workflow *row)
 
 /* ---- admitting options ------------------------------------------------------------------- */
 
-static bool is_hash(const char *text, size_t size)
-{
-    struct tally_hash hash;
-
-    return bytes_unhex(text, size, hash.bytes, sizeof hash.bytes);
-}
-
 static bool are_hashes(const char *text, size_t count_max)
 {
     for (size_t count = 0; count < count_max; count++) {
         const size_t size = strcspn(text, ",");
+        struct tally_hash hash;
 
-        if (!is_hash(text, size)) return false;
+        if (!bytes_unhex(text, size, hash.bytes, sizeof hash.bytes)) return false;
         if (text[size] == '\0') return true;
         text += size + 1;
     }

@@ -151,7 +151,7 @@ static void explain_digest(const struct search *search)
 {
     const struct command_context *context = search->run->context;
     const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
-    char hex[2 * TALLY_HASH_BYTES + 1];
+    char hex[OUT_HEX_SIZE];
     const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
 
     if (is_alias && is_weak(search->task, &same->digest))
@@ -168,18 +168,16 @@ static void explain_digest(const struct search *search)
                      "samples_*.jsonl is not beside %s; give the harness's output folder",
                      search->run->report);
     if (other->rank > same->rank) {
-        bytes_hex(other->digest.bytes, TALLY_HASH_BYTES, hex);
         context_note(context,
                      "record %llu has this suite with another test digest, and results of "
                      "different tests are not compared and do not clear each other's failures; "
                      "only if the test is the same, repeat the command with --tests=%s",
-                     (unsigned long long)other->index, hex);
+                     (unsigned long long)other->index, out_hex(other->digest.bytes, hex));
     } else if (alias->rank != RANK_NONE) {
-        bytes_hex(alias->digest.bytes, TALLY_HASH_BYTES, hex);
         context_note(context,
                      "record %llu has this test under another digest; to be compared with that "
                      "record too, repeat the command with --tests=%s",
-                     (unsigned long long)alias->index, hex);
+                     (unsigned long long)alias->index, out_hex(alias->digest.bytes, hex));
     }
 }
 
@@ -587,7 +585,7 @@ static enum tally_err read_report(struct report *report)
 
     if (err != TALLY_OK) return err;
     if (results->format != RESULTS_OTHER && !hash_is_zero(&results->file_digest) &&
-        bytes_unhex(hex, strlen(hex), recorded.bytes, sizeof recorded.bytes) &&
+        out_hash_in(report->run->payload, "report_digest", &recorded) &&
         !hash_equal(&recorded, &results->file_digest))
         return context_failf(report->file.context, TALLY_E_INVALID,
                              "%s changed while it was read; wait until the tool has finished",
@@ -822,7 +820,7 @@ static enum tally_err check_typed_level(struct workflow_run *run, const char *fi
     if (workflow_has(run, "measured_model"))
         return find_require_level(run, LEVEL_EVIDENCE, "--measured-model");
     if (workflow_has(run, "tool")) return find_require_level(run, LEVEL_ELIGIBILITY, "--tool");
-    return verdict != NULL && workflow_ends(verdict, "_MEASURED")
+    return verdict != NULL && text_ends(verdict, "_MEASURED")
                ? find_require_level(run, LEVEL_ELIGIBILITY, "the verdict 'measured'")
                : TALLY_OK;
 }

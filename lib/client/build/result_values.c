@@ -429,10 +429,9 @@ static enum tally_err add_metric(const struct result_values *values,
                              "an exponent of at most %d; round it",
                              values->path, label, metric->number, METRIC_DIGITS_MAX,
                              METRIC_EXPONENT_MAX);
-    return json_array_append_new(list, json_pack("{s:s, s:o, s:s*}", "name", name, "value",
-                                                 value, "group", overall ? NULL : group)) == 0
-               ? TALLY_OK
-               : context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_append(values->context, list,
+                           json_pack("{s:s, s:o, s:s*}", "name", name, "value", value, "group",
+                                     overall ? NULL : group));
 }
 
 /* A name that is already percent-encoded can equal the encoded form of another one. */

@@ -65,9 +65,7 @@ static bool is_add_flag(const struct event_field *field)
 
 bool workflow_ends(const char *text, const char *ending)
 {
-    const size_t size = strlen(text), tail = strlen(ending);
-
-    return size >= tail && strcmp(text + size - tail, ending) == 0;
+    return text_ends(text, ending);
 }
 
 /* ---- names of options -------------------------------------------------------------------- */
@@ -95,11 +93,8 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
             (void)snprintf(to, WORKFLOW_OPTION_SIZE, "%s", own[i][1]);
             return to;
         }
-    for (size_t i = 0; i < COUNT(endings); i++) {
-        const size_t ending = strlen(endings[i]);
-
-        if (size > ending && strcmp(field + size - ending, endings[i]) == 0) size -= ending;
-    }
+    for (size_t i = 0; i < COUNT(endings); i++)
+        if (text_ends(field, endings[i])) size -= strlen(endings[i]);
     (void)snprintf(to, WORKFLOW_OPTION_SIZE, "%.*s", (int)size, field);
     for (char *c = to; *c != '\0'; c++)
         if (*c == '_') *c = '-';
@@ -127,7 +122,7 @@ const char *workflow_words(const struct event_message *message, const struct eve
 static struct workflow_option option_of(const struct workflow *row,
                                         const struct event_field *field)
 {
-    const bool is_count = field->form == FORM_NUMBER && !workflow_ends(field->name, "_ms");
+    const bool is_count = field->form == FORM_NUMBER && !text_ends(field->name, "_ms");
     struct workflow_option option = {.required = !field->optional &&
                                                  !workflow_word_in(row->filled, field->name),
                                      .field = field};
@@ -459,10 +454,10 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
 
         err = workflow_subject(run->context, option, SUBJECT_VERSION, text, subject);
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
-    } else if (workflow_ends(field->name, "key_id")) {
+    } else if (text_ends(field->name, "key_id")) {
         err = public_key(run->context, text, &key);
         if (err == TALLY_OK) pubkey_id(pubkey_bytes(&key.key), &hash);
-    } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
+    } else if (text_ends(field->name, "digest") || text_ends(field->name, "root")) {
         err = hash_path(run, field, text, &hash);
     } else {
         err = context_failf(
@@ -547,7 +542,7 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     case FORM_NUMBER:
         if (strcmp(field->name, "delay_ms") == 0)
             return span_value(run, option, text, ret_value);
-        if (workflow_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
+        if (text_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
         *ret_value = out_json_number(context_number(run->context, option, 0));
         return TALLY_OK;
     case FORM_PART:
@@ -588,11 +583,45 @@ bool workflow_has(const struct workflow_run *run, const char *field)
     return json_object_get(run->payload, field) != NULL;
 }
 
-enum tally_err workflow_set(struct workflow_run *run, const char *field, struct json_t *value)
+bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32])
 {
-    return json_object_set_new(run->payload, field, value) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    char hex[OUT_HEX_SIZE];
+
+    return !workflow_has(run, field) || out_is(run->payload, field, out_hex(hash, hex));
+}
+
+enum tally_err workflow_put(struct workflow_run *run, json_t *object, const char *key,
+                            json_t *value)
+{
+    if (json_object_set_new(object, key, value) == 0) return TALLY_OK;
+    return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_append(const struct command_context *context, json_t *list,
+                               json_t *value)
+{
+    if (json_array_append_new(list, value) == 0) return TALLY_OK;
+    return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_set(struct workflow_run *run, const char *field, json_t *value)
+{
+    return workflow_put(run, run->payload, field, value);
+}
+
+enum tally_err workflow_default(struct workflow_run *run, const char *field, json_t *value)
+{
+    if (!workflow_has(run, field)) return workflow_set(run, field, value);
+    json_decref(value);
+    return TALLY_OK;
+}
+
+json_t *workflow_event_json(struct bytes event, struct arena *arena)
+{
+    struct bytes text = {0};
+
+    if (event_json_encode(event, false, arena, &text, NULL) != TALLY_OK) return NULL;
+    return json_loadb((const char *)text.data, text.size, 0, NULL);
 }
 
 enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
@@ -645,11 +674,8 @@ static enum tally_err take_artifact(struct workflow_run *run)
     if (!bytes_unhex(text, strlen(text), root, sizeof root))
         return run->row->type == EVENT_BASE_MODEL_REGISTERED ? workflow_base_folder(run, role)
                                                              : workflow_folder(run, role, NULL);
-    return json_object_set_new(
-               run->event, "artifacts",
-               json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_put(run, run->event, "artifacts",
+                        json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text));
 }
 
 /* ---- fields that are looked up ----------------------------------------------------------- */
@@ -680,15 +706,7 @@ static enum tally_err find_again(struct workflow_run *run)
     return status == 0 ? TALLY_OK : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
-/* Returns whether the row's event type resolves this event, and no such event has done so. */
-static bool is_waiting(const struct workflow_run *run, const struct history *history,
-                       const struct event *event)
-{
-    return event->type == run->row->answers && strcmp(event->subject, run->subject) == 0 &&
-           !history_is_answered(history, &event->hash, run->row->type);
-}
-
-/* Finds the subject's only unresolved event. */
+/* Finds the subject's only event that the row's event type resolves, and has not resolved. */
 static enum tally_err find_answered(struct workflow_run *run)
 {
     const char *field = run->row->answers_field;
@@ -699,9 +717,13 @@ static enum tally_err find_answered(struct workflow_run *run)
     enum tally_err err = find_history(run, run->subject, 0, &history);
 
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < history.count; i++)
-        if (is_waiting(run, &history, &history.events[i].event))
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->type == run->row->answers && strcmp(event->subject, run->subject) == 0 &&
+            !history_is_answered(&history, &event->hash, run->row->type))
             find_add(&choice, &history.events[i]);
+    }
     (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
                    event_type_info(run->row->answers)->name);
     err = find_choose(run, &choice, workflow_option(field, option), nothing, &found);
@@ -714,25 +736,16 @@ static enum tally_err find_root_and_head(struct workflow_run *run)
     const bool wants_root = workflow_word_in(run->row->found, "manifest_root") &&
                             !workflow_has(run, "manifest_root");
     const bool wants_head = event_type_info(run->row->type)->head == HEAD_CLAIMED;
-    const struct tally_subject_result *result = NULL;
-    struct tally_diag diag = {""};
+    struct found_subject found;
 
     if (!wants_root && !wants_head) return TALLY_OK;
-    enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, run->subject, &result, &diag);
-    if (err == TALLY_E_NOT_FOUND)
-        return context_failf(
-            run->context, err,
-            "%s is not registered in this ledger; check the name, or register it first",
-            run->subject);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    if (wants_root) err = workflow_set_hash(run, "manifest_root", result->manifest_root);
-    if (err == TALLY_OK && wants_head &&
-        json_object_set_new(run->event, "expected_head",
-                            out_json_hex(result->head, TALLY_HASH_BYTES)) != 0)
-        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    run->cluster.calls->free_result(result);
-    return err;
+    enum tally_err err = find_registered(run, run->subject, &found);
+
+    if (err == TALLY_OK && wants_root)
+        err = workflow_set_hash(run, "manifest_root", found.root.bytes);
+    if (err != TALLY_OK || !wants_head) return err;
+    return workflow_put(run, run->event, "expected_head",
+                        out_json_hex(found.head.bytes, TALLY_HASH_BYTES));
 }
 
 /* A node of an older release would only report an undefined value. */
@@ -776,16 +789,10 @@ enum tally_err workflow_begin(struct workflow_run *run)
 /* Loads the event of an earlier attempt, if it has the same type and subject. */
 static enum tally_err take_earlier(struct workflow_run *run)
 {
-    struct tally_diag diag = {""};
-    struct bytes json = {0};
-
     if (run->before == NULL || run->before->type != run->row->type ||
         strcmp(run->before->subject, run->subject) != 0)
         return TALLY_OK;
-    const enum tally_err err =
-        event_json_encode(run->before->bytes, false, run->arena, &json, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    run->earlier = json_loadb((const char *)json.data, json.size, 0, NULL);
+    run->earlier = workflow_event_json(run->before->bytes, run->arena);
     run->now_ms = run->before->claimed_time_ms;
     return run->earlier == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
                                 : TALLY_OK;

@@ -99,6 +99,7 @@ struct workflow_run {
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
 
+    struct tally_diag diag;             /* of a query, until find_checked() reports it */
     const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */
@@ -148,7 +149,7 @@ const char *workflow_words(const struct event_message *message, const struct eve
 bool workflow_is_none(const struct workflow *row, const struct event_field *field,
                       const char *text);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
-bool workflow_ends(const char *text, const char *ending);
+bool workflow_ends(const char *text, const char *ending);   /* as text_ends() */
 
 /* ---- values ------------------------------------------------------------------------------ */
 
@@ -171,14 +172,30 @@ TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
                                               const char *option, const char *text,
                                               struct json_t **ret_value);
 
-/* ---- for find ---------------------------------------------------------------------------- */
+/* ---- for the callbacks ------------------------------------------------------------------- */
 
 bool workflow_has(const struct workflow_run *run, const char *field);
-/* Set a field of the payload, taking ownership of `value`. Errors, reported:
- * TALLY_E_NO_MEMORY. */
+/* Is the payload's field absent, or does it have this hash? */
+bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32]);
+
+/* These take ownership of `value`. If it is NULL, memory has run out. Errors, reported:
+ * TALLY_E_NO_MEMORY.
+ *
+ * Set a member of any object, or append to any list. */
+TALLY_NODISCARD enum tally_err workflow_put(struct workflow_run *run, struct json_t *object,
+                                            const char *key, struct json_t *value);
+TALLY_NODISCARD enum tally_err workflow_append(const struct command_context *context,
+                                               struct json_t *list, struct json_t *value);
+/* Set a field of the payload. */
 TALLY_NODISCARD enum tally_err workflow_set(struct workflow_run *run, const char *field,
                                             struct json_t *value);
 TALLY_NODISCARD enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
                                                  const uint8_t hash[32]);
+/* The same, unless an option has set the field. */
+TALLY_NODISCARD enum tally_err workflow_default(struct workflow_run *run, const char *field,
+                                                struct json_t *value);
+
+/* Return an encoded event as new JSON, or NULL without memory. */
+struct json_t *workflow_event_json(struct bytes event, struct arena *arena);
 
 #endif

@@ -87,14 +87,13 @@ static enum tally_err stage(struct workflow_run *run, const char *name, bool onl
                             struct document *document)
 {
     struct workflow_staged *staged = arena_alloc(run->arena, sizeof *staged);
-    const struct bytes copy = arena_copy(run->arena, bytes_of(name, strlen(name)));
+    const char *copy = arena_strdup(run->arena, name);
 
-    if (staged == NULL || copy.data == NULL) {
+    if (staged == NULL || copy == NULL) {
         document_free(document);
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     }
-    *staged = (struct workflow_staged){run->staged, *document, (const char *)copy.data,
-                                       only_copy, false};
+    *staged = (struct workflow_staged){run->staged, *document, copy, only_copy, false};
     run->staged = staged;
     return TALLY_OK;
 }
@@ -128,11 +127,9 @@ static enum tally_err add_commitment(struct workflow_run *run, const char *kind,
 {
     if (json_object_get(run->event, "commitments") == NULL)
         (void)json_object_set_new(run->event, "commitments", json_array());
-    return json_array_append_new(json_object_get(run->event, "commitments"),
-                                 json_pack("{s:s, s:o}", "kind", kind, "hash",
-                                           out_json_hex(hash->bytes, TALLY_HASH_BYTES))) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_append(run->context, json_object_get(run->event, "commitments"),
+                           json_pack("{s:s, s:o}", "kind", kind, "hash",
+                                     out_json_hex(hash->bytes, TALLY_HASH_BYTES)));
 }
 
 enum tally_err workflow_commit_files(struct workflow_run *run)

@@ -159,9 +159,6 @@ static void warn_of_unreadable(struct workflow_run *run, const struct history_ev
 
 /* ---- open requests ----------------------------------------------------------------------- */
 
-/* The two stages that a version can have in an environment. */
-static const char registered[] = "registered", approved[] = "approved";
-
 static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_SIZE + 16])
 {
     (void)snprintf(to, LIMIT_NAME_SIZE + 16, "principal/%s", run->signer->name);
@@ -176,11 +173,9 @@ static enum tally_err read_approvals(struct workflow_run *run, const char *versi
     char person[LIMIT_NAME_SIZE + 16];
     const struct tally_approvals_query query = {
         .version = version, .environment = environment, .person = own_name(run, person)};
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        run->cluster.calls->approvals(run->cluster.client, &query, &run->approvals, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+    return find_checked(run, run->cluster.calls->approvals(run->cluster.client, &query,
+                                                           &run->approvals, &run->diag));
 }
 
 static bool is_none(const uint8_t hash[32])
@@ -196,11 +191,6 @@ static const struct tally_approval *without_request(const struct workflow_run *r
     return &run->approvals->approvals[run->approvals->approvals_count - 1];
 }
 
-static enum tally_err set_text(struct workflow_run *run, const char *field, const char *text)
-{
-    return workflow_has(run, field) ? TALLY_OK : workflow_set(run, field, json_string(text));
-}
-
 /* Set the fields that every step repeats: manifest root, stages and, if there is one, the
  * policy. */
 static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest_root[32],
@@ -208,8 +198,8 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
 {
     enum tally_err err = workflow_set_hash(run, "manifest_root", manifest_root);
 
-    if (err == TALLY_OK) err = set_text(run, "from_stage", registered);
-    if (err == TALLY_OK) err = set_text(run, "to_stage", approved);
+    if (err == TALLY_OK) err = workflow_default(run, "from_stage", json_string("registered"));
+    if (err == TALLY_OK) err = workflow_default(run, "to_stage", json_string("approved"));
     return err == TALLY_OK && !is_none(policy_digest)
                ? workflow_set_hash(run, "policy_digest", policy_digest)
                : err;
@@ -288,8 +278,7 @@ static enum tally_err set_change(struct workflow_run *run,
                             "--change: %s is about %s, which is not the model of %s", subject,
                             model, run->subject);
     json_decref(payload);
-    return find_set_refs(run, err,
-                         json_pack("[o]", find_ref("REL_CAUSED_BY", change->event.hash.bytes)));
+    return err == TALLY_OK ? find_set_ref(run, "REL_CAUSED_BY", change) : err;
 }
 
 /* From feature level 5 on, the event repeats a request that is open, which keeps its votes. */
@@ -326,50 +315,38 @@ enum tally_err find_request(struct workflow_run *run)
 
 /* ---- approving and rejecting ------------------------------------------------------------- */
 
-/* Did the event with this hash, in hexadecimal, repeat the request? A later request would have
- * replaced it otherwise. */
-static bool is_repetition(struct workflow_run *run, const char *hex,
-                          const struct tally_approval *row)
+/* Did the event of --request repeat the request? A later request would have replaced it
+ * otherwise. */
+static bool is_repetition(struct workflow_run *run, const struct tally_approval *row)
 {
     struct history_event first, later;
     struct tally_hash hash, request;
-    struct tally_diag diag = {""};
     uint32_t level = 0;
 
     memcpy(request.bytes, row->request, sizeof request.bytes);
-    return bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes) &&
-           cluster_level(run->cluster, &level, &diag) == TALLY_OK && level >= LEVEL_EVIDENCE &&
-           history_event(run->cluster, &request, run->arena, &first, &diag) == TALLY_OK &&
-           history_event(run->cluster, &hash, run->arena, &later, &diag) == TALLY_OK &&
+    return out_hash_in(run->payload, "request", &hash) &&
+           cluster_level(run->cluster, &level, NULL) == TALLY_OK && level >= LEVEL_EVIDENCE &&
+           history_event(run->cluster, &request, run->arena, &first, NULL) == TALLY_OK &&
+           history_event(run->cluster, &hash, run->arena, &later, NULL) == TALLY_OK &&
            later.event.type == EVENT_APPROVAL_REQUESTED && later.index > first.index &&
            strcmp(later.event.subject, run->subject) == 0 &&
            strcmp(later.event.environment, row->environment) == 0;
 }
 
-/* Returns whether the request matches the options. */
-static bool is_meant(struct workflow_run *run, const struct tally_approval *row)
-{
-    const char *chosen = out_text_or_null(run->payload, "request"); /* of --request */
-    char hex[OUT_HEX_SIZE];
-
-    return !is_none(row->request) &&
-           (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0 ||
-            is_repetition(run, chosen, row));
-}
-
-/* Make a candidate for find_choose() from a request, or from a vote on it. */
-static struct history_event *item_of(struct workflow_run *run, const struct tally_approval *row,
-                                     const struct tally_vote *vote)
+/* Add a request, or a vote on it, as a candidate for find_choose(). */
+static enum tally_err add_candidate(struct workflow_run *run, const struct tally_approval *row,
+                                    const struct tally_vote *vote, struct find_choice *choice)
 {
     struct history_event *item = arena_zalloc(run->arena, 1, sizeof *item);
 
-    if (item == NULL) return NULL;
+    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     item->event.type = vote == NULL ? EVENT_APPROVAL_REQUESTED : EVENT_APPROVAL_GRANTED;
     item->event.environment = row->environment;
     item->event.actor = vote == NULL ? row->by : vote->by;
     item->time_ms = vote == NULL ? row->time_ms : vote->time_ms;
     memcpy(item->event.hash.bytes, vote == NULL ? row->request : vote->event, 32);
-    return item;
+    find_add(choice, item);
+    return TALLY_OK;
 }
 
 /* A request that cannot be completed can still be rejected or withdrawn (`ends`) until it
@@ -385,17 +362,16 @@ static enum tally_err list_open(struct workflow_run *run, bool ends, struct find
 {
     for (size_t i = 0; i < run->approvals->approvals_count; i++) {
         const struct tally_approval *row = &run->approvals->approvals[i];
-        const struct history_event *item;
 
-        if (!is_meant(run, row)) continue;
+        if (is_none(row->request) ||
+            (!workflow_allows(run, "request", row->request) && !is_repetition(run, row)))
+            continue;
         if (!is_open(run, row, ends)) {
             context_note(run->context, "the request for %s cannot be completed: %s",
                          row->environment, row->stuck);
             continue;
         }
-        item = item_of(run, row, NULL);
-        if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-        find_add(choice, item);
+        if (add_candidate(run, row, NULL, choice) != TALLY_OK) return TALLY_E_NO_MEMORY;
         *ret_row = row;
     }
     return TALLY_OK;
@@ -424,8 +400,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
 /* The hash of --request stays, so that a retry builds the same event. */
 static enum tally_err set_request(struct workflow_run *run, const struct tally_approval *row)
 {
-    return workflow_has(run, "request") ? TALLY_OK
-                                        : workflow_set_hash(run, "request", row->request);
+    return workflow_default(run, "request", out_json_hex(row->request, TALLY_HASH_BYTES));
 }
 
 /* Copy the fields that an approval and a transition repeat from their request. */
@@ -434,7 +409,8 @@ static enum tally_err copy_from_request(struct workflow_run *run,
 {
     enum tally_err err = set_request(run, row);
 
-    if (err == TALLY_OK) err = set_text(run, "environment", row->environment);
+    if (err == TALLY_OK)
+        err = workflow_default(run, "environment", json_string(row->environment));
     return err == TALLY_OK ? set_bound(run, row->manifest_root, row->policy_digest) : err;
 }
 
@@ -457,15 +433,6 @@ enum tally_err find_rejected(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
 }
 
-/* Set the field `request` to the only request that can still be completed, and return it. */
-static enum tally_err find_open_request(struct workflow_run *run,
-                                        const struct tally_approval **ret_row)
-{
-    const enum tally_err err = find_open(run, false, ret_row);
-
-    return err == TALLY_OK ? set_request(run, *ret_row) : err;
-}
-
 /* ---- withdrawing ------------------------------------------------------------------------- */
 
 /* Add the signer's vote on an open request, or else the request if the signer made it. */
@@ -479,10 +446,7 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
     for (size_t i = 0; i < row->votes_count; i++)
         if (strcmp(row->votes[i].by, person) == 0) vote = &row->votes[i];
     if (vote == NULL && strcmp(row->by, person) != 0) return TALLY_OK;
-    const struct history_event *item = item_of(run, row, vote);
-    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    find_add(choice, item);
-    return TALLY_OK;
+    return add_candidate(run, row, vote, choice);
 }
 
 /* The transition that approved the version in the environment. */
@@ -585,10 +549,10 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     const struct tally_check_query query = {.version = version, .endpoint = run->subject};
     const struct tally_check_result *where = NULL;
     const struct tally_approval *row;
-    struct tally_diag diag = {""};
-    enum tally_err err = run->cluster.calls->check(run->cluster.client, &query, &where, &diag);
+    enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &where, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     err = read_approvals(run, version, where->environment);
     if (err == TALLY_OK) {
         row = without_request(run);
@@ -606,13 +570,14 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
 
 /* ---- questions and answers --------------------------------------------------------------- */
 
+/* Set the field `request` to the only request that can still be completed, and return it. */
 static enum tally_err find_discussed(struct workflow_run *run,
                                      const struct tally_approval **ret_row)
 {
-    const enum tally_err err =
-        find_require_level(run, LEVEL_EVIDENCE, "a question or an answer");
+    enum tally_err err = find_require_level(run, LEVEL_EVIDENCE, "a question or an answer");
 
-    return err == TALLY_OK ? find_open_request(run, ret_row) : err;
+    if (err == TALLY_OK) err = find_open(run, false, ret_row);
+    return err == TALLY_OK ? set_request(run, *ret_row) : err;
 }
 
 enum tally_err find_asked(struct workflow_run *run)
@@ -635,7 +600,7 @@ enum tally_err find_question(struct workflow_run *run)
 
     if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
-    (void)snprintf(person, sizeof person, "principal/%s", run->signer->name);
+    (void)own_name(run, person);
     memcpy(hash.bytes, row->request, sizeof hash.bytes);
     const struct history_event *request = history_find(&history, &hash);
 
@@ -656,7 +621,5 @@ enum tally_err find_question(struct workflow_run *run)
                                    : "no question of another person is unanswered; to add to "
                                      "a question, name it with --question",
                       &found);
-    if (err != TALLY_OK) return err;
-    return find_set_refs(run, TALLY_OK,
-                         json_pack("[o]", find_ref("REL_CAUSED_BY", found->event.hash.bytes)));
+    return err == TALLY_OK ? find_set_ref(run, "REL_CAUSED_BY", found) : err;
 }

@@ -134,6 +134,26 @@ bool find_is_named(const struct history_event *item, const char *name);
 enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
                            const char *option, const char *nothing,
                            const struct history_event **ret_item);
+/* Report the error of a query that was given run->diag, and return it. */
+enum tally_err find_checked(struct workflow_run *run, enum tally_err err);
+
+/* A copy of what a node knows of a subject. */
+struct found_subject {
+    struct tally_hash registered, head, root; /* see struct tally_subject_result */
+    bool has_root;
+};
+/* Query a subject. Errors are not reported, so that the caller can explain TALLY_E_NOT_FOUND. */
+enum tally_err find_subject(struct cluster cluster, const char *subject,
+                            struct found_subject *ret_found, struct tally_diag *diag);
+/* The same with the usual messages. */
+enum tally_err find_registered(struct workflow_run *run, const char *subject,
+                               struct found_subject *ret_found);
+/* Read the allowed event with this hash into the run's arena. */
+enum tally_err find_event(struct workflow_run *run, const struct tally_hash *hash,
+                          struct history_event *ret_item);
+/* Would the ledger answer yes to this check? */
+enum tally_err find_may_run(struct workflow_run *run, const struct tally_check_query *query,
+                            bool *ret_may_run);
 /* Read the history of a subject, for one event type (0: all), into the run's arena. */
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history);
@@ -156,6 +176,9 @@ struct json_t *find_ref(const char *rel, const uint8_t event_hash[32]);
 /* Put the references into the event, taking ownership of `refs`. If `err` is an error, only
  * release them and return it. */
 enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs);
+/* Make this the event's only reference. */
+enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
+                            const struct history_event *item);
 /* Set a list of `count` hashes, ascending. */
 enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
                                const struct tally_hash *const *hashes, uint32_t count);

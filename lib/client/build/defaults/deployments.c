@@ -19,18 +19,6 @@
 
 /* ---- deployments in progress ------------------------------------------------------------- */
 
-/* Query the endpoint's live and in-progress deployments. The caller frees *ret_result. */
-static enum tally_err read_endpoint(struct workflow_run *run,
-                                    const struct tally_live_result **ret_result)
-{
-    const struct tally_live_query query = {.endpoint = run->subject};
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        run->cluster.calls->live(run->cluster.client, &query, ret_result, &diag);
-
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
-}
-
 /* A new deployment is named after its time: d-20260301t120000. */
 static enum tally_err name_deployment(struct workflow_run *run)
 {
@@ -59,26 +47,26 @@ enum tally_err find_started(struct workflow_run *run)
 static enum tally_err set_deployment(struct workflow_run *run, const char *deployment,
                                      const char *field, const uint8_t manifest_root[32])
 {
-    enum tally_err err = TALLY_OK;
 
     if (deployment[0] == '\0')
         return context_failf(
             run->context, TALLY_E_NOT_FOUND,
             "no deployment is in progress at %s; start one with 'tally deploy start'",
             run->subject);
-    if (!workflow_has(run, "deployment"))
-        err = workflow_set(run, "deployment", json_string(deployment));
-    if (err == TALLY_OK && !workflow_has(run, field))
-        err = workflow_set_hash(run, field, manifest_root);
-    return err;
+    const enum tally_err err = workflow_default(run, "deployment", json_string(deployment));
+
+    if (err != TALLY_OK) return err;
+    return workflow_default(run, field, out_json_hex(manifest_root, TALLY_HASH_BYTES));
 }
 
 enum tally_err find_under_way(struct workflow_run *run)
 {
+    const struct tally_live_query query = {.endpoint = run->subject};
     const struct tally_live_result *result = NULL;
-    enum tally_err err = read_endpoint(run, &result);
+    enum tally_err err =
+        run->cluster.calls->live(run->cluster.client, &query, &result, &run->diag);
 
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK) return find_checked(run, err);
     err = set_deployment(run, result->endpoints[0].next_deployment, "manifest_root",
                          result->endpoints[0].next_root);
     run->cluster.calls->free_result(result);
@@ -87,28 +75,19 @@ enum tally_err find_under_way(struct workflow_run *run)
 
 /* ---- log segments ------------------------------------------------------------------------ */
 
-/* Set to_ms to the present time, unless an option gives it. */
-static enum tally_err find_end_now(struct workflow_run *run)
-{
-    return workflow_has(run, "to_ms")
-               ? TALLY_OK
-               : workflow_set(run, "to_ms", out_json_number(run->now_ms));
-}
-
 enum tally_err find_previous_segment(struct workflow_run *run)
 {
     const char *kind = out_text_or_null(run->payload, "kind");
-    json_t *payload = NULL, *root = NULL;
+    json_t *root = NULL;
     struct history history;
-    enum tally_err err = find_end_now(run);
+    enum tally_err err = workflow_default(run, "to_ms", out_json_number(run->now_ms));
 
     if (err == TALLY_OK) err = find_history(run, run->subject, EVENT_OPLOG_ANCHORED, &history);
     if (err != TALLY_OK || workflow_has(run, "previous_root")) return err;
     for (uint32_t i = history.count; i > 0 && root == NULL; i--) {
-        payload = history_payload(&history.events[i - 1].event, run->arena);
-        const char *other = out_text_or_null(payload, "kind");
-        if (other != NULL && strcmp(kind, other) == 0)
-            root = json_incref(json_object_get(payload, "root"));
+        json_t *payload = history_payload(&history.events[i - 1].event, run->arena);
+
+        if (out_is(payload, "kind", kind)) root = json_incref(json_object_get(payload, "root"));
         json_decref(payload);
     }
     return root == NULL ? TALLY_OK : workflow_set(run, "previous_root", root);
@@ -128,14 +107,13 @@ enum tally_err find_alias(struct workflow_run *run)
 {
     static const enum event_type types[] = {EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, 0};
     const char *version = out_text_or_null(run->payload, "version");
-    struct tally_diag diag = {""};
     const struct event *last = NULL;
     struct tally_hash root;
     struct history history;
     enum tally_err err =
-        history_read_types(run->cluster, run->subject, types, run->arena, &history, &diag);
+        history_read_types(run->cluster, run->subject, types, run->arena, &history, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     for (uint32_t i = 0; i < history.count; i++)
         if (same_alias(run, &history.events[i].event)) last = &history.events[i].event;
     if (last != NULL && last->type == EVENT_ALIAS_SET)
@@ -216,27 +194,10 @@ static bool is_rolled_back(const struct history *history, const struct tally_has
     return false;
 }
 
-static enum tally_err may_run(struct cluster cluster, const char *endpoint,
-                              const struct tally_hash *root, bool *ret_may_run,
-                              struct tally_diag *diag)
-{
-    const struct tally_check_query query = {.manifest_root = root->bytes, .endpoint = endpoint};
-    const struct tally_check_result *result = NULL;
-    const enum tally_err err = cluster.calls->check(cluster.client, &query, &result, diag);
-
-    if (err != TALLY_OK) return err;
-    *ret_may_run = result->answer == TALLY_OK;
-    cluster.calls->free_result(result);
-    return TALLY_OK;
-}
-
-/* Find the target in the events of the endpoint at which `from` is live. Errors: as
- * history_read. */
-static enum tally_err rollback_target_find(struct cluster cluster,
+/* Find the target in the events of the endpoint at which `from` is live. */
+static enum tally_err find_rollback_target(struct workflow_run *run,
                                            const struct tally_serving *from,
-                                           struct arena *arena,
-                                           struct rollback_target *ret_target,
-                                           struct tally_diag *diag)
+                                           struct rollback_target *ret_target)
 {
     static const enum event_type types[] = {
         EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, 0};
@@ -244,11 +205,11 @@ static enum tally_err rollback_target_find(struct cluster cluster,
     bool earlier = false; /* before the last event that made `from` live */
     bool runs = false;
     uint32_t tries = 0;
-    enum tally_err err =
-        history_read_types(cluster, from->subject, types, arena, &history, diag);
+    enum tally_err err = history_read_types(run->cluster, from->subject, types, run->arena,
+                                            &history, &run->diag);
 
     *ret_target = (struct rollback_target){.found = false};
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK) return find_checked(run, err);
     for (uint32_t i = 0; i < history.count; i++)
         if (history.events[i].event.deployment.mode != 0) ret_target->same_model = true;
     for (uint32_t i = history.count; i > 0 && !runs && tries < TRIES_MAX; i--) {
@@ -264,7 +225,10 @@ static enum tally_err rollback_target_find(struct cluster cluster,
              (!is_same_model(&history, root, from->version) || is_rolled_back(&history, root))))
             continue;
         tries++;
-        err = may_run(cluster, from->subject, root, &runs, diag);
+        err = find_may_run(run,
+                           &(struct tally_check_query){.manifest_root = root->bytes,
+                                                       .endpoint = from->subject},
+                           &runs);
         if (err != TALLY_OK) return err;
         if (ret_target->found && !runs) continue;
         ret_target->skipped = ret_target->found;
@@ -277,23 +241,29 @@ static enum tally_err rollback_target_find(struct cluster cluster,
 
 /* ---- one of the live versions ------------------------------------------------------------ */
 
-/* The deployment name with which an artifact that was only observed is retired. */
-static const char observed[] = "observed";
-
 /* Returns whether the item is live and matches the root in the payload's `field`, the name of
  * --deployment and `version`. A value that is absent matches any item. */
 static bool fits(const struct workflow_run *run, const char *field, const char *version,
                  const struct tally_serving *item)
 {
-    const char *root = out_text_or_null(run->payload, field);
     const char *name = out_text_or_null(run->payload, "deployment");
-    char hex[OUT_HEX_SIZE], own[LIMIT_SUBJECT_SIZE + 1];
+    char own[LIMIT_SUBJECT_SIZE + 1];
 
     return item->how == TALLY_SERVING_LIVE &&
-           (root == NULL || strcmp(root, out_hex(item->manifest_root, hex)) == 0) &&
+           workflow_allows(run, field, item->manifest_root) &&
            (name == NULL || strcmp(name, item->name) == 0) &&
            (version == NULL || strcmp(version, item->version) == 0 ||
             strcmp(version, find_short_version(item->version, own)) == 0);
+}
+
+/* Set run->serving to what serves at the endpoint. */
+static enum tally_err read_serving(struct workflow_run *run)
+{
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+
+    return find_checked(run, run->cluster.calls->serving(run->cluster.client, &query,
+                                                         &run->serving, &run->diag));
 }
 
 /* The only live version that fits the options; NULL if none does. If several do, they are
@@ -301,17 +271,13 @@ static bool fits(const struct workflow_run *run, const char *field, const char *
 static enum tally_err choose_live(struct workflow_run *run, const char *field,
                                   const char *option, const struct tally_serving **ret_item)
 {
-    const struct tally_serving_query query = {.endpoint = run->subject,
-                                              .without_answers = true};
-    struct tally_diag diag = {""};
     const char *named = context_text(run->context, option);
     char version[LIMIT_SUBJECT_SIZE + 1];
     uint32_t count = 0, listed = 0;
-    const enum tally_err err =
-        run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &diag);
+    const enum tally_err err = read_serving(run);
 
     *ret_item = NULL;
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return err;
     for (size_t i = 0; i < run->serving->items_count; i++) {
         const struct tally_serving *item = &run->serving->items[i];
 
@@ -364,15 +330,14 @@ enum tally_err take_version(struct workflow_run *run)
  * or NULL. */
 static const struct tally_serving *observation(const struct workflow_run *run)
 {
-    const char *root = out_text_or_null(run->payload, "manifest_root");
     const struct tally_serving *found = NULL;
-    char hex[OUT_HEX_SIZE];
 
-    for (size_t i = 0; root != NULL && i < run->serving->items_count; i++) {
+    if (!workflow_has(run, "manifest_root")) return NULL;
+    for (size_t i = 0; i < run->serving->items_count; i++) {
         const struct tally_serving *item = &run->serving->items[i];
 
         if (item->how == TALLY_SERVING_OBSERVED && (found == NULL || item->name[0] == '\0') &&
-            strcmp(root, out_hex(item->manifest_root, hex)) == 0)
+            workflow_allows(run, "manifest_root", item->manifest_root))
             found = item;
     }
     return found;
@@ -397,15 +362,13 @@ enum tally_err find_retired(struct workflow_run *run)
             run->subject, item->name, item->name);
     err = find_require_level(run, LEVEL_ELIGIBILITY,
                              "retiring an artifact that was only observed");
-    return err != TALLY_OK || workflow_has(run, "deployment")
-               ? err
-               : workflow_set(run, "deployment", json_string(observed));
+    /* Such an artifact has no deployment, so this name stands for one. */
+    return err == TALLY_OK ? workflow_default(run, "deployment", json_string("observed")) : err;
 }
 
 enum tally_err find_rolled_back(struct workflow_run *run)
 {
     const struct tally_serving *item = NULL;
-    struct tally_diag diag = {""};
     struct rollback_target target;
     enum tally_err err = choose_live(run, "from_root", "from", &item);
 
@@ -413,8 +376,8 @@ enum tally_err find_rolled_back(struct workflow_run *run)
     if (item == NULL) return fail_not_live(run);
     err = set_deployment(run, item->name, "from_root", item->manifest_root);
     if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
-    err = rollback_target_find(run->cluster, item, run->arena, &target, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    err = find_rollback_target(run, item, &target);
+    if (err != TALLY_OK) return err;
     if (!target.found)
         return context_failf(
             run->context, TALLY_E_NOT_FOUND,
@@ -432,7 +395,7 @@ enum tally_err find_rolled_back(struct workflow_run *run)
 enum tally_err find_monitored(struct workflow_run *run)
 {
     const struct tally_serving *item = NULL;
-    enum tally_err err = find_end_now(run);
+    enum tally_err err = workflow_default(run, "to_ms", out_json_number(run->now_ms));
 
     if (err != TALLY_OK || workflow_has(run, "manifest_root")) return err;
     err = choose_live(run, "manifest_root", "version", &item);
@@ -467,21 +430,15 @@ enum tally_err take_observed(struct workflow_run *run)
 /* Sets run->unchanged if the endpoint's observations would stay the same. */
 static enum tally_err note_if_unchanged(struct workflow_run *run, const char *replica)
 {
-    const struct tally_serving_query query = {.endpoint = run->subject,
-                                              .without_answers = true};
-    const char *root = out_text_or_null(run->payload, "manifest_root");
-    struct tally_diag diag = {""};
-    char hex[OUT_HEX_SIZE];
     size_t same = 0, others = 0;
-    const enum tally_err err =
-        run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &diag);
+    const enum tally_err err = read_serving(run);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return err;
     for (size_t i = 0; i < run->serving->items_count; i++) {
         const struct tally_serving *item = &run->serving->items[i];
 
         if (item->how != TALLY_SERVING_OBSERVED || strcmp(item->name, replica) != 0) continue;
-        if (root == NULL || strcmp(root, out_hex(item->manifest_root, hex)) == 0)
+        if (workflow_allows(run, "manifest_root", item->manifest_root))
             same++;
         else
             others++;
@@ -499,7 +456,7 @@ static enum tally_err note_if_unchanged(struct workflow_run *run, const char *re
 enum tally_err find_observed(struct workflow_run *run)
 {
     const char *replica = out_text_or_null(run->payload, "replica");
-    enum tally_err err = find_now(run);
+    enum tally_err err = workflow_default(run, "observed_ms", out_json_number(run->now_ms));
 
     if (err == TALLY_OK && (replica != NULL || workflow_has(run, "stopped")))
         err = note_if_unchanged(run, replica == NULL ? "" : replica);
@@ -532,8 +489,7 @@ enum tally_err find_emergency(struct workflow_run *run)
             run->context, TALLY_E_NOT_FOUND,
             "you have not opened an emergency for %s; open one with 'tally breakglass open'",
             incident);
-    return find_set_refs(
-        run, TALLY_OK, json_pack("[o]", find_ref("REL_CAUSED_BY", opening->event.hash.bytes)));
+    return find_set_ref(run, "REL_CAUSED_BY", opening);
 }
 
 static uint32_t count_uses(const struct history *history, const struct tally_hash *opening)
@@ -552,25 +508,22 @@ enum tally_err find_uses(struct workflow_run *run)
 {
     static const enum event_type actions[] = {
         EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, EVENT_VERSION_QUARANTINED};
-    const char *text = out_text_or_null(run->payload, "opening");
     struct tally_log_query query = {.subject = NULL};
-    struct tally_diag diag = {""};
     struct history_event opened;
     struct tally_hash opening;
     uint32_t uses = 0;
 
-    if (workflow_has(run, "uses") || text == NULL ||
-        !bytes_unhex(text, strlen(text), opening.bytes, sizeof opening.bytes))
+    if (workflow_has(run, "uses") || !out_hash_in(run->payload, "opening", &opening))
         return TALLY_OK;
-    enum tally_err err = history_event(run->cluster, &opening, run->arena, &opened, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    enum tally_err err = find_event(run, &opening, &opened);
+    if (err != TALLY_OK) return err;
     query.from = opened.index; /* it cannot be used before it was opened */
     for (size_t i = 0; i < COUNT(actions); i++) {
         struct history history;
 
         query.type = actions[i];
-        err = history_query(run->cluster, &query, run->arena, &history, &diag);
-        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+        err = history_query(run->cluster, &query, run->arena, &history, &run->diag);
+        if (err != TALLY_OK) return find_checked(run, err);
         uses += count_uses(&history, &opening);
     }
     return uses == 0 ? TALLY_OK : workflow_set(run, "uses", json_integer(uses));

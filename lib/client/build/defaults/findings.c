@@ -15,11 +15,7 @@
 
 enum tally_err find_now(struct workflow_run *run)
 {
-    const char *field =
-        run->row->type == EVENT_DEPLOYMENT_OBSERVED ? "observed_ms" : "effective_ms";
-
-    return workflow_has(run, field) ? TALLY_OK
-                                    : workflow_set(run, field, out_json_number(run->now_ms));
+    return workflow_default(run, "effective_ms", out_json_number(run->now_ms));
 }
 
 /* ---- corrections ------------------------------------------------------------------------- */

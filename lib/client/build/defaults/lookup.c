@@ -15,72 +15,97 @@
 
 /* ---- queries ----------------------------------------------------------------------------- */
 
+enum tally_err find_checked(struct workflow_run *run, enum tally_err err)
+{
+    if (err != TALLY_OK) (void)cluster_refused(run->context, err, &run->diag);
+    run->diag.text[0] = '\0';
+    return err;
+}
+
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history)
 {
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        history_read(run->cluster, subject, type, run->arena, ret_history, &diag);
-
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+    return find_checked(
+        run, history_read(run->cluster, subject, type, run->arena, ret_history, &run->diag));
 }
 
-/* Query a subject. Free the result with run->cluster.calls->free_result(). */
-static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
-                                  const struct tally_subject_result **ret_result)
+enum tally_err find_event(struct workflow_run *run, const struct tally_hash *hash,
+                          struct history_event *ret_item)
 {
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, subject, ret_result, &diag);
+    return find_checked(run,
+                        history_event(run->cluster, hash, run->arena, ret_item, &run->diag));
+}
 
-    if (err == TALLY_E_NOT_FOUND)
-        return context_failf(
-            run->context, err,
-            "%s is not registered in this ledger; check the name, or register it first",
-            subject);
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+enum tally_err find_may_run(struct workflow_run *run, const struct tally_check_query *query,
+                            bool *ret_may_run)
+{
+    const struct tally_check_result *result = NULL;
+    const enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, query, &result, &run->diag);
+
+    if (err != TALLY_OK) return find_checked(run, err);
+    *ret_may_run = result->answer == TALLY_OK;
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+enum tally_err find_subject(struct cluster cluster, const char *subject,
+                            struct found_subject *ret_found, struct tally_diag *diag)
+{
+    const struct tally_subject_result *result = NULL;
+    const enum tally_err err = cluster.calls->subject(cluster.client, subject, &result, diag);
+
+    *ret_found = (struct found_subject){.has_root = false};
+    if (err != TALLY_OK) return err;
+    memcpy(ret_found->registered.bytes, result->registered, TALLY_HASH_BYTES);
+    memcpy(ret_found->head.bytes, result->head, TALLY_HASH_BYTES);
+    memcpy(ret_found->root.bytes, result->manifest_root, TALLY_HASH_BYTES);
+    ret_found->has_root = result->has_manifest_root;
+    cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+static enum tally_err fail_unregistered(const struct workflow_run *run, const char *subject)
+{
+    return context_failf(
+        run->context, TALLY_E_NOT_FOUND,
+        "%s is not registered in this ledger; check the name, or register it first", subject);
+}
+
+enum tally_err find_registered(struct workflow_run *run, const char *subject,
+                               struct found_subject *ret_found)
+{
+    const enum tally_err err = find_subject(run->cluster, subject, ret_found, &run->diag);
+
+    return err == TALLY_E_NOT_FOUND ? fail_unregistered(run, subject) : find_checked(run, err);
 }
 
 enum tally_err find_root(struct workflow_run *run, const char *subject,
                          struct tally_hash *ret_root)
 {
-    const struct tally_subject_result *result = NULL;
-    enum tally_err err = ask_subject(run, subject, &result);
+    struct found_subject found;
+    const enum tally_err err = find_registered(run, subject, &found);
 
-    if (err != TALLY_OK) return err;
-    memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
-    if (!result->has_manifest_root) /* it is only mentioned by other events */
-        err = context_failf(
-            run->context, TALLY_E_NOT_FOUND,
-            "%s is not registered in this ledger; check the name, or register it first",
-            subject);
-    run->cluster.calls->free_result(result);
-    return err;
+    *ret_root = found.root;
+    /* A subject without a root is only mentioned by other events. */
+    return err == TALLY_OK && !found.has_root ? fail_unregistered(run, subject) : err;
 }
 
 enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index)
 {
-    struct tally_diag diag = {""};
     char time[OUT_TIME_SIZE];
     const enum tally_err err =
-        history_since(run->cluster, time_ms, run->arena, ret_index, &diag);
+        history_since(run->cluster, time_ms, run->arena, ret_index, &run->diag);
 
     if (err == TALLY_E_NOT_FOUND)
         return context_failf(run->context, err, "the ledger has no record at or after %s",
                              out_time_ms(time_ms, time));
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+    return find_checked(run, err);
 }
 
 enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
 {
-    const struct tally_status_result *status = NULL;
-    struct tally_diag diag = {""};
-    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, &diag);
-
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    *ret_level = status->feature_level;
-    run->cluster.calls->free_result(status);
-    return TALLY_OK;
+    return find_checked(run, cluster_level(run->cluster, ret_level, &run->diag));
 }
 
 enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option)
@@ -110,18 +135,16 @@ enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
 {
     char(*hexes)[OUT_HEX_SIZE] = arena_zalloc(run->arena, count, sizeof *hexes);
     const char **sorted = arena_zalloc(run->arena, count, sizeof *sorted);
+
+    if (count == 0) return TALLY_OK;
+    if (hexes == NULL || sorted == NULL)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     json_t *list = json_array();
 
-    if (count == 0) {
-        json_decref(list);
-        return TALLY_OK;
-    }
-    if (hexes != NULL && sorted != NULL) {
-        for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
-        qsort(sorted, count, sizeof *sorted, text_compare);
-        for (uint32_t i = 0; i < count; i++)
-            (void)json_array_append_new(list, json_string(sorted[i]));
-    }
+    for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
+    qsort(sorted, count, sizeof *sorted, text_compare);
+    for (uint32_t i = 0; i < count; i++)
+        (void)json_array_append_new(list, json_string(sorted[i]));
     return workflow_set(run, field, list);
 }
 
@@ -136,20 +159,25 @@ struct json_t *find_ref(const char *rel, const uint8_t event_hash[32])
 enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
                           json_t *refs)
 {
-    const struct tally_subject_result *result = NULL;
-    const enum tally_err err = ask_subject(run, subject, &result);
+    struct found_subject found;
+    const enum tally_err err = find_registered(run, subject, &found);
 
-    if (err != TALLY_OK) return err;
-    (void)json_array_append_new(refs, find_ref(rel, result->registered));
-    run->cluster.calls->free_result(result);
-    return TALLY_OK;
+    return err == TALLY_OK
+               ? workflow_append(run->context, refs, find_ref(rel, found.registered.bytes))
+               : err;
+}
+
+enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
+                            const struct history_event *item)
+{
+    return workflow_put(run, run->event, "refs",
+                        json_pack("[o]", find_ref(rel, item->event.hash.bytes)));
 }
 
 enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs)
 {
-    if (err == TALLY_OK && json_array_size(refs) > 0 &&
-        json_object_set(run->event, "refs", refs) != 0)
-        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (err == TALLY_OK && json_array_size(refs) > 0)
+        err = workflow_put(run, run->event, "refs", json_incref(refs));
     json_decref(refs);
     return err;
 }

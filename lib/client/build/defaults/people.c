@@ -41,21 +41,16 @@ static enum tally_err keep_fact(struct workflow_run *run, const char *field, con
 
 enum tally_err find_principal_facts(struct workflow_run *run)
 {
-    const struct history_event *last = NULL;
-    struct tally_diag diag = {""};
     struct history history;
-    enum tally_err err = history_read(run->cluster, run->subject, EVENT_PRINCIPAL_UPDATED,
-                                      run->arena, &history, &diag);
+    enum tally_err err = find_history(run, run->subject, EVENT_PRINCIPAL_UPDATED, &history);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    last = history_newest(&history, EVENT_PRINCIPAL_UPDATED);
-    err = keep_fact(run, "unit", last == NULL ? "" : last->event.principal_updated.unit);
-    if (err == TALLY_OK)
-        err = keep_fact(run, "site", last == NULL ? "" : last->event.principal_updated.site);
-    if (err == TALLY_OK)
-        err = keep_fact(run, "responsible",
-                        last == NULL ? "" : last->event.principal_updated.responsible);
-    return err;
+    if (err != TALLY_OK || history.count == 0) return err;
+    const struct event *last = &history.events[history.count - 1].event;
+
+    err = keep_fact(run, "unit", last->principal_updated.unit);
+    if (err == TALLY_OK) err = keep_fact(run, "site", last->principal_updated.site);
+    return err == TALLY_OK ? keep_fact(run, "responsible", last->principal_updated.responsible)
+                           : err;
 }
 
 enum tally_err find_own_key(struct workflow_run *run)
@@ -213,7 +208,6 @@ static enum tally_err check_passkey_ledger(struct workflow_run *run, const char 
                                            const struct public_file *file)
 {
     const struct tally_status_result *status = NULL;
-    struct tally_diag diag = {""};
     struct tally_hash ledger_id;
     char theirs[OUT_HEX_SIZE], ours[OUT_HEX_SIZE];
 
@@ -221,9 +215,9 @@ static enum tally_err check_passkey_ledger(struct workflow_run *run, const char 
         ledger_id = *run->ledger_id;
     } else {
         const enum tally_err err =
-            run->cluster.calls->status(run->cluster.client, &status, &diag);
+            run->cluster.calls->status(run->cluster.client, &status, &run->diag);
 
-        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+        if (err != TALLY_OK) return find_checked(run, err);
         memcpy(ledger_id.bytes, status->ledger_id, TALLY_HASH_BYTES);
         run->cluster.calls->free_result(status);
     }
@@ -327,12 +321,11 @@ static enum tally_err check_policy_level(struct workflow_run *run, struct bytes 
 static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
 {
     const char *path = context_text(run->context, "file");
-    struct tally_diag diag = {""};
     struct bytes policy = {0};
     uint32_t level = 0;
-    enum tally_err err = cluster_level(run->cluster, &level, &diag);
+    enum tally_err err = find_level(run, &level);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return err;
     err = run->policy == NULL
               ? read_compiled(run, path, &policy)
               : run->policy(run->context->context, path, strrchr(run->subject, '/') + 1, level,
@@ -349,11 +342,10 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
  * is already in force, rather than only scheduled. */
 static enum tally_err note_if_in_force(struct workflow_run *run, uint64_t version)
 {
-    struct tally_diag diag = {""};
     struct history_policy now;
-    const enum tally_err err = history_policy_now(run->cluster, run->arena, &now, &diag);
+    const enum tally_err err = history_policy_now(run->cluster, run->arena, &now, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     if (now.version == version)
         (void)snprintf(run->unchanged, sizeof run->unchanged,
                        "this policy is already in force as version %llu",
@@ -363,12 +355,11 @@ static enum tally_err note_if_in_force(struct workflow_run *run, uint64_t versio
 
 enum tally_err find_policy(struct workflow_run *run)
 {
-    struct tally_diag diag = {""};
     struct history history;
     struct tally_hash digest, previous;
-    enum tally_err err = history_policies(run->cluster, run->arena, &history, &diag);
+    enum tally_err err = history_policies(run->cluster, run->arena, &history, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     const struct history_event *last = history_newest(&history, EVENT_POLICY_PUBLISHED);
     const uint64_t version = last == NULL ? 0 : last->event.policy_published.version;
 

@@ -50,10 +50,8 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
 static enum tally_err find_target(struct workflow_run *run, bool with_plain,
                                   const struct history_event **ret_found)
 {
-    const char *chosen = out_text_or_null(run->payload, "target");
     struct find_choice choice = {0};
     enum rank best = RANK_DOCUMENT;
-    char hex[OUT_HEX_SIZE];
     struct history history;
     const enum tally_err err = find_history(run, run->subject, 0, &history);
 
@@ -63,7 +61,7 @@ static enum tally_err find_target(struct workflow_run *run, bool with_plain,
         struct event_documents named;
 
         if (strcmp(event->subject, run->subject) != 0 ||
-            (chosen != NULL && strcmp(chosen, out_hex(event->hash.bytes, hex)) != 0))
+            !workflow_allows(run, "target", event->hash.bytes))
             continue;
         if (event_documents(event, run->arena, &named) != TALLY_OK)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
@@ -137,12 +135,10 @@ static enum tally_err set_documents(struct workflow_run *run, const struct event
 enum tally_err find_committed(struct workflow_run *run)
 {
     const struct history_event *found = NULL;
-    struct tally_diag diag = {""};
     uint32_t level = 0;
-    enum tally_err err = cluster_level(run->cluster, &level, &diag);
+    enum tally_err err = find_level(run, &level);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    err = find_target(run, level >= LEVEL_ELIGIBILITY, &found);
+    if (err == TALLY_OK) err = find_target(run, level >= LEVEL_ELIGIBILITY, &found);
     if (err == TALLY_OK) err = workflow_set_hash(run, "target", found->event.hash.bytes);
     return err != TALLY_OK || workflow_has(run, "commitments")
                ? err
@@ -152,7 +148,6 @@ enum tally_err find_committed(struct workflow_run *run)
 enum tally_err find_requested(struct workflow_run *run)
 {
     const struct tally_hash *hashes[LIMIT_REPEATED];
-    const char *request = out_text_or_null(run->payload, "request");
     const struct history_event *found = NULL;
     struct tally_hash hash;
     struct history history;
@@ -160,8 +155,7 @@ enum tally_err find_requested(struct workflow_run *run)
     if (workflow_has(run, "commitments")) return TALLY_OK;
     const enum tally_err err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
-    if (bytes_unhex(request, strlen(request), hash.bytes, sizeof hash.bytes))
-        found = history_find(&history, &hash);
+    if (out_hash_in(run->payload, "request", &hash)) found = history_find(&history, &hash);
     if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
         return context_failf(run->context, TALLY_E_NOT_FOUND,
                              "--request is not the hash of an erasure.requested event of %s",

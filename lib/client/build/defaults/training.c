@@ -13,8 +13,7 @@
 
 enum tally_err find_name(struct workflow_run *run)
 {
-    if (workflow_has(run, "name")) return TALLY_OK;
-    return workflow_set(run, "name", json_string(strrchr(run->subject, '/') + 1));
+    return workflow_default(run, "name", json_string(strrchr(run->subject, '/') + 1));
 }
 
 /* Adds a reference to each subject in an option's comma-separated list. */
@@ -175,7 +174,5 @@ enum tally_err find_retracted(struct workflow_run *run)
             : "no matching evaluation exists that has not already been retracted; --event "
               "takes the number of its record, or all 64 digits of its hash",
         &found);
-    if (err != TALLY_OK) return err;
-    return find_set_refs(run, TALLY_OK,
-                         json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes)));
+    return err == TALLY_OK ? find_set_ref(run, "REL_CORRECTS", found) : err;
 }

@@ -592,17 +592,11 @@ static enum tally_err take_card(struct taking *taking)
     return err;
 }
 
-static enum tally_err set_entry(struct taking *taking, const char *path, json_t *entry)
-{
-    return json_object_set_new(taking->texts, path, entry) == 0
-               ? TALLY_OK
-               : context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
-}
-
 static enum tally_err set_state(struct taking *taking, const char *path,
                                 enum content_state state)
 {
-    return set_entry(taking, path, json_pack("{s:s}", "state", content_state_word(state)));
+    return workflow_put(taking->run, taking->texts, path,
+                        json_pack("{s:s}", "state", content_state_word(state)));
 }
 
 static enum tally_err take_text(struct taking *taking, const struct tally_manifest_file *file,
@@ -629,8 +623,8 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
         add_name(&taking->kept_out, file->path);
         err = set_state(taking, file->path, CONTENT_WITHHELD);
     } else {
-        err = set_entry(taking, file->path,
-                        json_pack("{s:s%}", "text", text.data, (size_t)text.size));
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           json_pack("{s:s%}", "text", text.data, (size_t)text.size));
         taking->texts_size += text.size;
         add_name(&taking->stored, file->path);
     }

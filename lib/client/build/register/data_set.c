@@ -17,6 +17,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
+#include "client/build/register/folder.h"
 #include "client/build/register/model_card.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
@@ -189,14 +190,13 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct overlaps *o
 {
     struct search search = {
         .run = run, .found = overlaps, .unknown = json_object(), .compared = json_object()};
-    struct tally_diag diag = {""};
 
     search.has_store = workflow_store(run, &search.store, NULL) == TALLY_OK;
     overlaps->listed = arena_zalloc(run->arena, overlaps->files.count, sizeof(bool));
     enum tally_err err = overlaps->listed == NULL
                              ? TALLY_E_NO_MEMORY
                              : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
-                                                 compare_registration, &search, &diag);
+                                                 compare_registration, &search, &run->diag);
 
     if (err == TALLY_OK) err = resolve_unknown(&search);
     /* Data sets that are registered at the same time then tend to list the same files. */
@@ -207,8 +207,7 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct overlaps *o
     }
     json_decref(search.unknown);
     json_decref(search.compared);
-    return err == TALLY_OK ? workflow_store_failure(run)
-                           : cluster_refused(run->context, err, &diag);
+    return err == TALLY_OK ? workflow_store_failure(run) : find_checked(run, err);
 }
 
 /* ---- findings that may be inherited unnoticed -------------------------------------------- */
@@ -224,14 +223,13 @@ static enum tally_err add_subject(void *context, const struct history_event *ite
 /* Add the data sets that were ever withdrawn or quarantined. */
 static enum tally_err find_flagged(struct workflow_run *run, json_t *flagged)
 {
-    struct tally_diag diag = {""};
     enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
-                                           add_subject, flagged, &diag);
+                                           add_subject, flagged, &run->diag);
 
     if (err == TALLY_OK)
         err = history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, flagged,
-                                &diag);
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+                                &run->diag);
+    return find_checked(run, err);
 }
 
 /* Print a note for each open finding of a data set that could not be compared. The node's
@@ -316,15 +314,11 @@ static enum tally_err list_files(struct workflow_run *run, const struct overlaps
 {
     json_t *aliases = json_object_get(artifact_of(run), "aliases");
 
-    for (size_t i = 0; i < overlaps->files.count; i++) {
-        const struct tally_hash *digest = &overlaps->files.digests[i];
-
-        if (!overlaps->listed[i] || run->manifest.files_count == 1) continue;
-        if (json_array_append_new(
-                aliases, json_pack("{s:s, s:o}", "kind", EVENT_ALIAS_DATA_FILE, "digest",
-                                   out_json_hex(digest->bytes, TALLY_HASH_BYTES))) != 0)
+    for (size_t i = 0; i < overlaps->files.count && run->manifest.files_count != 1; i++)
+        if (overlaps->listed[i] &&
+            json_array_append_new(aliases, workflow_alias(EVENT_ALIAS_DATA_FILE,
+                                                          &overlaps->files.digests[i])) != 0)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    }
     return overlaps->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
 }
 

@@ -17,9 +17,9 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/build/defaults/defaults.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
-#include "formats/event/json/event_json.h"
 
 /* ---- checksums --------------------------------------------------------------------------- */
 
@@ -78,13 +78,9 @@ bool differences_add_aliases(const struct tally_manifest *manifest, struct json_
 /* The checksums among the aliases of the event's artifact. */
 static enum tally_err read_aliases(const struct event *event,
                                    const struct event_artifact *artifact, struct arena *arena,
-                                   struct checksums *ret_checksums, struct tally_diag *diag)
+                                   struct checksums *ret_checksums)
 {
-    struct bytes text = {0};
-    const enum tally_err err = event_json_encode(event->bytes, false, arena, &text, diag);
-
-    if (err != TALLY_OK) return err;
-    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    json_t *json = workflow_event_json(event->bytes, arena);
     const json_t *aliases =
         json_object_get(json_array_get(json_object_get(json, "artifacts"),
                                        (size_t)(artifact - event->artifacts)),
@@ -234,7 +230,7 @@ static enum tally_err describe_registration(const struct event *event, const cha
         text_put(text, "no file differs");
         return TALLY_OK;
     }
-    const enum tally_err err = read_aliases(event, artifact, arena, &registered, diag);
+    const enum tally_err err = read_aliases(event, artifact, arena, &registered);
 
     if (err != TALLY_OK) return err;
     if (registered.count == 0)
@@ -250,17 +246,14 @@ enum tally_err differences_describe(struct cluster cluster, const char *version,
                                     char to[DIFFERENCES_TEXT_SIZE], struct tally_diag *diag)
 {
     struct text text = text_begin(to, DIFFERENCES_TEXT_SIZE);
-    const struct tally_subject_result *subject = NULL;
     struct history_event registration;
+    struct found_subject found;
     struct arena *arena = NULL;
-    struct tally_hash hash;
-    enum tally_err err = cluster.calls->subject(cluster.client, version, &subject, diag);
+    enum tally_err err = find_subject(cluster, version, &found, diag);
 
-    if (err != TALLY_OK) return err;
-    memcpy(hash.bytes, subject->registered, sizeof hash.bytes);
-    cluster.calls->free_result(subject);
-    err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = history_event(cluster, &hash, arena, &registration, diag);
+    if (err == TALLY_OK) err = arena_open(0, &arena);
+    if (err == TALLY_OK)
+        err = history_event(cluster, &found.registered, arena, &registration, diag);
     if (err == TALLY_OK)
         err =
             describe_registration(&registration.event, directory, manifest, arena, &text, diag);
@@ -274,7 +267,6 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
                                  const char *directory, const struct tally_manifest *manifest,
                                  struct tally_same_weights *ret_same, struct tally_diag *diag)
 {
-    static const struct tally_hash none;
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX + 1];
     struct tally_question question = {
         .check = {.manifest_root = manifest->root.bytes, .environment = environment},
@@ -287,7 +279,7 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
     /* A version that was registered below feature level 4 has only the alias "weights". */
     question.weights_count = weights.primary_count;
     memcpy(digests, weights.digests, weights.primary_count * sizeof *digests);
-    if (!hash_equal(&weights.name, &none)) digests[question.weights_count++] = weights.name;
+    if (!hash_is_zero(&weights.name)) digests[question.weights_count++] = weights.name;
     err = cluster.calls->answer(cluster.client, &question, &answer, diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_same->version, sizeof ret_same->version, "%s", answer->same_weights);

@@ -153,11 +153,15 @@ enum tally_err folder_check(const struct command_context *context, const char *d
 
 /* ---- the artifact of an event ------------------------------------------------------------ */
 
+json_t *workflow_alias(const char *kind, const struct tally_hash *digest)
+{
+    return json_pack("{s:s, s:o}", "kind", kind, "digest",
+                     out_json_hex(digest->bytes, TALLY_HASH_BYTES));
+}
+
 static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
 {
-    return json_array_append_new(aliases,
-                                 json_pack("{s:s, s:o}", "kind", kind, "digest",
-                                           out_json_hex(digest->bytes, TALLY_HASH_BYTES))) == 0;
+    return json_array_append_new(aliases, workflow_alias(kind, digest)) == 0;
 }
 
 json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
@@ -244,10 +248,7 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
             "findings do not follow those files; register a folder with fewer model files "
             "or checkpoints to avoid this",
             WEIGHTS_DIGESTS_MAX, weights.omitted);
-    return json_object_set_new(run->event, "artifacts",
-                               workflow_artifacts(run, role, &weights)) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_put(run, run->event, "artifacts", workflow_artifacts(run, role, &weights));
 }
 
 /* A pending event keeps its aliases, which an earlier release may have chosen differently. */

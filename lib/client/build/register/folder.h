@@ -68,6 +68,8 @@ TALLY_NODISCARD enum tally_err workflow_base_folder(struct workflow_run *run, co
 /* Like workflow_folder(), for the artifact that a remote caller has described (remote.h). No
  * file is read. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_described(struct workflow_run *run, const char *role);
+/* Returns one alias of an artifact; NULL without memory. */
+struct json_t *workflow_alias(const char *kind, const struct tally_hash *digest);
 /* Returns the event's list of artifacts for run->manifest; NULL without memory. */
 struct json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
                                   const struct weight_digests *weights);

@@ -33,20 +33,14 @@ static enum tally_err check_options(const struct command_context *context)
 static enum tally_err read_registration(struct workflow_run *run, const char *subject,
                                         struct history_event *ret_registration)
 {
-    const struct tally_subject_result *result = NULL;
-    struct tally_diag diag = {""};
-    struct tally_hash hash;
-    enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
+    struct found_subject found;
+    const enum tally_err err = find_subject(run->cluster, subject, &found, &run->diag);
 
     if (err == TALLY_E_NOT_FOUND)
         return context_failf(run->context, err,
                              "--prompts-for: %s is not registered; register it first", subject);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    memcpy(hash.bytes, result->registered, sizeof hash.bytes);
-    run->cluster.calls->free_result(result);
-    err = history_event(run->cluster, &hash, run->arena, ret_registration, &diag);
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+    return err == TALLY_OK ? find_event(run, &found.registered, ret_registration)
+                           : find_checked(run, err);
 }
 
 enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *ret_weights)
@@ -125,14 +119,11 @@ static void take_digests(const json_t *artifact, struct weight_digests *digests)
 
     for (size_t i = 0; i < json_array_size(aliases); i++) {
         const json_t *alias = json_array_get(aliases, i);
-        const char *kind = out_text_or_null(alias, "kind");
-        const json_t *hex = json_object_get(alias, "digest");
 
-        if ((strcmp(kind, EVENT_ALIAS_PRIMARY) == 0 ||
-             strcmp(kind, EVENT_ALIAS_SECONDARY) == 0) &&
+        if ((out_is(alias, "kind", EVENT_ALIAS_PRIMARY) ||
+             out_is(alias, "kind", EVENT_ALIAS_SECONDARY)) &&
             digests->count < WEIGHTS_DIGESTS_MAX &&
-            bytes_unhex(json_string_value(hex), json_string_length(hex),
-                        digests->digests[digests->count].bytes, TALLY_HASH_BYTES))
+            out_hash_in(alias, "digest", &digests->digests[digests->count]))
             digests->count++;
     }
 }
@@ -163,8 +154,7 @@ enum tally_err prompts_set_artifact(struct workflow_run *run,
         json_object_set_new(json_array_get(artifacts, 0), "manifest_root",
                             out_json_hex(root.bytes, TALLY_HASH_BYTES)) != 0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return workflow_set(run, "files_root",
-                        out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES));
+    return workflow_set_hash(run, "files_root", manifest->root.bytes);
 }
 
 /* ---- deployments ------------------------------------------------------------------------- */

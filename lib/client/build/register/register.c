@@ -180,13 +180,10 @@ static enum tally_err base_from_directory(struct workflow_run *run, const char *
 {
     const struct command_context *context = run->context;
     struct tally_manifest manifest = {0}, whole = {0};
-    struct tally_diag diag = {""};
     struct history bases;
-    enum tally_err err = history_read(run->cluster, NULL, EVENT_BASE_MODEL_REGISTERED,
-                                      run->arena, &bases, &diag);
+    enum tally_err err = find_history(run, NULL, EVENT_BASE_MODEL_REGISTERED, &bases);
 
-    if (err != TALLY_OK) return cluster_refused(context, err, &diag);
-    err = folder_read(context, directory, NULL, &manifest);
+    if (err == TALLY_OK) err = folder_read(context, directory, NULL, &manifest);
     if (err == TALLY_OK) err = find_by_root(context, &bases, &manifest.root, ret_base);
     if (err == TALLY_OK && ret_base[0] == '\0' &&
         folder_with_leftovers(directory, &manifest, &whole))
@@ -207,23 +204,18 @@ static enum tally_err base_from_directory(struct workflow_run *run, const char *
 static enum tally_err base_of(struct workflow_run *run, const char *version,
                               const char **ret_base)
 {
-    const struct tally_subject_result *result = NULL;
-    struct tally_diag diag = {""};
     struct history_event registration;
-    struct tally_hash hash;
-    enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, version, &result, &diag);
+    struct found_subject found;
+    enum tally_err err = find_subject(run->cluster, version, &found, &run->diag);
 
     if (err == TALLY_E_NOT_FOUND)
         return context_failf(
             run->context, err,
             "the source version '%s' is not registered; register it with 'tally register'",
             version);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    memcpy(hash.bytes, result->registered, sizeof hash.bytes);
-    run->cluster.calls->free_result(result);
-    err = history_event(run->cluster, &hash, run->arena, &registration, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (err != TALLY_OK) return find_checked(run, err);
+    err = find_event(run, &found.registered, &registration);
+    if (err != TALLY_OK) return err;
     if (registration.event.type != EVENT_VERSION_REGISTERED)
         return context_failf(run->context, TALLY_E_MALFORMED,
                              "the node did not return the registration of %s", version);
@@ -374,22 +366,18 @@ static enum tally_err register_names_check(const struct command_context *context
 /* Add a reference to the base model's registration. A retry reuses the earlier reference. */
 static enum tally_err add_base(struct workflow_run *run, const char *base, json_t *refs)
 {
-    const struct tally_subject_result *result = NULL;
     const struct event_ref *earlier =
         run->before != NULL ? event_ref(run->before, REL_BASE) : NULL;
-    struct tally_diag diag = {""};
+    struct found_subject found;
 
-    if (earlier != NULL) {
-        (void)json_array_append_new(refs, find_ref("REL_BASE", earlier->event_hash.bytes));
-        return TALLY_OK;
-    }
-    const enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, base, &result, &diag);
+    if (earlier != NULL)
+        return workflow_append(run->context, refs,
+                               find_ref("REL_BASE", earlier->event_hash.bytes));
+    const enum tally_err err = find_subject(run->cluster, base, &found, &run->diag);
+
     if (err == TALLY_E_NOT_FOUND) return fail_absent_base(run->context, base);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    (void)json_array_append_new(refs, find_ref("REL_BASE", result->registered));
-    run->cluster.calls->free_result(result);
-    return TALLY_OK;
+    if (err != TALLY_OK) return find_checked(run, err);
+    return workflow_append(run->context, refs, find_ref("REL_BASE", found.registered.bytes));
 }
 
 /* An option that lists inputs. */
@@ -415,22 +403,20 @@ static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
     const char *at = context_text(run->context, inputs->option);
-    struct tally_diag diag = {""};
 
     while (text_part(&at, name, sizeof name)) {
-        const struct tally_subject_result *result = NULL;
+        struct found_subject found;
         enum tally_err err =
             workflow_subject(run->context, inputs->option, inputs->kind, name, subject);
 
         if (err != TALLY_OK) return err;
-        err = run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
+        err = find_subject(run->cluster, subject, &found, &run->diag);
         if (err == TALLY_E_NOT_FOUND)
             return context_failf(run->context, err,
                                  "the %s '%s' is not registered; register it with '%s'",
                                  inputs->what, subject, inputs->command);
-        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-        add_once(refs, find_ref(inputs->rel, result->registered));
-        run->cluster.calls->free_result(result);
+        if (err != TALLY_OK) return find_checked(run, err);
+        add_once(refs, find_ref(inputs->rel, found.registered.bytes));
     }
     return TALLY_OK;
 }
@@ -583,29 +569,24 @@ static void note_findings_in_files(const struct command_context *context, const 
 }
 
 /* Query the subject of --run. Returns false if the option is absent or the query fails. */
-static bool ask_about_run(struct workflow_run *run,
-                          const struct tally_subject_result **ret_result)
+static bool ask_about_run(struct workflow_run *run, struct found_subject *ret_found)
 {
     const struct register_names names = register_names(run->context);
     char subject[3 * LIMIT_SUBJECT_SIZE];
 
     if (names.run == NULL) return false;
     (void)snprintf(subject, sizeof subject, "model/%s/run/%.256s", names.model, names.run);
-    return run->cluster.calls->subject(run->cluster.client, subject, ret_result, NULL) ==
-           TALLY_OK;
+    return find_subject(run->cluster, subject, ret_found, NULL) == TALLY_OK;
 }
 
 /* Return whether the run of --run starts from a version; false also if a query fails. */
 static bool run_starts_from_version(struct workflow_run *run)
 {
-    const struct tally_subject_result *result = NULL;
     struct history_event started, input;
-    struct tally_hash hash;
+    struct found_subject found;
 
-    if (!ask_about_run(run, &result)) return false;
-    memcpy(hash.bytes, result->registered, sizeof hash.bytes);
-    run->cluster.calls->free_result(result);
-    if (history_event(run->cluster, &hash, run->arena, &started, NULL) != TALLY_OK)
+    if (!ask_about_run(run, &found) ||
+        history_event(run->cluster, &found.registered, run->arena, &started, NULL) != TALLY_OK)
         return false;
     for (uint32_t i = 0; i < started.event.refs_count; i++) {
         const struct event_ref *ref = &started.event.refs[i];
@@ -640,26 +621,15 @@ static void advise_on_sources(struct workflow_run *run, enum kind kind)
                      "register it as a new version with --quantises=MODEL/VERSION");
 }
 
-/* Read the directory. With --run, its manifest root must be the run's recorded output. */
-static enum tally_err read_directory(struct workflow_run *run)
-{
-    const struct tally_subject_result *made = NULL;
-
-    if (!ask_about_run(run, &made)) made = NULL;
-    const uint8_t *recorded =
-        made != NULL && made->has_manifest_root ? made->manifest_root : NULL;
-    const enum tally_err err = workflow_folder(run, "adapter", recorded);
-
-    if (made != NULL) run->cluster.calls->free_result(made);
-    return err;
-}
-
+/* With --run, the directory's manifest root must be the run's recorded output. */
 static enum tally_err inspect_directory(struct workflow_run *run, struct adapter *adapter,
                                         struct kind_view *view)
 {
     const char *directory = run->context->directory;
     struct tally_diag diag = {""};
-    enum tally_err err = read_directory(run);
+    struct found_subject made;
+    const bool has_output = ask_about_run(run, &made) && made.has_root;
+    enum tally_err err = workflow_folder(run, "adapter", has_output ? made.root.bytes : NULL);
 
     if (err != TALLY_OK) return err;
     err = adapter_read(directory, &run->manifest, run->arena, adapter, &diag);

@@ -39,12 +39,6 @@ static enum tally_err take_files(struct workflow_run *run)
     return TALLY_OK;
 }
 
-static json_t *alias_of(const char *kind, const struct tally_hash *digest)
-{
-    return json_pack("{s:s, s:o}", "kind", kind, "digest",
-                     out_json_hex(digest->bytes, TALLY_HASH_BYTES));
-}
-
 /* NULL without memory. */
 static json_t *artifacts_of(const struct tally_manifest *manifest, const char *role,
                             const struct hosted *hosted)
@@ -58,8 +52,10 @@ static json_t *artifacts_of(const struct tally_manifest *manifest, const char *r
         "[{s:s, s:o, s:o, s:o, s:[o, o, o*]}]", "role", role, "manifest_root",
         out_json_hex(root.bytes, TALLY_HASH_BYTES), "size", out_json_number(manifest->size),
         "file_count", out_json_number(manifest->files_count), "aliases",
-        alias_of(EVENT_ALIAS_PRIMARY, &hosted->weights), alias_of(EVENT_ALIAS_BEHAVIOUR, &root),
-        hash_is_zero(&hosted->wider) ? NULL : alias_of(EVENT_ALIAS_SECONDARY, &hosted->wider));
+        workflow_alias(EVENT_ALIAS_PRIMARY, &hosted->weights),
+        workflow_alias(EVENT_ALIAS_BEHAVIOUR, &root),
+        hash_is_zero(&hosted->wider) ? NULL
+                                     : workflow_alias(EVENT_ALIAS_SECONDARY, &hosted->wider));
 }
 
 enum tally_err register_hosted(struct workflow_run *run, const char *role)
@@ -75,10 +71,10 @@ enum tally_err register_hosted(struct workflow_run *run, const char *role)
     if (err == TALLY_OK) err = workflow_set(run, "hosted", json_string(hosted.identifier));
     if (err == TALLY_OK && !hash_is_zero(&run->manifest.root))
         err = workflow_set_hash(run, "files_root", run->manifest.root.bytes);
+    if (err == TALLY_OK)
+        err = workflow_put(run, run->event, "artifacts",
+                           artifacts_of(&run->manifest, role, &hosted));
     if (err != TALLY_OK) return err;
-    if (json_object_set_new(run->event, "artifacts",
-                            artifacts_of(&run->manifest, role, &hosted)) != 0)
-        return context_fail(context, TALLY_E_NO_MEMORY, NULL);
     context_note(context, "the model is %s; its identity rests on the provider's word",
                  hosted.identifier);
     if (hosted.movable != NULL)
