@@ -23,7 +23,7 @@ STATE = EVENT | below("lib/governance", "policy state")
 GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
 CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
 LIB = CLIENT | GOVERNANCE | below("lib", "artifact config store ledger formats/state_tree")
-LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read build recorder gate watch")
+LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read older build recorder gate watch")
 HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
 TOOL = LIB | tally("output submit/pending")
@@ -57,6 +57,7 @@ MAY = {
     "lib/client": CLIENT,
     "lib/client/documents": FORMATS | {"lib/wire"},
     "lib/client/read": FORMATS | below("lib", "governance/policy client client/documents"),
+    "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
     "lib/client/build": FORMATS | below("lib", "artifact governance/policy client client/documents client/read"),
     "lib/client/recorder": FORMATS | {"lib/client"},
     "lib/client/gate": CLIENT | below("lib", "artifact client/read client/build"),

@@ -1,3 +1,9 @@
+/* Tells what a request still needs, by a dry run of the promotion that would complete it.
+ *
+ * The facts come from govern_gather() and the decision from policy_decide(), as in apply, so
+ * the description cannot disagree with the rules. The run assumes an actor who has every role,
+ * and ignores the fields of the future event. The asking person is added as one more signer,
+ * which shows whether that person's vote would count. No state changes. */
 #include "ledger/answers/approval_check.h"
 
 #include <stdio.h>
@@ -12,7 +18,7 @@
 #include "governance/rules/release/stages.h"
 #include "governance/rules/view.h"
 
-/* ---- request row ----------------------------------------------------------------------- */
+/* ---- the row of a request ---------------------------------------------------------------- */
 
 /* Set row->stuck if the request can never complete. row->again tells whether a new request
  * would help, which it does if the version itself has no obstacle. */
@@ -100,7 +106,7 @@ enum tally_err request_row_fill(const struct approval_check *checker,
                            : err;
 }
 
-/* ---- approval check -------------------------------------------------------------------- */
+/* ---- the checker ------------------------------------------------------------------------- */
 
 enum tally_err approval_check_open(const struct entries *entries, uint64_t index,
                                    uint64_t now_ms, const char *person,
@@ -135,7 +141,8 @@ void approval_check_close(struct approval_check *checker)
 
 /* ---- the dry run of the approval step ---- */
 
-static const char *keep(struct approval_check *checker, struct bytes text, enum tally_err *err)
+static const char *copy_text(struct approval_check *checker, struct bytes text,
+                             enum tally_err *err)
 {
     const struct bytes copy = arena_copy(checker->govern.entries.arena, text);
 
@@ -146,8 +153,8 @@ static const char *keep(struct approval_check *checker, struct bytes text, enum 
 
 /* Gather the facts for the policy. If the person has a key, it is added as a signer, and the
  * first approval in the view is then that person's vote. */
-static enum tally_err gather(struct approval_check *checker,
-                             const struct tally_approval *approval)
+static enum tally_err gather_facts(struct approval_check *checker,
+                                   const struct tally_approval *approval)
 {
     const struct principal *person = &checker->principal;
     struct arena *arena = checker->govern.entries.arena;
@@ -169,7 +176,7 @@ static enum tally_err gather(struct approval_check *checker,
 
     if (err == TALLY_OK)
         err = about_get(&checker->govern.entries, event.subject, strlen(event.subject), &about);
-    if (err == TALLY_OK) event.actor = keep(checker, about.authors[0], &err);
+    if (err == TALLY_OK) event.actor = copy_text(checker, about.authors[0], &err);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < approval->votes_count; i++)
         memcpy(votes[i].bytes, approval->votes[i].event, sizeof votes[i].bytes);
@@ -214,7 +221,7 @@ static const char *lacks(struct approval_check *checker, uint32_t rule, uint32_t
             continue;
         (void)policy_text_lack(&policy->rules[rule].clauses[clause], &checker->facts->view.view,
                                miss, text);
-        return keep(checker, text_bytes(text), err);
+        return copy_text(checker, text_bytes(text), err);
     }
     return "";
 }
@@ -227,8 +234,9 @@ static bool explains(enum policy_void cause)
 
 /* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is the
  * clause that best explains why not, or NULL if the policy requires no approvals. */
-static bool counts(const struct approval_check *checker, const struct policy_approval *approval,
-                   const struct policy_approvals **ret_clause)
+static bool counts_for_a_clause(const struct approval_check *checker,
+                                const struct policy_approval *approval,
+                                const struct policy_approvals **ret_clause)
 {
     const struct policy *policy = &checker->govern.policy.policy;
     const struct policy_view *view = &checker->facts->view.view;
@@ -292,7 +300,7 @@ static enum tally_err put_demands(struct approval_check *checker,
             struct tally_demand *demand = &demands[approval->demands_count++];
 
             demand->text =
-                keep(checker, text_bytes(policy_text_clause(policy, clause, text)), &err);
+                copy_text(checker, text_bytes(policy_text_clause(policy, clause, text)), &err);
             demand->lacks = lacks(checker, i, k, &err);
             if (clause->type == POLICY_CLAUSE_APPROVALS)
                 approval->votes_needed += clause->approvals.count;
@@ -325,9 +333,9 @@ static enum tally_err judge_votes(struct approval_check *checker,
             *ret_voted = true;
         if (given[i].lapse == POLICY_LAPSE_EVIDENCE && !view_evidence_stands(checker->facts))
             approval->stuck = evidence_fallen;
-        if (counts(checker, &given[i], &clause) || clause == NULL) continue;
+        if (counts_for_a_clause(checker, &given[i], &clause) || clause == NULL) continue;
         (void)policy_text_approval(clause, &checker->facts->view.view, &given[i], text);
-        votes[i].lost = keep(checker, text_bytes(text), &err);
+        votes[i].lost = copy_text(checker, text_bytes(text), &err);
     }
     return err;
 }
@@ -355,7 +363,7 @@ enum tally_err approval_check_try(struct approval_check *checker,
     struct policy_approval mine = {.person = POLICY_NOBODY};
     struct policy_decision decision;
     bool voted = false;
-    enum tally_err err = gather(checker, approval);
+    enum tally_err err = gather_facts(checker, approval);
 
     if (err == TALLY_OK && checker->govern.policy.version == 0)
         approval->waits = may_approve(checker, approval);
@@ -379,7 +387,7 @@ enum tally_err approval_check_try(struct approval_check *checker,
         !view_evidence_stands(checker->facts))
         approval->stuck = evidence_fallen;
     approval->waits = mine.person != POLICY_NOBODY && !voted && approval->stuck[0] == '\0' &&
-                      counts(checker, &mine, &clause);
+                      counts_for_a_clause(checker, &mine, &clause);
     return err;
 }
 
@@ -413,13 +421,13 @@ enum tally_err approval_check_add_notices(struct approval_check *checker,
         (void)snprintf(text, sizeof text, NOTICE_TIER "%s",
                        policy_word_text(POLICY_WORD_TIER, tier));
         demands[approval->demands_count++] =
-            (struct tally_demand){keep(checker, text_bytes(text), &err), ""};
+            (struct tally_demand){copy_text(checker, text_bytes(text), &err), ""};
     }
     for (size_t i = 0; i < count; i++) {
         (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", warnings[i].type,
                        warnings[i].text);
         demands[approval->demands_count++] =
-            (struct tally_demand){keep(checker, text_bytes(text), &err), ""};
+            (struct tally_demand){copy_text(checker, text_bytes(text), &err), ""};
     }
     return err;
 }

@@ -2,7 +2,8 @@
  * environment.
  *
  * It evaluates the approval step with the current votes as a dry run, using the same rules as
- * apply, and changes no state. Only one thread may use a checker. */
+ * apply, and changes no state. Results live in the arena of the checker's entries, and errors
+ * are those of the entries. Only one thread may use a checker. */
 #ifndef ANSWERS_APPROVAL_CHECK_H
 #define ANSWERS_APPROVAL_CHECK_H
 
@@ -45,12 +46,7 @@ TALLY_NODISCARD enum tally_err approval_check_terms(const struct approval_check 
 TALLY_NODISCARD enum tally_err approval_check_add_notices(struct approval_check *checker,
                                                           struct tally_approval *approval);
 
-/* ---- request row ----------------------------------------------------------------------- */
-
-/* Describes an approval request: its votes, and whether it can still complete.
- *
- * Results live in the arena of the checker's entries, and errors are those of the entries. Only
- * the checker's thread may call it. */
+/* ---- the row of a request ---------------------------------------------------------------- */
 
 /* The state of a version, of its stage and of a request for it. */
 struct request_subject {

@@ -143,18 +143,34 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
     return true;
 }
 
+/* Add the requests of the stages whose keys begin with `prefix`, starting at `from`. */
+static enum tally_err add_scanned(struct asking *asking, const struct entry_key *prefix,
+                                  const struct entry_key *from, const char **ret_next)
+{
+    const struct entries *entries = &asking->checker.govern.entries;
+    struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
+
+    if (scan == NULL) return TALLY_E_NO_MEMORY;
+    scan->renewable = asking->checker.governance.level >= LEVEL_ELIGIBILITY;
+    enum tally_err err = store_scan(asking->store, STORE_STATE, codec_bytes(prefix),
+                                    codec_bytes(from), look_at, scan, entries->diag);
+
+    if (err == TALLY_OK && scan->damaged) err = entry_damaged(entries, "stage of a version");
+    for (uint32_t i = 0; i < scan->count && err == TALLY_OK; i++)
+        err = add_request(asking, scan->versions[i], &scan->requests[i]);
+    *ret_next = scan->next;
+    return err;
+}
+
 /* Add one page of open requests, ordered by version and environment. */
 static enum tally_err add_all(struct asking *asking, struct tally_approvals_result *result)
 {
     static const char every[] = "model/";
     const struct entries *entries = &asking->checker.govern.entries;
     const char *after = asking->query->after;
-    struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
     struct entry_key first, from;
     enum tally_err err;
 
-    if (scan == NULL) return TALLY_E_NO_MEMORY;
-    scan->renewable = asking->checker.governance.level >= LEVEL_ELIGIBILITY;
     entry_key_make('x', every, strlen(every), &first);
     from = first;
     if (is_named(after)) { /* a key has a zero before the environment */
@@ -162,12 +178,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
         uint8_t *end = memrchr(from.data, '/', from.size);
         if (end != NULL) *end = 0;
     }
-    err = store_scan(asking->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
-                     look_at, scan, entries->diag);
-    if (err == TALLY_OK && scan->damaged) err = entry_damaged(entries, "stage of a version");
-    for (uint32_t i = 0; i < scan->count && err == TALLY_OK; i++)
-        err = add_request(asking, scan->versions[i], &scan->requests[i]);
-    result->next = scan->next;
+    err = add_scanned(asking, &first, &from, &result->next);
     if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
     err = ledger_duties(asking->store, entries, asking->query->person, result);
     return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->checker, result)
@@ -217,26 +228,16 @@ static enum tally_err put_results(struct asking *asking, const char *version,
 /* From feature level 5 on, only the requests that the version's stages name can be open. */
 static enum tally_err add_current(struct asking *asking, const char *version)
 {
-    const struct entries *entries = &asking->checker.govern.entries;
-    struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
+    const char *environment = asking->query->environment, *unused = NULL;
     struct entry_key first;
-    enum tally_err err;
+    struct stage stage;
 
-    if (scan == NULL) return TALLY_E_NO_MEMORY;
-    scan->renewable = true;
     entry_key_make('x', version, strlen(version) + 1, &first);
-    if (is_named(asking->query->environment)) {
-        struct stage stage;
+    if (!is_named(environment)) return add_scanned(asking, &first, &first, &unused);
+    const enum tally_err err =
+        stage_get(&asking->checker.govern.entries, version, text_bytes(environment), &stage);
 
-        err = stage_get(entries, version, text_bytes(asking->query->environment), &stage);
-        return err == TALLY_OK ? add_request(asking, version, &stage.request) : err;
-    }
-    err = store_scan(asking->store, STORE_STATE, codec_bytes(&first), codec_bytes(&first),
-                     look_at, scan, entries->diag);
-    if (err == TALLY_OK && scan->damaged) err = entry_damaged(entries, "stage of a version");
-    for (uint32_t i = 0; i < scan->count && err == TALLY_OK; i++)
-        err = add_request(asking, version, &scan->requests[i]);
-    return err;
+    return err == TALLY_OK ? add_request(asking, version, &stage.request) : err;
 }
 
 /* Add the version's newest requests. */

@@ -487,7 +487,7 @@ enum tally_err judged_results_find(const struct approval_check *checker, const c
     return work.inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
-/* ---- metric rows ----------------------------------------------------------------------- */
+/* ---- the table of metrics ---------------------------------------------------------------- */
 
 /* A page of approvals must fit into one response. */
 enum { ROWS_SIZE_MAX = 32 * 1024, ROW_OVERHEAD = 64 };

@@ -1,7 +1,12 @@
 #include "ledger/views/version_inputs.h"
 
+#include <stdlib.h>
+
+#include "crypto/hash.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
+#include "governance/state/code.h"
+#include "governance/state/data_files.h"
 
 enum { LISTED_MAX = 512 }; /* items in each list of a response */
 
@@ -40,7 +45,58 @@ enum tally_err version_tier(struct inquiry *inquiry, const char *version, uint8_
     return err == TALLY_OK ? ancestry_applied_tier(inquiry, &concerns, ret_tier) : err;
 }
 
-/* ---- the lists of a response ---- */
+/* ---- the users of an input --------------------------------------------------------------- */
+
+enum tally_err input_reach_read(const struct entries *entries, const char *subject,
+                                struct input_reach *ret_reach)
+{
+    struct hashes *keys = &ret_reach->keys, attached = {.count = 0};
+    struct registration registration;
+
+    *ret_reach = (struct input_reach){.subject = subject};
+    if (event_subject_kind(subject, NULL) == SUBJECT_CODE)
+        return code_first_get(entries, subject, &ret_reach->first_code);
+    enum tally_err err = registration_get(entries, subject, &registration);
+
+    if (err == TALLY_OK) err = registration_attached(entries->arena, &registration, &attached);
+    if (err == TALLY_OK) err = data_files_get(entries, subject, keys);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, keys, attached);
+    if (err == TALLY_OK && keys->count > 1)
+        qsort(keys->items, keys->count, sizeof *keys->items, hash_compare);
+    return err;
+}
+
+static bool is_reached(const struct input_reach *reach, const struct provenance_item *item)
+{
+    const struct registration *registration = &item->registration;
+
+    if (reach->first_code != NULL)
+        return provenance_is_ancestor(item) &&
+               (names_have(&registration->origins, reach->first_code) ||
+                reach->ran_code(reach->context, item->subject));
+    for (uint32_t i = 0; i < registration->keys.count && reach->keys.count > 0; i++)
+        if (bsearch(&registration->keys.items[i], reach->keys.items, reach->keys.count,
+                    sizeof *reach->keys.items, hash_compare) != NULL)
+            return true;
+    return false;
+}
+
+const struct provenance_item *input_reach_find(const struct input_reach *reach,
+                                               const struct provenance *provenance)
+{
+    const struct provenance_item *found = NULL;
+
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (found != NULL && item->link != found->link) break;
+        if (strcmp(item->subject, reach->subject) == 0) return item;
+        if (found == NULL && is_reached(reach, item)) found = item;
+    }
+    return found;
+}
+
+/* ---- the lists of a response ------------------------------------------------------------- */
 
 static enum tally_err put_licences(const struct entries *entries,
                                    const struct provenance *provenance,

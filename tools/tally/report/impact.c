@@ -1,12 +1,15 @@
+/* Lists the users of an input, and explains how each one uses it.
+ *
+ * The state has no index from an input to its users, because findings are never propagated. So
+ * every version's provenance is read, and input_reach_find() decides whether it uses the input.
+ * The registrations and contents are copied first, since two scans cost far less than several
+ * lookups for each version. A path is rebuilt only for the users that are shown. */
 #include "report/impact.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "crypto/hash.h"
 #include "governance/rules/subjects.h"
-#include "governance/state/code.h"
-#include "governance/state/data_files.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
@@ -16,10 +19,7 @@
 #include "report/report.h"
 #include "status/serving_list.h"
 
-/* ---- serving --------------------------------------------------------------------------- */
-
-/* Tells where the versions of an impact serve, and their present answers. The
- * errors are those of impact.h. */
+/* ---- where the users serve, and their answers -------------------------------------------- */
 
 /* The keys with one prefix, without that prefix. */
 struct keys {
@@ -49,8 +49,6 @@ static enum tally_err list_keys(const struct impact *impact, struct bytes prefix
 
     return keys.no_memory ? TALLY_E_NO_MEMORY : err;
 }
-
-/* ---- places ---- */
 
 /* Several replicas of an endpoint are one place. */
 static enum tally_err add_place(struct impact *impact, const struct served *served,
@@ -113,7 +111,7 @@ static enum tally_err add_alias(struct impact *impact, const json_t *key)
 
 /* Sets impact->places, which maps each version that is deployed or behind an alias, and the
  * manifest root of each artifact that is only observed, to a list of places. */
-static enum tally_err impact_serving_read(struct impact *impact)
+static enum tally_err read_places(struct impact *impact)
 {
     json_t *keys = json_array();
     enum tally_err err = list_keys(impact, text_bytes("d"), keys);
@@ -135,14 +133,12 @@ static json_t *observed_at(const struct impact *impact, const struct tally_hash 
     return json_object_get(impact->places, out_hex(root->bytes, hex));
 }
 
-static bool impact_serves(const struct impact *impact, const char *version,
-                          const struct tally_hash *root)
+static bool is_serving(const struct impact *impact, const char *version,
+                       const struct tally_hash *root)
 {
     return json_object_get(impact->places, version) != NULL ||
            observed_at(impact, root) != NULL;
 }
-
-/* ---- answers ---- */
 
 static enum tally_err add_answer(struct impact *impact, struct eligibility_question question,
                                  const char *environment, json_t *answers)
@@ -187,9 +183,9 @@ static enum tally_err add_approved(struct impact *impact,
 
 /* Adds to `item` the lists `serving`, of {environment, name, how}, and `answers`. That has one
  * answer for each environment in which the version serves or was ever approved. */
-static enum tally_err impact_serving_add(struct impact *impact, const char *version,
-                                         const struct tally_hash *root, uint64_t time_ms,
-                                         json_t *item)
+static enum tally_err add_places_and_answers(struct impact *impact, const char *version,
+                                             const struct tally_hash *root, uint64_t time_ms,
+                                             json_t *item)
 {
     const struct eligibility_question question = {
         .root = *root, .version = version, .time_ms = time_ms};
@@ -211,7 +207,7 @@ static enum tally_err impact_serving_add(struct impact *impact, const char *vers
     return err == TALLY_OK ? add_approved(impact, &question, answers) : err;
 }
 
-/* ---- code ------------------------------------------------------------------------------ */
+/* ---- code that was registered below feature level 5 -------------------------------------- */
 
 enum tally_err impact_code_learn(json_t *ran_code, const char *code,
                                  const struct replay_item *item)
@@ -238,7 +234,7 @@ struct search {
     json_t *ran_code, *prefixes; /* of the versions of each model with such a run */
 };
 
-static void learn(void *context, const struct replay_item *item)
+static void learn_from_mirror(void *context, const struct replay_item *item)
 {
     struct search *search = context;
     const struct event *event = &item->event;
@@ -250,7 +246,7 @@ static void learn(void *context, const struct replay_item *item)
         needs_each(search->needs,
                    (struct mirror_query){MIRROR_INPUT_HASH, .hash = &event->hash,
                                          .type = EVENT_RUN_STARTED, .allowed = true},
-                   learn, search);
+                   learn_from_mirror, search);
     if (event->type != EVENT_RUN_STARTED) return;
     (void)snprintf(prefix, sizeof prefix, "%s/version/",
                    report_model_of(event->subject, model));
@@ -271,17 +267,15 @@ void impact_code_read(struct needs *needs, struct ledger_replay *replay, const c
         return;
     struct search search = {needs, code, ran_code, json_object()};
 
-    needs_each(needs, query, learn, &search);
+    needs_each(needs, query, learn_from_mirror, &search);
     query.type = EVENT_VERSION_REGISTERED;
     query.prefix = true;
     json_object_foreach(search.prefixes, query.text, unused)
-        needs_each(needs, query, learn, &search);
+        needs_each(needs, query, learn_from_mirror, &search);
     json_decref(search.prefixes);
 }
 
-/* ---- a copy of the entries that provenances read ----
- *
- * Two scans cost far less than several lookups for each version. */
+/* ---- a copy of the entries that provenances read ----------------------------------------- */
 
 struct impact_entry {
     struct bytes key, value;
@@ -342,56 +336,17 @@ static enum tally_err get_entry(void *context, const struct entry_key *key, stru
     return TALLY_OK;
 }
 
-/* ---- what a finding against the subject reaches ---- */
+/* ---- the users --------------------------------------------------------------------------- */
 
-static enum tally_err read_subject(struct impact *impact)
+static bool has_run_code(const void *ran_code, const char *version)
 {
-    const char *subject = impact->query.subject;
-    struct entries entries = impact->entries;
-    struct registration registration;
-    struct hashes attached = {.count = 0};
-
-    entries.arena = impact->arena;
-    if (event_subject_kind(subject, NULL) == SUBJECT_CODE)
-        return code_first_get(&entries, subject, &impact->first_code);
-    enum tally_err err = registration_get(&entries, subject, &registration);
-
-    if (err == TALLY_OK) err = registration_attached(impact->arena, &registration, &attached);
-    if (err == TALLY_OK) err = data_files_get(&entries, subject, &impact->keys);
-    if (err == TALLY_OK) err = hashes_add_all(impact->arena, &impact->keys, attached);
-    if (err == TALLY_OK && impact->keys.count > 1)
-        qsort(impact->keys.items, impact->keys.count, sizeof *impact->keys.items, hash_compare);
-    return err;
-}
-
-static bool is_reached(const struct impact *impact, const struct provenance_item *item)
-{
-    const struct registration *registration = &item->registration;
-
-    if (impact->first_code != NULL)
-        return provenance_is_ancestor(item) &&
-               (names_have(&registration->origins, impact->first_code) ||
-                json_object_get(impact->query.ran_code, item->subject) != NULL);
-    for (uint32_t i = 0; i < registration->keys.count && impact->keys.count > 0; i++)
-        if (bsearch(&registration->keys.items[i], impact->keys.items, impact->keys.count,
-                    sizeof *impact->keys.items, hash_compare) != NULL)
-            return true;
-    return false;
+    return lineage_has(ran_code, version);
 }
 
 const struct provenance_item *impact_find(const struct impact *impact,
                                           const struct provenance *provenance)
 {
-    const struct provenance_item *found = NULL;
-
-    for (uint32_t i = 0; i < provenance->count; i++) {
-        const struct provenance_item *item = &provenance->items[i];
-
-        if (found != NULL && item->link != found->link) break;
-        if (strcmp(item->subject, impact->query.subject) == 0) return item;
-        if (found == NULL && is_reached(impact, item)) found = item;
-    }
-    return found;
+    return input_reach_find(&impact->reach, provenance);
 }
 
 enum tally_err impact_provenance(struct impact *impact, const char *subject,
@@ -401,8 +356,6 @@ enum tally_err impact_provenance(struct impact *impact, const char *subject,
     return version_provenance(&impact->entries, subject, ret_provenance);
 }
 
-/* ---- the users ---- */
-
 static enum tally_err add_if_user(struct impact *impact, const char *version)
 {
     struct provenance provenance;
@@ -411,7 +364,7 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     if (err != TALLY_OK || impact_find(impact, &provenance) == NULL) return err;
     const struct registration *registration = &provenance.items[0].registration;
     const struct impact_user user = {version, registration->index,
-                                     impact_serves(impact, version, &registration->root)};
+                                     is_serving(impact, version, &registration->root)};
 
     impact->users = arena_grow(impact->arena, impact->users, impact->count, sizeof user);
     if (impact->users == NULL) return TALLY_E_NO_MEMORY;
@@ -446,8 +399,13 @@ enum tally_err impact_open(const struct impact_query *query, struct impact *ret_
 
     if (err == TALLY_OK) err = arena_open(0, &impact->entries.arena);
     if (err == TALLY_OK) err = copy_entries(impact);
-    if (err == TALLY_OK) err = read_subject(impact);
-    if (err == TALLY_OK) err = impact_serving_read(impact);
+    struct entries lasting = impact->entries;
+
+    lasting.arena = impact->arena;
+    if (err == TALLY_OK) err = input_reach_read(&lasting, query->subject, &impact->reach);
+    impact->reach.ran_code = has_run_code;
+    impact->reach.context = query->ran_code;
+    if (err == TALLY_OK) err = read_places(impact);
     for (uint32_t i = 0; i < impact->copied_count && err == TALLY_OK; i++) {
         const char *key = (const char *)impact->copied[i].key.data; /* the copy has a NUL */
 
@@ -468,7 +426,7 @@ void impact_close(struct impact *impact)
     *impact = (struct impact){.count = 0};
 }
 
-/* ---- steps, each from a user to what it uses ---- */
+/* ---- steps, each from a user to what it uses --------------------------------------------- */
 
 enum how {
     HOW_BASE,
@@ -547,17 +505,18 @@ static int add_last_steps(const struct impact *impact, const struct provenance_i
     const struct names *origins = &item->registration.origins;
 
     if (strcmp(item->subject, subject) == 0) return 0;
-    if (impact->first_code == NULL) {
+    if (impact->reach.first_code == NULL) {
         const bool data =
             item->what == ITEM_DATA || event_subject_kind(subject, NULL) == SUBJECT_DATASET;
 
         return json_array_append_new(
             path, step(item->subject, data ? HOW_SHARES_DATA : HOW_SAME_WEIGHTS, subject));
     }
-    const bool in_state = names_have(origins, impact->first_code);
+    const bool in_state = names_have(origins, impact->reach.first_code);
     const char *run = in_state ? origins->items[0]
                                : out_text_in(impact->query.ran_code, item->subject),
-               *code = in_state && !names_have(origins, subject) ? impact->first_code : subject;
+               *code = in_state && !names_have(origins, subject) ? impact->reach.first_code
+                                                                 : subject;
     int status = json_array_append_new(path, step(item->subject, HOW_RUN, run));
 
     status |= json_array_append_new(path, step(run, HOW_CODE, code));
@@ -609,10 +568,10 @@ enum tally_err impact_view_item(struct impact *impact, const struct impact_user 
                   "manifest_root", out_json_hex(root->bytes, sizeof root->bytes), "link",
                   version_link_word(found->link), "use", sentence_of(path), "path", path);
     if (status != 0 || *ret_item == NULL) return TALLY_E_NO_MEMORY;
-    return impact_serving_add(impact, user->version, root, time_ms, *ret_item);
+    return add_places_and_answers(impact, user->version, root, time_ms, *ret_item);
 }
 
-/* ---- the graph ---- */
+/* ---- the graph --------------------------------------------------------------------------- */
 
 struct graph {
     struct impact *impact;
@@ -621,7 +580,7 @@ struct graph {
     enum tally_err err;
 };
 
-static void check(struct graph *graph, int status)
+static void note_status(struct graph *graph, int status)
 {
     if (status != 0 && graph->err == TALLY_OK) graph->err = TALLY_E_NO_MEMORY;
 }
@@ -637,12 +596,12 @@ static void add_node(struct graph *graph, const char *id, const char *role)
     if (graph->err == TALLY_OK)
         graph->err = registration_get(&graph->impact->entries, id, &registration);
     const bool serving =
-        kind == SUBJECT_VERSION && impact_serves(graph->impact, id, &registration.root);
+        kind == SUBJECT_VERSION && is_serving(graph->impact, id, &registration.root);
 
-    check(graph, json_object_set_new(graph->nodes, id,
-                                     json_pack("{s:s, s:s, s:s, s:b}", "id", id, "kind",
-                                               event_subject_word(kind), "role", role,
-                                               "serving", serving)));
+    note_status(graph, json_object_set_new(graph->nodes, id,
+                                           json_pack("{s:s, s:s, s:s, s:b}", "id", id, "kind",
+                                                     event_subject_word(kind), "role", role,
+                                                     "serving", serving)));
 }
 
 /* Takes the reference to `edge`, and adds the node at which it ends. */
@@ -653,7 +612,7 @@ static void add_edge(struct graph *graph, json_t *edge, const char *role)
     if (edge != NULL) add_node(graph, out_text_in(edge, "to"), role);
     (void)snprintf(key, sizeof key, "%s %s", out_text_in(edge, "from"),
                    out_text_in(edge, "to"));
-    check(graph, json_object_set_new(graph->edges, key, edge));
+    note_status(graph, json_object_set_new(graph->edges, key, edge));
 }
 
 static bool has_space(struct graph *graph, size_t more, size_t limit)
@@ -706,7 +665,7 @@ static json_t *values_of(struct graph *graph, json_t *object)
     json_t *list = json_array(), *value;
     const char *key;
 
-    json_object_foreach(object, key, value) check(graph, json_array_append(list, value));
+    json_object_foreach(object, key, value) note_status(graph, json_array_append(list, value));
     json_decref(object);
     return list;
 }
@@ -726,6 +685,6 @@ enum tally_err impact_view_graph(struct impact *impact, const json_t *items, jso
         add_user(&graph, json_array_get(items, i));
     *ret_graph = json_pack("{s:o, s:o, s:b}", "nodes", values_of(&graph, graph.nodes), "edges",
                            values_of(&graph, graph.edges), "cut", graph.cut);
-    check(&graph, *ret_graph == NULL);
+    note_status(&graph, *ret_graph == NULL);
     return graph.err;
 }

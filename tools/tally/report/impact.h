@@ -9,7 +9,7 @@
 #ifndef REPORT_IMPACT_H
 #define REPORT_IMPACT_H
 
-#include "governance/eligibility/provenance.h"
+#include "ledger/views/version_inputs.h"
 #include "report/needs.h"
 
 struct json_t;
@@ -23,7 +23,7 @@ struct impact_user {
 struct impact_query {
     struct ledger_replay *replay; /* it must not advance while the impact is open */
     const char *subject;
-    const struct json_t *ran_code; /* see impact_code.h; NULL unless the subject is code */
+    const struct json_t *ran_code; /* see below; NULL unless the subject is code */
     struct tally_diag *diag;
 };
 
@@ -32,14 +32,13 @@ struct impact {
     struct impact_user *users; /* those that serve, then the others; each newest first */
     uint32_t count, serving_count;
 
-    /* The rest belongs to the impact*.c files. */
+    /* The rest belongs to impact.c. */
     struct arena *arena;    /* lives as long as the impact */
     struct entries entries; /* its arena is reset by impact_provenance() */
     struct impact_entry *copied;
     uint32_t copied_count;
-    struct hashes keys;     /* to which the subject's findings and licence attach, sorted */
-    const char *first_code; /* the name under which incidents about the code are stored */
-    struct json_t *places;  /* see impact_serving.h */
+    struct input_reach reach;
+    struct json_t *places; /* version, or root of an observed artifact -> where it serves */
 };
 
 /* Is the subject of a kind that versions use? */
@@ -53,8 +52,7 @@ void impact_close(struct impact *impact);
 /* Reads the provenance of any subject. It is valid until the next call. */
 TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                                  struct provenance *ret_provenance);
-/* Returns the item with the strongest link that is the subject, has its content or was made by
- * its code; or NULL. */
+/* input_reach_find() for the subject. */
 const struct provenance_item *impact_find(const struct impact *impact,
                                           const struct provenance *provenance);
 
@@ -64,9 +62,7 @@ const struct provenance_item *impact_find(const struct impact *impact,
  *
  * The state has this link only for code that was registered at feature level 5 or later.
  * `ran_code` is a JSON object that maps each such version to its run; it also has other keys.
- * One thread. */
-
-struct json_t;
+ */
 
 /* Takes the records of a log in their order. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err impact_code_learn(struct json_t *ran_code, const char *code,
@@ -78,8 +74,7 @@ void impact_code_read(struct needs *needs, struct ledger_replay *replay, const c
 /* ---- view ------------------------------------------------------------------------------ */
 
 /* Describes the users of an impact, and draws its graph, as the JSON of
- * GET /v1/impact. The errors are those of impact.h; the caller releases the results even after
- * one. */
+ * GET /v1/impact. The caller releases the results even after an error. */
 
 /* Of the subject and its inputs, and of the whole graph. */
 enum { IMPACT_INPUT_NODES_MAX = 100, IMPACT_NODES_MAX = 250 };

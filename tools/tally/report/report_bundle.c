@@ -1,5 +1,12 @@
-/* report bundle: the records of a version and of its inputs. A new reason for a record to
- * belong to it also needs a query in bundle_needs.c. */
+/* report bundle: the records of a version and of its inputs.
+ *
+ * One pass keeps the records that may belong to the bundle. The state then names the inputs,
+ * results and findings that the version's answer depends on, and the kept records add what only
+ * events link: runs, code, test data, recipes and incidents.
+ *
+ * Invariant: a mirror gives the same rows as the whole log. bundle_needs() therefore follows
+ * every link that the decision follows, and a new reason for a record to belong to the bundle
+ * needs a query there too. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,12 +26,10 @@
 #include "report/needs.h"
 #include "report/report.h"
 
-/* What report_bundle.c, which decides what belongs to a version's bundle, shares with
- * bundle_needs.c, which finds the candidates in a mirror. One thread. */
-
-/* ---- part ------------------------------------------------------------------------------ */
-
-/* Sorts the events of `tally report bundle` into categories. Pure. */
+/* In report->maps: event hash -> subject, for the kept events; the bundle's subjects; the
+ * records that belong to it individually; subject -> its one shared string. report->state is
+ * the version's manifest root. */
+enum { SUBJECT_OF, SUBJECTS, RECORDS, STRINGS };
 
 /* Returns the static text of the column `part`, such as "evaluation". */
 static const char *bundle_part(const struct event *event)
@@ -73,13 +78,10 @@ static const char *bundle_part(const struct event *event)
     }
 }
 
-/* ---- shared ---------------------------------------------------------------------------- */
-
-/* Finds the records under other names that decide about a version: the results
- * of its copies, the failures of its weights, and the withdrawals that cover it. One thread. */
+/* ---- records under other names ----------------------------------------------------------- */
 
 /* Can an allowed event of this type be such a record, or end one? */
-static bool bundle_shared_type(enum event_type type)
+static bool may_be_shared(enum event_type type)
 {
     return type == EVENT_EVALUATION_RECORDED || type == EVENT_EVALUATION_RETRACTED ||
            type == EVENT_RISK_ASSESSED || type == EVENT_ATTESTATION_ATTACHED ||
@@ -87,7 +89,7 @@ static bool bundle_shared_type(enum event_type type)
            type == EVENT_CORRECTION_RECORDED;
 }
 
-static enum tally_err add_index(struct json_t *map, uint64_t index)
+static enum tally_err add_record(struct json_t *map, uint64_t index)
 {
     char number[24];
 
@@ -112,59 +114,56 @@ static enum tally_err add_results(const struct entries *entries,
 
         err = result_get(entries, list, i, &result);
         if (err != TALLY_OK || result.owning_subject != model) continue;
-        err = add_index(map, result.index);
+        err = add_record(map, result.index);
         if (err == TALLY_OK)
             err = retracted_get(entries, &result.event, &retracted, &retraction);
-        if (err == TALLY_OK && retracted) err = add_index(map, retraction);
+        if (err == TALLY_OK && retracted) err = add_record(map, retraction);
     }
     return err;
 }
 
+/* A finding belongs to the bundle if it is a revocation, a quarantine or a withdrawal of what
+ * any input contains, a failure of the version's weights, or the end of an approval of a
+ * version that behaves the same. So do its endings. `version` is NULL for the findings of an
+ * input. */
 static enum tally_err add_finding(const struct entries *entries,
                                   const struct provenance_item *version,
-                                  const struct finding *finding, struct json_t *map)
+                                  const struct finding *finding, json_t *records)
 {
     struct registration other;
-    bool concerns = finding->kind == FINDING_FAILURE;
+    bool concerns = finding->kind <= FINDING_WITHDRAWAL ||
+                    (version != NULL && finding->kind == FINDING_FAILURE);
     enum tally_err err = TALLY_OK;
 
-    if (finding->kind == FINDING_APPROVAL_WITHDRAWN &&
+    if (version != NULL && finding->kind == FINDING_APPROVAL_WITHDRAWN &&
         subject_same_top(finding->subject, version->subject)) {
         err = registration_get(entries, finding->subject, &other);
         concerns =
             err == TALLY_OK && registration_same_behaviour(&version->registration, &other);
     }
     if (!concerns) return err;
-    err = add_index(map, finding->index);
+    err = add_record(records, finding->index);
     for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK; i++)
-        err = add_index(map, finding->endings[i].index);
+        err = add_record(records, finding->endings[i].index);
     return err;
 }
 
-/* Add the indexes of these records to a map of lineage.h. Errors: those of the entries. */
-static enum tally_err bundle_shared_add(const struct entries *entries,
-                                        const struct provenance *provenance, struct json_t *map)
+static enum tally_err add_findings(const struct entries *entries,
+                                   const struct provenance_item *item, bool is_version,
+                                   json_t *records)
 {
-    const struct provenance_item *version = provenance->items;
-    struct governance governance;
-    enum tally_err err = governance_get(entries, &governance);
+    enum tally_err err = TALLY_OK;
 
-    if (err != TALLY_OK || provenance->count == 0) return err;
-    if (governance.level >= LEVEL_EVIDENCE) err = add_results(entries, version, map);
-    for (uint32_t i = 0; i < version->registration.keys.count; i++) {
-        const struct findings *findings = &version->contents[i].findings;
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct findings *findings = &item->contents[i].findings;
 
         for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
-            err = add_finding(entries, version, &findings->items[k], map);
+            err = add_finding(entries, is_version ? item : NULL, &findings->items[k], records);
     }
     return err;
 }
 
-/* ---- report bundle --------------------------------------------------------------------- */
-
-/* maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
- * records that are included individually; maps[3]: subject -> its one shared string; state: the
- * version's manifest root. */
+/* ---- what belongs to the bundle ---------------------------------------------------------- */
 
 static bool is_input(const struct event *event)
 {
@@ -179,7 +178,8 @@ static bool is_input(const struct event *event)
 static bool refers(const struct report *report, const struct event *event)
 {
     for (uint32_t i = 0; i < event->refs_count; i++) {
-        const char *subject = lineage_at_hash(report->maps[0], &event->refs[i].event_hash);
+        const char *subject =
+            lineage_at_hash(report->maps[SUBJECT_OF], &event->refs[i].event_hash);
 
         if (subject != NULL && strcmp(subject, report->subject) == 0) return true;
     }
@@ -202,7 +202,7 @@ static enum tally_err note_root(struct report *report, const struct event *event
 }
 
 /* Does it bring an artifact to an endpoint or remove it? */
-static bool bundle_is_deployment(enum event_type type)
+static bool is_deployment(enum event_type type)
 {
     return type == EVENT_DEPLOYMENT_STARTED || type == EVENT_DEPLOYMENT_ACTIVATED ||
            type == EVENT_DEPLOYMENT_FAILED || type == EVENT_DEPLOYMENT_ROLLED_BACK ||
@@ -214,7 +214,7 @@ static bool deploys(const struct report *report, const struct event *event)
 {
     const struct tally_hash *root = report->state;
 
-    if (root == NULL || !bundle_is_deployment(event->type)) return false;
+    if (root == NULL || !is_deployment(event->type)) return false;
     return hash_equal(&event->deployment.manifest_root, root) ||
            (event->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
             hash_equal(&event->deployment.to_root, root));
@@ -240,14 +240,6 @@ static bool may_concern(const struct event *event)
            event->type == EVENT_VERSION_RELEASED;
 }
 
-static enum tally_err add_record(json_t *records, uint64_t index)
-{
-    char number[24];
-
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    return lineage_note(records, number, "");
-}
-
 /* An incident.opened event names the affected subject in its `about` field. */
 static enum tally_err check_about(struct report *report, const struct replay_item *item)
 {
@@ -260,12 +252,13 @@ static enum tally_err check_about(struct report *report, const struct replay_ite
     if (payload == NULL) return TALLY_E_NO_MEMORY;
     about = out_text_or_null(payload, "about");
     if ((about != NULL && strcmp(about, report->subject) == 0) || refers(report, &item->event))
-        err = lineage_note(report->maps[1], item->event.subject, "");
+        err = lineage_note(report->maps[SUBJECTS], item->event.subject, "");
     json_decref(payload);
     return err;
 }
 
-static enum tally_err bundle(struct report *report, const struct replay_item *item)
+/* Keeps every record that may turn out to belong to the bundle. */
+static enum tally_err bundle_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
     const bool is_it =
@@ -280,26 +273,26 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     if (err != TALLY_OK) return err;
     (void)report_model_of(report->subject, model);
     if (refers(report, event) || deploys(report, event)) {
-        err = add_record(report->maps[2], item->record.index);
+        err = add_record(report->maps[RECORDS], item->record.index);
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0 &&
-               !lineage_has(report->maps[1], event->subject)) {
-        return bundle_shared_type(event->type) ? report_keep(report, item) : TALLY_OK;
+               !lineage_has(report->maps[SUBJECTS], event->subject)) {
+        return may_be_shared(event->type) ? report_keep(report, item) : TALLY_OK;
     }
     /* The model is always in the bundle, so a reference to one of its events adds nothing. */
     if (err == TALLY_OK && strcmp(event->subject, model) == 0) return report_keep(report, item);
-    if (err == TALLY_OK && !lineage_has(report->maps[3], event->subject))
-        err = lineage_note(report->maps[3], event->subject, event->subject);
+    if (err == TALLY_OK && !lineage_has(report->maps[STRINGS], event->subject))
+        err = lineage_note(report->maps[STRINGS], event->subject, event->subject);
     if (err != TALLY_OK) return err;
-    if (json_object_set(report->maps[0], out_hex(event->hash.bytes, hex),
-                        json_object_get(report->maps[3], event->subject)) != 0)
+    if (json_object_set(report->maps[SUBJECT_OF], out_hex(event->hash.bytes, hex),
+                        json_object_get(report->maps[STRINGS], event->subject)) != 0)
         return TALLY_E_NO_MEMORY;
     return report_keep(report, item);
 }
 
 static enum tally_err add_origin(struct report *report, const char *subject, const char *how)
 {
-    return lineage_note(report->maps[1], subject, how);
+    return lineage_note(report->maps[SUBJECTS], subject, how);
 }
 
 /* Returns whether a kept event belongs to the bundle. */
@@ -309,18 +302,17 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-    if (lineage_has(report->maps[2], number)) return true;
+    if (lineage_has(report->maps[RECORDS], number)) return true;
     /* Of a source version's results, only those that can be failures belong to it. */
-    if (bundle_shared_type(event->type) && !may_fail(event) &&
+    if (may_be_shared(event->type) && !may_fail(event) &&
         event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
         return strcmp(event->subject, report->subject) == 0;
-    return lineage_has(report->maps[1], event->subject);
+    return lineage_has(report->maps[SUBJECTS], event->subject);
 }
 
 /* Does the version have the artifact of `other`, or contain its weights? Errors, here and
  * below: those of report->replay. */
-static enum tally_err bundle_has_weights_of(struct report *report, const char *other,
-                                            bool *ret_has)
+static enum tally_err has_weights_of(struct report *report, const char *other, bool *ret_has)
 {
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
     struct registration version, tested;
@@ -340,18 +332,17 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
     bool concerns = false;
     enum tally_err err = TALLY_OK;
 
-    if (may_fail(&item->event))
-        err = bundle_has_weights_of(report, item->event.subject, &concerns);
+    if (may_fail(&item->event)) err = has_weights_of(report, item->event.subject, &concerns);
     if (err != TALLY_OK || !concerns) return err;
     err = judgement_of(replay_entries(report->replay, &report->refusal), &item->event,
                        item->record.index, &judgement);
     return err == TALLY_OK && judgement.adverse
-               ? add_record(report->maps[2], item->record.index)
+               ? add_record(report->maps[RECORDS], item->record.index)
                : err;
 }
 
 /* Does an event of this type name origins of its subject? */
-static bool bundle_has_origins(enum event_type type)
+static bool has_origins(enum event_type type)
 {
     return type == EVENT_RUN_STARTED || type == EVENT_DATASET_REGISTERED ||
            type == EVENT_VERSION_REGISTERED;
@@ -359,10 +350,10 @@ static bool bundle_has_origins(enum event_type type)
 
 static enum tally_err find_origins(struct report *report, const struct replay_item *item)
 {
-    const bool made = report_allowed(item) && bundle_has_origins(item->event.type);
+    const bool made = report_allowed(item) && has_origins(item->event.type);
 
     /* An event that only refers to the version does not add its own origins. */
-    return made && lineage_has(report->maps[1], item->event.subject)
+    return made && lineage_has(report->maps[SUBJECTS], item->event.subject)
                ? lineage_each_origin(report, item, add_origin)
                : TALLY_OK;
 }
@@ -375,15 +366,16 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
 
     if (event_recipe(&item->event) != NULL && in_bundle(report, item)) {
         (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(&item->event));
-        return lineage_note(report->maps[1], recipe, "");
+        return lineage_note(report->maps[SUBJECTS], recipe, "");
     }
     if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
         return TALLY_OK;
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
-        const char *subject = lineage_at_hash(report->maps[0], &item->event.refs[i].event_hash);
+        const char *subject =
+            lineage_at_hash(report->maps[SUBJECT_OF], &item->event.refs[i].event_hash);
 
         if (item->event.refs[i].rel == REL_TESTED_ON && subject != NULL)
-            err = lineage_note(report->maps[1], subject, "");
+            err = lineage_note(report->maps[SUBJECTS], subject, "");
     }
     return err;
 }
@@ -408,44 +400,25 @@ static enum tally_err visit_member(struct report *report, const struct replay_it
     return in_bundle(report, item) ? report->visit(report, item) : TALLY_OK;
 }
 
-/* Adds the revocations, quarantines and withdrawals of what the item contains, with their
- * endings, against whichever subject they were recorded. */
-static enum tally_err add_findings(json_t *records, const struct provenance_item *item)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t key = 0; key < item->registration.keys.count; key++) {
-        const struct findings *findings = &item->contents[key].findings;
-
-        for (uint32_t i = 0; i < findings->count && err == TALLY_OK; i++) {
-            const struct finding *finding = &findings->items[i];
-
-            if (finding->kind > FINDING_WITHDRAWAL) continue;
-            err = add_record(records, finding->index);
-            for (uint32_t k = 0; k < finding->endings_count && err == TALLY_OK; k++)
-                err = add_record(records, finding->endings[k].index);
-        }
-    }
-    return err;
-}
-
 /* Add the version's model, and the subjects and record numbers that the ledger's state
  * attributes to the version, to two maps (lineage.h). */
-static enum tally_err bundle_inputs(struct report *report, json_t *subjects, json_t *records)
+static enum tally_err add_from_state(struct report *report, json_t *subjects, json_t *records)
 {
-    struct provenance provenance = {.count = 0};
+    struct provenance provenance;
+    struct governance governance;
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
     char model[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = version_provenance(entries, report->subject, &provenance);
 
-    if (err == TALLY_OK) err = bundle_shared_add(entries, &provenance, records);
+    if (err == TALLY_OK) err = governance_get(entries, &governance);
+    if (err == TALLY_OK && governance.level >= LEVEL_EVIDENCE)
+        err = add_results(entries, provenance.items, records);
     for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
-        const struct provenance_item *item =
-            &provenance.items[i]; /* the first is the version */
+        const struct provenance_item *item = &provenance.items[i];
 
         /* What others attribute is no input of the version, but its findings still count. */
         if (provenance_by_makers(item)) err = lineage_note(subjects, item->subject, "");
-        if (err == TALLY_OK) err = add_findings(records, item);
+        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, records);
     }
     return err == TALLY_OK ? lineage_note(subjects, report_model_of(report->subject, model), "")
                            : err;
@@ -453,13 +426,13 @@ static enum tally_err bundle_inputs(struct report *report, json_t *subjects, jso
 
 enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
 {
-    enum tally_err err = bundle_inputs(report, report->maps[1], report->maps[2]);
+    enum tally_err err = add_from_state(report, report->maps[SUBJECTS], report->maps[RECORDS]);
     size_t before;
 
     do {
-        before = json_object_size(report->maps[1]);
+        before = json_object_size(report->maps[SUBJECTS]);
         if (err == TALLY_OK) err = report_each_kept(report, find_origins);
-    } while (err == TALLY_OK && json_object_size(report->maps[1]) > before);
+    } while (err == TALLY_OK && json_object_size(report->maps[SUBJECTS]) > before);
     if (err == TALLY_OK) err = report_each_kept(report, find_failures);
     if (err == TALLY_OK) err = report_each_kept(report, find_tests);
     report->visit = visit;
@@ -472,21 +445,7 @@ static enum tally_err bundle_state(struct report *report, struct ledger_replay *
     return report_bundle_each(report, bundle_row);
 }
 
-static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
-                                             NULL};
-
-static void bundle_needs(struct report *report, struct needs *needs);
-const struct report_kind report_bundle = {.command = "report bundle",
-                                          .columns = bundle_columns,
-                                          .head = REPORT_EVENT_HEAD,
-                                          .needs = bundle_needs,
-                                          .record = bundle,
-                                          .state = bundle_state};
-
-/* ---- needs ----------------------------------------------------------------------------- */
-
-/* Selects the records of a bundle from a mirror. It follows every link that report_bundle.c
- * follows, but leaves it to that file to decide which of the records belong to the bundle. */
+/* ---- the candidates in a mirror ---------------------------------------------------------- */
 
 /* A list that has each text once, and that may grow while it is read. */
 struct queue {
@@ -570,7 +529,7 @@ static void follow_subject(struct search *search, const char *subject)
 
     for (size_t i = 0; i < matches.count; i++) {
         const enum event_type type = matches.items[i].type;
-        needs_visit *visit = bundle_has_origins(type) ? follow_origins : NULL;
+        needs_visit *visit = has_origins(type) ? follow_origins : NULL;
 
         if (type == EVENT_EVALUATION_RECORDED || type == EVENT_STAGE_TRANSITIONED)
             visit = follow_member;
@@ -588,8 +547,6 @@ static void follow_own(void *context, const struct replay_item *item)
     follow_member(search, item);
     needs_each(search->needs, query, follow_member, search);
 }
-
-/* ---- the version's artifact ---- */
 
 /* Queues the root and the content keys of a registered subject: all, or only its own. */
 static void push_keys(struct search *search, const char *subject, bool all)
@@ -615,7 +572,7 @@ static void follow_twin(void *context, const struct replay_item *item)
     bool shares = false;
 
     if (!needs_ok(search->needs,
-                  bundle_has_weights_of(search->report, item->event.subject, &shares)) ||
+                  has_weights_of(search->report, item->event.subject, &shares)) ||
         !shares)
         return;
     push_keys(search, item->event.subject, false);
@@ -636,19 +593,17 @@ static void follow_key(struct search *search, const char *hex)
 
         if (event_type_info(type)->artifact != NULL)
             needs_record(search->needs, matches.items[i].index, follow_twin, search);
-        else if (bundle_is_deployment(type))
+        else if (is_deployment(type))
             needs_record(search->needs, matches.items[i].index, NULL, NULL);
     }
 }
-
-/* ---- the search ---- */
 
 static void follow_state(struct search *search)
 {
     json_t *subjects = json_object(), *records = json_object(), *unused;
     const char *key;
 
-    (void)needs_ok(search->needs, bundle_inputs(search->report, subjects, records));
+    (void)needs_ok(search->needs, add_from_state(search->report, subjects, records));
     json_object_foreach(subjects, key, unused) push(search, &search->subjects, key);
     json_object_foreach(records, key, unused)
         needs_record(search->needs, strtoull(key, NULL, 10), follow_member, search);
@@ -656,7 +611,6 @@ static void follow_state(struct search *search)
     json_decref(records);
 }
 
-/* The `needs` of the kind. */
 static void bundle_needs(struct report *report, struct needs *needs)
 {
     struct search search = {.report = report,
@@ -683,3 +637,13 @@ static void bundle_needs(struct report *report, struct needs *needs)
     json_decref(search.keys.set);
     json_decref(search.keys.list);
 }
+
+static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
+                                             NULL};
+
+const struct report_kind report_bundle = {.command = "report bundle",
+                                          .columns = bundle_columns,
+                                          .head = REPORT_EVENT_HEAD,
+                                          .needs = bundle_needs,
+                                          .record = bundle_record,
+                                          .state = bundle_state};

@@ -6,7 +6,7 @@
 #include "report/lineage.h"
 
 /* In report->maps: event hash -> subject, for lineage_each_origin(); the origins of the current
- * version through which it uses the subject; the map of impact_code.h. */
+ * version through which it uses the subject; the map of impact_code_learn(). */
 enum { SUBJECTS, THROUGH, RAN_CODE };
 
 struct derived {

@@ -1,3 +1,9 @@
+/* Reads the dossier of a version from a node.
+ *
+ * A dossier has three depths: the version's own records, those with what the node's views know
+ * of its inputs and results, and all that with the history of its weights under other names.
+ * Only the last one searches the ledger. Each search is bounded by DOSSIER_SCAN_MAX, and a list
+ * that may be incomplete says so, because an approver must not take silence for absence. */
 #include "review/dossier.h"
 
 #include <fnmatch.h>
@@ -17,9 +23,8 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
-#include "review/review.h"
 
-/* ---- card ------------------------------------------------------------------------------ */
+/* ---- templates of model cards ------------------------------------------------------------ */
 
 /* Recognises the model cards that PEFT, the Hugging Face hub and its Trainer generate.
  *
@@ -298,11 +303,9 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
     return changes;
 }
 
-/* ---- dossier --------------------------------------------------------------------------- */
-
 enum { VALUES_MAX = 32 };
 
-/* ---- payloads ------------------------------------------------------------------------ */
+/* ---- what the dossier*.c files share ----------------------------------------------------- */
 
 const char *dossier_word(const struct event *event, const char *field, struct arena *arena)
 {
@@ -356,8 +359,6 @@ bool dossier_same_weights(const struct event *a, const struct event *b)
             (!hash_is_zero(&one->weights) && hash_equal(&one->weights, &other->weights)) ||
             (has_primary_of(one, other) && has_primary_of(other, one)));
 }
-
-/* ---- records ------------------------------------------------------------------------- */
 
 enum tally_err dossier_subject(const struct dossier_work *work, const char *subject,
                                struct history *ret_history, const struct event **ret_registered)
@@ -428,8 +429,6 @@ enum tally_err dossier_scan(const struct dossier_work *work, const char *subject
     return *ret_cut ? TALLY_OK : err;
 }
 
-/* ---- rejections ---------------------------------------------------------------------- */
-
 static void read_rejections(struct dossier_work *work, const struct history *history)
 {
     json_t *list = json_array();
@@ -475,6 +474,24 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     return TALLY_OK;
 }
 
+/* Add `licences`: [{input, licence, stated_by}], where the last two are absent if no licence is
+ * recorded. The list is empty if the node is too old. */
+static enum tally_err add_licences(const struct tally_approvals_result *result, json_t *dossier)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < result->licences_count; i++) {
+        const struct tally_input_licence *item = &result->licences[i];
+        const bool stated = item->licence[0] != '\0';
+
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:s*, s:s*}", "input", item->input,
+                                              "licence", stated ? item->licence : NULL,
+                                              "stated_by", stated ? item->stated_by : NULL));
+    }
+    return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
 /* Adds what the node's eligibility answer is based on, which the version's own records lack. */
 static enum tally_err read_known(struct dossier_work *work, const struct dossier_name *own,
                                  const char *environment, bool with_history)
@@ -487,7 +504,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
 
     if (err != TALLY_OK) return err;
     err = dossier_inputs_add(work, own->registered, result);
-    if (err == TALLY_OK) err = request_licences_add(result, work->dossier);
+    if (err == TALLY_OK) err = add_licences(result, work->dossier);
     if (err == TALLY_OK) err = dossier_results_add(work, &own->history, result);
     if (err == TALLY_OK && with_history) err = dossier_history_add(work, own, result);
     json_t *authors = json_array();
@@ -573,7 +590,7 @@ enum tally_err dossier_diff_add(const struct dossier_source *source, const struc
     return dossier_training_add(source, from, to, diff);
 }
 
-/* ---- in use -------------------------------------------------------------------------- */
+/* ---- the version that is in use ---------------------------------------------------------- */
 
 /* Is `subject` another version of the same model? */
 static bool is_sibling(const char *subject, const char *version)

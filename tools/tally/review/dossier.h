@@ -11,8 +11,8 @@
  * `runs` has every evaluation of the version's artifact and of its weights:
  * [{kind, suite, misses, last_miss, passed_after_misses, omitted, runs [RESULT, oldest first]}]
  * `misses` counts the runs with `missed`, and `omitted` the older runs that are not listed.
- * A RESULT is {kind, suite, result, by, time, event, metrics, samples, measured_model,
- * suite_digest, version, and the fields of struct tally_version_result}. Here it can also have
+ * A RESULT is {kind, suite, result, by, time, event, metrics, suite_digest, version, the
+ * DOSSIER_RESULT_DETAILS, and the fields of struct tally_version_result}. Here it can also have
  * `missed` (why it is a miss, as text) and `retracted` {by, time, cause}. `version` is set if
  * the run was recorded under another name.
  *
@@ -52,6 +52,13 @@
 struct documents;
 struct event;
 struct json_t;
+
+/* The fields of an evaluation's payload that a RESULT repeats. A row here puts a field into the
+ * JSON, into the API's schema, and on the text page.
+ * Each row is an expression: X(type in the schema, key, label on the page, its description) */
+#define DOSSIER_RESULT_DETAILS(X)                                                              \
+    X(NUMBER, "samples", "samples", "The number of samples."),                                 \
+        X(TEXT, "measured_model", "measured model", "The model that the result file names.")
 
 struct dossier_source {
     struct cluster cluster;        /* only its `log`, `event` and `free_result` are called */

@@ -95,14 +95,14 @@ static void put_artifact(struct text *text, const json_t *result)
                                              : "the same weights, or a source");
 }
 
-static void print_run(struct output *output, const json_t *result)
+static void print_detail(struct output *output, const char *label, const json_t *value)
 {
-    const json_int_t samples = out_number_in(result, "samples");
-
-    if (samples != 0) out_line(output, "", "samples: %lld", (long long)samples);
-    if (out_text_in(result, "measured_model")[0] != '\0')
-        out_line(output, "", "measured model: %s", out_text_in(result, "measured_model"));
+    if (json_is_integer(value))
+        out_line(output, "", "%s: %lld", label, (long long)json_integer_value(value));
+    if (json_is_string(value)) out_line(output, "", "%s: %s", label, json_string_value(value));
 }
+#define PRINT_DETAIL(type, key, label, ...)                                                    \
+    print_detail(output, label, json_object_get(result, key))
 
 /* The metrics are left out if they are in the page's table. */
 static void print_result(struct output *output, const char *label, const json_t *result,
@@ -123,7 +123,7 @@ static void print_result(struct output *output, const char *label, const json_t 
         text_put(&text, "; %s %s", name, json_string_value(value));
     }
     out_line(output, out_true_in(result, "blocks") ? "  failure" : label, "%s", line);
-    print_run(output, result);
+    DOSSIER_RESULT_DETAILS(PRINT_DETAIL);
     if (out_text_in(result, "note")[0] != '\0')
         out_line(output, "", "%s", out_text_in(result, "note"));
     dossier_print_documents(output, CONTINUED, result);

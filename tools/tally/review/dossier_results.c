@@ -1,23 +1,28 @@
-/* Adds the results of a version to its dossier, as the node has judged them. */
+/* Adds the results of a version to its dossier, and the history of its weights.
+ *
+ * Which results count or block is decided by the node (ledger/views/judged_results.h), and is
+ * only copied here. The node judges only the results that can count, and only by the policy.
+ * The history of runs also marks the misses of a retracted run, of a run under another name,
+ * and of a recipe's thresholds, so that repeating a test until it passes is visible. Those
+ * marks use the node's limits and thresholds_judge(), and never make a result count. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"
+#include "client/older/results.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
 
-/* ---- dossier results ------------------------------------------------------------------- */
+/* ---- the results that the node has judged ------------------------------------------------ */
 
 enum {
     RESULTS_MAX = 64, /* that represent a suite, or block an approval */
     OTHERS_MAX = 16,
 };
-
-/* ---- one result ---- */
 
 void dossier_decimal(const json_t *decimal, char to[DOSSIER_DECIMAL_SIZE])
 {
@@ -55,6 +60,10 @@ static json_t *metrics_of(const json_t *payload)
     return metrics;
 }
 
+/* A field that the event leaves out is not in its JSON, and so is not copied. */
+#define COPY_DETAIL(type, key, ...)                                                            \
+    (void)json_object_set(result, key, json_object_get(payload, key))
+
 static json_t *result_of(struct dossier_work *work, const struct history_event *item)
 {
     const struct event *event = &item->event;
@@ -67,10 +76,7 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
                 assesses ? "risk"
                          : dossier_word(event, attests ? "kind" : "category", work->arena));
     dossier_set(result, "suite", event->judged.suite);
-    if (event->metrics.samples != 0)
-        (void)json_object_set_new(result, "samples", out_json_number(event->metrics.samples));
-    if (event->measured_model != NULL && event->measured_model[0] != '\0')
-        dossier_set(result, "measured_model", event->measured_model);
+    DOSSIER_RESULT_DETAILS(COPY_DETAIL);
     if (event->type == EVENT_EVALUATION_RECORDED)
         (void)json_object_set_new(
             result, "suite_digest",
@@ -88,8 +94,8 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
 }
 
 /* Return a RESULT. `judged` is NULL unless the node has judged it. */
-static json_t *dossier_result(struct dossier_work *work, const struct history_event *item,
-                              const struct tally_version_result *judged)
+static json_t *judged_result_of(struct dossier_work *work, const struct history_event *item,
+                                const struct tally_version_result *judged)
 {
     json_t *result = result_of(work, item);
 
@@ -104,61 +110,6 @@ static json_t *dossier_result(struct dossier_work *work, const struct history_ev
     if (judged->blocks) (void)json_object_set_new(result, "blocks", json_true());
     return result;
 }
-
-/* ---- without a judgement by the node ---- */
-
-/* Returns whether the ledger keeps the event as a result about this artifact, which a request
- * may name. */
-static bool is_result(const struct event *event, const struct tally_hash *manifest_root)
-{
-    enum { MODEL_CARD = 6, ANNEX_IV = 8, DPIA = 9 }; /* AttestationKind of event.proto */
-
-    if (event->type == EVENT_ATTESTATION_ATTACHED && event->judged.kind > MODEL_CARD &&
-        event->judged.kind != ANNEX_IV && event->judged.kind != DPIA)
-        return false;
-    return (event->type == EVENT_ATTESTATION_ATTACHED ||
-            event->type == EVENT_EVALUATION_RECORDED || event->type == EVENT_RISK_ASSESSED) &&
-           hash_equal(&event->judged.manifest_root, manifest_root);
-}
-
-static bool same_kind(const struct event *a, const struct event *b)
-{
-    return a->type == b->type && a->judged.kind == b->judged.kind &&
-           (a->type != EVENT_EVALUATION_RECORDED ||
-            strcmp(a->judged.suite, b->judged.suite) == 0);
-}
-
-/* List the artifact's unretracted results, newest first. The newest represents its suite. */
-static enum tally_err list_own(const struct history *history, struct arena *arena,
-                               struct tally_approvals_result *to)
-{
-    const struct event *registered = &history_newest(history, EVENT_VERSION_REGISTERED)->event;
-    const struct tally_hash *root = &event_artifact(registered, "adapter")->manifest_root;
-    struct tally_version_result *list = arena_zalloc(arena, history->count, sizeof *list);
-    const struct event *newest[RESULTS_MAX];
-    uint32_t suites = 0;
-
-    if (list == NULL) return TALLY_E_NO_MEMORY;
-    to->judged = list;
-    for (uint32_t i = history->count; i > 0; i--) {
-        const struct history_event *item = &history->events[i - 1];
-        bool deciding = suites < RESULTS_MAX;
-
-        if (!is_result(&item->event, root) || history_is_retracted(history, &item->event.hash))
-            continue;
-        for (uint32_t k = 0; k < suites && deciding; k++)
-            deciding = !same_kind(newest[k], &item->event);
-        if (deciding) newest[suites++] = &item->event;
-        list[to->judged_count++] = (struct tally_version_result){.index = item->index,
-                                                                 .outcome = "",
-                                                                 .artifact = "",
-                                                                 .note = "",
-                                                                 .deciding = deciding};
-    }
-    return TALLY_OK;
-}
-
-/* ---- the lists ---- */
 
 /* *ret_item is NULL if the node that responds does not have the record yet. */
 static enum tally_err find_record(struct dossier_work *work, const struct history *history,
@@ -195,7 +146,7 @@ static enum tally_err add_result(struct dossier_work *work, const struct history
         return fail(work->diag, TALLY_E_BUSY,
                     "the node has no result in record %llu; try again",
                     (unsigned long long)judged->index);
-    return json_array_insert_new(list, 0, dossier_result(work, item, judged)) == 0
+    return json_array_insert_new(list, 0, judged_result_of(work, item, judged)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -209,7 +160,7 @@ enum tally_err dossier_results_add(struct dossier_work *work, const struct histo
     enum tally_err err = TALLY_OK;
 
     if (known->judged_count == 0) {
-        err = list_own(history, work->arena, &own);
+        err = older_results_list(history, work->arena, &own);
         known = &own;
     }
     for (size_t i = 0; i < known->judged_count && err == TALLY_OK; i++) {
@@ -228,12 +179,7 @@ enum tally_err dossier_results_add(struct dossier_work *work, const struct histo
     return err;
 }
 
-/* ---- runs ------------------------------------------------------------------------------ */
-
-/* Lists every evaluation of a version's weights by suite, and marks the misses.
- *
- * The node judges only the results that can count, and only by the policy. A retracted run, a
- * run under another name and the thresholds of a recipe are therefore judged here. */
+/* ---- runs -------------------------------------------------------------------------------- */
 
 enum { SUITES_MAX = 64, RUNS_MAX = 32, RECIPES_MAX = 16 };
 
@@ -254,8 +200,6 @@ struct runs {
     const char *kind;
     struct tally_hash compared; /* the tests in which the node has compared the values */
 };
-
-/* ---- recipes ------------------------------------------------------------------------- */
 
 static enum tally_err take_recipe(void *context, const struct history_event *item)
 {
@@ -318,7 +262,7 @@ static enum tally_err read_recipes(struct runs *runs)
     return err;
 }
 
-/* ---- misses -------------------------------------------------------------------------- */
+/* ---- runs: misses ------------------------------------------------------------------------ */
 
 /* Returns the node's row number `at` of all its tables of metrics, or NULL after the last. */
 static const struct tally_metric *row_at(const struct tally_approvals_result *known, size_t at)
@@ -413,7 +357,7 @@ static json_t *why_missed(const struct runs *runs, const struct event *event,
                : NULL;
 }
 
-/* ---- the list ------------------------------------------------------------------------ */
+/* ---- runs: the list ---------------------------------------------------------------------- */
 
 static const struct tally_version_result *judged_at(const struct runs *runs, uint64_t index)
 {
@@ -444,7 +388,7 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
 {
     const struct tally_version_result *judged = judged_at(runs, run->item->index);
     const struct history_event *retraction = retraction_of(run);
-    json_t *row = dossier_result(runs->work, run->item, judged);
+    json_t *row = judged_result_of(runs->work, run->item, judged);
 
     if (judged == NULL && !hash_equal(root_of(run->name), root_of(runs->own)))
         dossier_set(row, "artifact", "relative");
@@ -556,10 +500,9 @@ static void add_suites(struct runs *runs, const struct run *list, uint32_t count
                                     omitted == 1 ? "" : "s"));
 }
 
-/* The part of it that adds `runs`. The first name is the version's own. */
-static enum tally_err dossier_runs_add(struct dossier_work *work,
-                                       const struct dossier_name *names, size_t names_count,
-                                       const struct tally_approvals_result *known)
+/* The first name is the version's own. */
+static enum tally_err add_runs(struct dossier_work *work, const struct dossier_name *names,
+                               size_t names_count, const struct tally_approvals_result *known)
 {
     struct runs runs = {.work = work, .own = names, .known = known};
     struct run *list = NULL;
@@ -606,13 +549,9 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
     }
 }
 
-/* ---- history --------------------------------------------------------------------------- */
-
-/* Finds the other names of a version's weights, and what was decided against any of them. */
-
 enum { NAMES_MAX = 32, SETBACKS_MAX = 32 };
 
-/* ---- other names --------------------------------------------------------------------- */
+/* ---- other names of the same weights ----------------------------------------------------- */
 
 struct search {
     const struct event *own;
@@ -716,7 +655,7 @@ static enum tally_err read_names(struct dossier_work *work, struct dossier_name 
     return err;
 }
 
-/* ---- setbacks ------------------------------------------------------------------------ */
+/* ---- setbacks ---------------------------------------------------------------------------- */
 
 struct setback {
     const struct history_event *item;
@@ -806,5 +745,5 @@ enum tally_err dossier_history_add(struct dossier_work *work, const struct dossi
         if (err == TALLY_OK) err = read_names(work, names, &count);
     }
     if (err == TALLY_OK) err = add_setbacks(work, names, count);
-    return err == TALLY_OK ? dossier_runs_add(work, names, count, known) : err;
+    return err == TALLY_OK ? add_runs(work, names, count, known) : err;
 }

@@ -66,15 +66,12 @@ void dossier_decimal(const struct json_t *decimal, char to[DOSSIER_DECIMAL_SIZE]
 TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work,
                                                    const struct history *history,
                                                    const struct tally_approvals_result *known);
-
-/* ---- dossier_history.c, dossier_runs.c ---- */
-
 /* Add `same_weights`, `setbacks` and `runs`, after the results. */
 TALLY_NODISCARD enum tally_err dossier_history_add(struct dossier_work *work,
                                                    const struct dossier_name *own,
                                                    const struct tally_approvals_result *known);
 
-/* ---- dossier_training.c, dossier_settings.c ---- */
+/* ---- dossier_training.c ---- */
 
 /* Set the member `training` of a diff. */
 TALLY_NODISCARD enum tally_err dossier_training_add(const struct dossier_source *source,

@@ -1,3 +1,9 @@
+/* Collects the open requests for an approver.
+ *
+ * The node decides everything that a row states about a request: whom it waits for, what the
+ * policy still lacks, which tier applies, and how each metric is judged. This file only selects
+ * and arranges those responses. The facts of a version and its diff take several queries each,
+ * so they are added in a second pass, and the arena is reset for each request. */
 #include "review/review.h"
 
 #include <jansson.h>
@@ -14,13 +20,10 @@
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "review/document_view.h"
 #include "review/dossier.h"
 #include "review/review_documents.h"
 
-/* ---- request discussion ---------------------------------------------------------------- */
-
-enum { TEXT_LINES_MAX = 40 };
+/* ---- questions and answers --------------------------------------------------------------- */
 
 static bool is_by(const struct history_event *item, const char *me)
 {
@@ -76,15 +79,15 @@ static enum tally_err add_thread(const struct history *history,
 /* If the request has a discussion, add these members to its row:
  *
  *   discussion  [{event, index, by, time, file, answers, answered}], oldest first. An answer
- * has               `answers`, the hash of its question, and a question has `answered`.
- * unanswered  the number of questions that nobody but their writer has answered   to_answer
- * true if `me` made the request or registered the version, and somebody else's
- * question is unanswered; otherwise absent
+ *               has `answers`, the hash of its question, and a question has `answered`.
+ *   unanswered  the number of questions that nobody but their writer has answered
+ *   to_answer   true if `me` made the request or registered the version, and somebody else's
+ *               question is unanswered; otherwise absent
  *
  * The ledger must have feature level 5. Errors: those of history_read(). */
-static enum tally_err request_discussion_add(struct cluster cluster, const char *me,
-                                             struct arena *arena, struct json_t *row,
-                                             struct tally_diag *diag)
+static enum tally_err read_discussion(struct cluster cluster, const char *me,
+                                      struct arena *arena, struct json_t *row,
+                                      struct tally_diag *diag)
 {
     const char *version = out_text_in(row, "version");
     struct history history;
@@ -99,91 +102,10 @@ static enum tally_err request_discussion_add(struct cluster cluster, const char 
                            : err;
 }
 
-/* ---- text ---- */
-
-static void print_entry(struct output *output, const json_t *list, const json_t *entry)
-{
-    const char *answers = out_text_in(entry, "answers"), *file = out_text_in(entry, "file");
-    char name[64] = "to an earlier comment";
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *other = json_array_get(list, i);
-
-        if (answers[0] == '\0' ? other == entry : out_is(other, "event", answers))
-            (void)snprintf(name, sizeof name, "%s%lld", answers[0] == '\0' ? "" : "to ",
-                           (long long)out_number_in(other, "index"));
-    }
-    out_line(output, answers[0] == '\0' ? "  question" : "  reply", "%s%s, by %s at %s%s%s",
-             name, json_is_false(json_object_get(entry, "answered")) ? ", unanswered" : "",
-             out_text_in(entry, "by"), out_text_in(entry, "time"),
-             file[0] == '\0' ? "" : ", about the file ", file);
-    if (json_object_get(entry, "comment") != NULL)
-        document_view_print(output->out, "           ", json_object_get(entry, "comment"),
-                            TEXT_LINES_MAX);
-}
-
-void request_discussion_print(struct output *output, const struct json_t *row, bool brief)
-{
-    const json_t *list = json_object_get(row, "discussion");
-    const json_int_t unanswered = out_number_in(row, "unanswered");
-
-    for (size_t i = 0; !brief && i < json_array_size(list); i++)
-        print_entry(output, list, json_array_get(list, i));
-    if (unanswered == 0) return;
-    if (json_object_get(row, "to_answer") == NULL)
-        out_line(output, "  waiting", "%lld question%s no answer yet", (long long)unanswered,
-                 unanswered == 1 ? " has" : "s have");
-    else
-        out_line(output, "  waiting",
-                 "%lld question%s no answer yet: tally answer %s --comment=TEXT",
-                 (long long)unanswered, unanswered == 1 ? " has" : "s have",
-                 out_text_in(row, "options"));
-}
-
-/* ---- request licences ------------------------------------------------------------------ */
-
-enum tally_err request_licences_add(const struct tally_approvals_result *result,
-                                    json_t *dossier)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < result->licences_count; i++) {
-        const struct tally_input_licence *item = &result->licences[i];
-        const bool stated = item->licence[0] != '\0';
-
-        (void)json_array_append_new(list,
-                                    json_pack("{s:s, s:s*, s:s*}", "input", item->input,
-                                              "licence", stated ? item->licence : NULL,
-                                              "stated_by", stated ? item->stated_by : NULL));
-    }
-    return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
-}
-
-void request_licences_print(struct output *output, const json_t *dossier)
-{
-    const json_t *item = NULL;
-    size_t i = 0;
-
-    json_array_foreach(json_object_get(dossier, "licences"), i, item)
-    {
-        const char *input = out_text_or_null(item, "input");
-        const char *licence = out_text_or_null(item, "licence");
-        const char *by = out_text_or_null(item, "stated_by");
-
-        if (licence == NULL)
-            out_line(output, "  licence", "%s: none is recorded", input);
-        else if (strcmp(input, by) == 0)
-            out_line(output, "  licence", "%s: %s", input, licence);
-        else
-            out_line(output, "  licence", "%s: %s, as stated for the same content in %s", input,
-                     licence, by);
-    }
-}
-
-/* ---- request metrics ------------------------------------------------------------------- */
+/* ---- metrics ----------------------------------------------------------------------------- */
 
 /* Add `metrics`, and `version_in_use` and `metrics_omitted` if they apply, to a request. */
-static void request_metrics_add(const struct tally_approval_metrics *metrics, json_t *row)
+static void add_metrics(const struct tally_approval_metrics *metrics, json_t *row)
 {
     json_t *list = json_array();
 
@@ -206,91 +128,7 @@ static void request_metrics_add(const struct tally_approval_metrics *metrics, js
         (void)json_object_set_new(row, "metrics_omitted", json_integer(metrics->omitted));
 }
 
-/* ---- text ---- */
-
-enum { COLUMNS = 5, CELL_SIZE = 320 };
-
-struct cells {
-    char texts[COLUMNS][CELL_SIZE];
-};
-
-static const char *text_or(const json_t *metric, const char *key, const char *absent)
-{
-    return out_text_in(metric, key)[0] == '\0' ? absent : out_text_in(metric, key);
-}
-
-static const char *outcome_text(const char *outcome)
-{
-    if (strcmp(outcome, "met") == 0) return "met";
-    if (strcmp(outcome, "too_few") == 0) return "TOO FEW";
-    if (strcmp(outcome, "lacking") == 0) return "NOT MEASURED";
-    return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
-}
-
-static void fill_cells(const json_t *metric, struct cells *cells)
-{
-    const char *threshold = out_text_in(metric, "threshold");
-    const char *group =
-        strcmp(threshold, "max_gap") == 0 ? "gap" : out_text_in(metric, "group");
-    char *underscore;
-
-    (void)snprintf(cells->texts[0], CELL_SIZE, "%s %s", out_text_in(metric, "category"),
-                   out_text_in(metric, "suite"));
-    (void)snprintf(cells->texts[1], CELL_SIZE, "%s%s%s%s", out_text_in(metric, "name"),
-                   group[0] == '\0' ? "" : " (", group, group[0] == '\0' ? "" : ")");
-    (void)snprintf(cells->texts[2], CELL_SIZE, "%s", text_or(metric, "value", "-"));
-    (void)snprintf(cells->texts[3], CELL_SIZE, "%s", text_or(metric, "value_in_use", "-"));
-    (void)snprintf(cells->texts[4], CELL_SIZE, "-");
-    if (threshold[0] == '\0') return;
-    (void)snprintf(cells->texts[4], CELL_SIZE, "%s %s: %s", threshold,
-                   out_text_in(metric, "limit"), outcome_text(out_text_in(metric, "outcome")));
-    underscore = strchr(cells->texts[4], '_');
-    if (underscore != NULL) *underscore = ' ';
-}
-
-static void print_cells(struct output *output, const char *label, const struct cells *cells,
-                        const size_t widths[COLUMNS])
-{
-    char line[COLUMNS * (CELL_SIZE + 2)];
-    struct text text = text_begin(line, sizeof line);
-
-    for (size_t i = 0; i + 1 < COLUMNS; i++)
-        text_put(&text, "%-*s  ", (int)widths[i], cells->texts[i]);
-    out_line(output, label, "%s%s", line, cells->texts[COLUMNS - 1]);
-}
-
-void request_metrics_print(struct output *output, const json_t *row)
-{
-    static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
-    const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
-    const json_int_t omitted = out_number_in(row, "metrics_omitted");
-    struct cells cells = {{""}};
-    size_t widths[COLUMNS], i = 0;
-
-    if (json_array_size(metrics) == 0) return;
-    for (size_t k = 0; k < COLUMNS; k++) widths[k] = strlen(heading.texts[k]);
-    json_array_foreach(metrics, i, metric)
-    {
-        fill_cells(metric, &cells);
-        for (size_t k = 0; k < COLUMNS; k++)
-            if (strlen(cells.texts[k]) > widths[k]) widths[k] = strlen(cells.texts[k]);
-    }
-    print_cells(output, "  metrics", &heading, widths);
-    json_array_foreach(metrics, i, metric)
-    {
-        fill_cells(metric, &cells);
-        print_cells(output, "", &cells, widths);
-    }
-    if (omitted > 0)
-        out_line(output, "",
-                 "up to %lld more metrics are not shown; see the evaluation's report",
-                 (long long)omitted);
-    if (out_text_in(row, "version_in_use")[0] != '\0')
-        out_line(output, "", "the values in use are those of %s",
-                 out_text_in(row, "version_in_use"));
-}
-
-/* ---- review ---------------------------------------------------------------------------- */
+/* ---- requests ---------------------------------------------------------------------------- */
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
@@ -307,8 +145,6 @@ struct inbox {
     uint32_t hidden; /* requests that are not for me */
     uint32_t level;  /* the ledger's feature level; 0: not asked yet */
 };
-
-/* ---- requests ------------------------------------------------------------------------ */
 
 /* Returns why the request is not waiting for this principal, or NULL if it is. */
 static const char *not_for_me(const struct inbox *inbox, const struct tally_approval *request)
@@ -374,7 +210,7 @@ static void add_demands(const struct tally_approval *request, json_t *row)
     (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
 }
 
-static void warn(json_t *row, const char *type, json_t *text)
+static void add_warning(json_t *row, const char *type, json_t *text)
 {
     (void)json_array_append_new(json_object_get(row, "warnings"),
                                 json_pack("{s:s, s:o}", "type", type, "text", text));
@@ -392,7 +228,7 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
 
     if (runs_on == NULL || out_is(runs_on, "state", "same")) return TALLY_OK;
     if (json_object_get(diff, "from") != NULL)
-        warn(row, "other_source", diff_source_summary(diff));
+        add_warning(row, "other_source", diff_source_summary(diff));
     if (behind(source, "model/") == NULL || strcmp(source, out_text_in(row, "version")) == 0 ||
         !out_hash_in(to, "manifest_root", &root))
         return TALLY_OK;
@@ -403,10 +239,11 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
 
     if (err != TALLY_OK) return err;
     if (answer->check.answer != TALLY_OK)
-        warn(row, "source_not_approved",
-             json_sprintf("%s has no approval that lets it run in %s; approving these prompts "
-                          "lets its files run with them",
-                          source, environment));
+        add_warning(
+            row, "source_not_approved",
+            json_sprintf("%s has no approval that lets it run in %s; approving these prompts "
+                         "lets its files run with them",
+                         source, environment));
     cluster_calls->free_result(answer);
     return TALLY_OK;
 }
@@ -485,7 +322,7 @@ static json_t *row_of(const struct tally_approval *request)
 }
 
 /* Inserts a row in time order, because nodes return requests unordered. */
-static void insert(json_t *list, json_t *row)
+static void insert_by_time(json_t *list, json_t *row)
 {
     const char *time = out_text_or_null(row, "time");
     size_t at = json_array_size(list);
@@ -503,7 +340,7 @@ static enum tally_err add_discussion(struct inbox *inbox, json_t *row)
 
     if (err != TALLY_OK || inbox->level < LEVEL_EVIDENCE) return err;
     arena_reset(inbox->arena, 0);
-    return request_discussion_add(cluster, inbox->me, inbox->arena, row, inbox->diag);
+    return read_discussion(cluster, inbox->me, inbox->arena, row, inbox->diag);
 }
 
 static enum tally_err add_request(struct inbox *inbox, const struct tally_approval *request,
@@ -534,7 +371,7 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     if (is_stuck) {
         (void)json_object_set_new(row, "why", json_string(request->stuck));
         (void)json_object_set_new(row, "again", json_boolean(request->again));
-        insert(inbox->stuck, row);
+        insert_by_time(inbox->stuck, row);
         return TALLY_OK;
     }
     if (why != NULL) (void)json_object_set_new(row, "not_for_you", json_string(why));
@@ -542,8 +379,8 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     if (memcmp(request->transition, none, sizeof none) != 0)
         (void)json_object_set_new(row, "renewal", json_true());
     add_demands(request, row);
-    if (metrics != NULL) request_metrics_add(metrics, row);
-    insert(inbox->requests, row);
+    if (metrics != NULL) add_metrics(metrics, row);
+    insert_by_time(inbox->requests, row);
     return TALLY_OK;
 }
 
@@ -586,7 +423,7 @@ static enum tally_err list_all(struct inbox *inbox)
     return err;
 }
 
-/* ---- the review ---------------------------------------------------------------------- */
+/* ---- the review -------------------------------------------------------------------------- */
 
 /* Adds the facts that need look-ups of the version. */
 static enum tally_err add_facts(struct inbox *inbox, json_t *row)

@@ -1,5 +1,5 @@
 /* review - Collects, as JSON, the open approval requests with everything that an approver needs
- * to decide on them. It prints nothing and reads no options; request_print.h has the text form.
+ * to decide on them. It prints nothing and reads no options; cmd_pending.c has the text form.
  *
  * The facts are unverified responses of a node. One thread for each client. */
 #ifndef REVIEW_REVIEW_H
@@ -10,7 +10,6 @@
 #include <tally/err.h>
 
 #include "client/read/cluster.h"
-#include "output/output.h"
 
 struct json_t;
 
@@ -36,41 +35,5 @@ struct review_query {
 TALLY_NODISCARD enum tally_err review_read(struct tally_client *client,
                                            const struct review_query *query,
                                            struct json_t **ret_review, struct tally_diag *diag);
-
-/* ---- request discussion ---------------------------------------------------------------- */
-
-/* Adds the questions and answers about an open request to its JSON, and
- * prints them. Their texts are added by review_documents.h. One thread. */
-
-struct arena;
-struct json_t;
-
-/* Print the whole discussion, or with `brief` only the number of unanswered questions. */
-void request_discussion_print(struct output *output, const struct json_t *row, bool brief);
-
-/* ---- request licences ------------------------------------------------------------------ */
-
-/* Lists the licences of a version's inputs, for 'tally pending'. */
-
-struct output;
-struct json_t;
-
-/* Add "licences" to a dossier: [{input, licence, stated_by}], where the last two are absent if
- * no licence is recorded. The list is empty if the node is too old. Errors:
- * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err request_licences_add(const struct tally_approvals_result *result,
-                                                    struct json_t *dossier);
-/* Print one line for each of them. */
-void request_licences_print(struct output *output, const struct json_t *dossier);
-
-/* ---- request metrics ------------------------------------------------------------------- */
-
-/* The table of metrics and thresholds on the review page of a request. */
-
-struct output;
-struct json_t;
-
-/* Print the table of such a row, unless it has no metrics. */
-void request_metrics_print(struct output *output, const struct json_t *row);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/build/result_file.h"
 #include "client/build/workflow.h"
@@ -19,120 +20,258 @@
 #include "review/dossier_print.h"
 #include "review/review.h"
 
-/* ---- request print --------------------------------------------------------------------- */
-
-/* Prints the result of review_read() as the text of `tally pending`. One
- * thread. */
-
-struct json_t;
-
 enum { TEXT_LINES_MAX = 40 };
 
 /* The label of a line that continues the previous one. */
 #define CONTINUED "           "
 
-static void print_authors(struct cli *cli, const json_t *facts)
+/* ---- questions and answers --------------------------------------------------------------- */
+
+static void print_entry(struct output *output, const json_t *list, const json_t *entry)
+{
+    const char *answers = out_text_in(entry, "answers"), *file = out_text_in(entry, "file");
+    char name[64] = "to an earlier comment";
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *other = json_array_get(list, i);
+
+        if (answers[0] == '\0' ? other == entry : out_is(other, "event", answers))
+            (void)snprintf(name, sizeof name, "%s%lld", answers[0] == '\0' ? "" : "to ",
+                           (long long)out_number_in(other, "index"));
+    }
+    out_line(output, answers[0] == '\0' ? "  question" : "  reply", "%s%s, by %s at %s%s%s",
+             name, json_is_false(json_object_get(entry, "answered")) ? ", unanswered" : "",
+             out_text_in(entry, "by"), out_text_in(entry, "time"),
+             file[0] == '\0' ? "" : ", about the file ", file);
+    if (json_object_get(entry, "comment") != NULL)
+        document_view_print(output->out, CONTINUED, json_object_get(entry, "comment"),
+                            TEXT_LINES_MAX);
+}
+
+/* Prints the whole discussion, or with `brief` only the number of unanswered questions. */
+static void print_discussion(struct output *output, const json_t *row, bool brief)
+{
+    const json_t *list = json_object_get(row, "discussion");
+    const json_int_t unanswered = out_number_in(row, "unanswered");
+
+    for (size_t i = 0; !brief && i < json_array_size(list); i++)
+        print_entry(output, list, json_array_get(list, i));
+    if (unanswered == 0) return;
+    if (json_object_get(row, "to_answer") == NULL)
+        out_line(output, "  waiting", "%lld question%s no answer yet", (long long)unanswered,
+                 unanswered == 1 ? " has" : "s have");
+    else
+        out_line(output, "  waiting",
+                 "%lld question%s no answer yet: tally answer %s --comment=TEXT",
+                 (long long)unanswered, unanswered == 1 ? " has" : "s have",
+                 out_text_in(row, "options"));
+}
+
+/* ---- the table of metrics ---------------------------------------------------------------- */
+
+enum { COLUMNS = 5, CELL_SIZE = 320 };
+
+struct cells {
+    char texts[COLUMNS][CELL_SIZE];
+};
+
+static const char *text_or(const json_t *metric, const char *key, const char *absent)
+{
+    return out_text_in(metric, key)[0] == '\0' ? absent : out_text_in(metric, key);
+}
+
+static const char *outcome_text(const char *outcome)
+{
+    if (strcmp(outcome, "met") == 0) return "met";
+    if (strcmp(outcome, "too_few") == 0) return "TOO FEW";
+    if (strcmp(outcome, "lacking") == 0) return "NOT MEASURED";
+    return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
+}
+
+static void fill_cells(const json_t *metric, struct cells *cells)
+{
+    const char *threshold = out_text_in(metric, "threshold");
+    const char *group =
+        strcmp(threshold, "max_gap") == 0 ? "gap" : out_text_in(metric, "group");
+    char *underscore;
+
+    (void)snprintf(cells->texts[0], CELL_SIZE, "%s %s", out_text_in(metric, "category"),
+                   out_text_in(metric, "suite"));
+    (void)snprintf(cells->texts[1], CELL_SIZE, "%s%s%s%s", out_text_in(metric, "name"),
+                   group[0] == '\0' ? "" : " (", group, group[0] == '\0' ? "" : ")");
+    (void)snprintf(cells->texts[2], CELL_SIZE, "%s", text_or(metric, "value", "-"));
+    (void)snprintf(cells->texts[3], CELL_SIZE, "%s", text_or(metric, "value_in_use", "-"));
+    (void)snprintf(cells->texts[4], CELL_SIZE, "-");
+    if (threshold[0] == '\0') return;
+    (void)snprintf(cells->texts[4], CELL_SIZE, "%s %s: %s", threshold,
+                   out_text_in(metric, "limit"), outcome_text(out_text_in(metric, "outcome")));
+    underscore = strchr(cells->texts[4], '_');
+    if (underscore != NULL) *underscore = ' ';
+}
+
+static void print_cells(struct output *output, const char *label, const struct cells *cells,
+                        const size_t widths[COLUMNS])
+{
+    char line[COLUMNS * (CELL_SIZE + 2)];
+    struct text text = text_begin(line, sizeof line);
+
+    for (size_t i = 0; i + 1 < COLUMNS; i++)
+        text_put(&text, "%-*s  ", (int)widths[i], cells->texts[i]);
+    out_line(output, label, "%s%s", line, cells->texts[COLUMNS - 1]);
+}
+
+static void print_metrics(struct output *output, const json_t *row)
+{
+    static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
+    const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
+    const json_int_t omitted = out_number_in(row, "metrics_omitted");
+    struct cells cells = {{""}};
+    size_t widths[COLUMNS], i = 0;
+
+    if (json_array_size(metrics) == 0) return;
+    for (size_t k = 0; k < COLUMNS; k++) widths[k] = strlen(heading.texts[k]);
+    json_array_foreach(metrics, i, metric)
+    {
+        fill_cells(metric, &cells);
+        for (size_t k = 0; k < COLUMNS; k++)
+            if (strlen(cells.texts[k]) > widths[k]) widths[k] = strlen(cells.texts[k]);
+    }
+    print_cells(output, "  metrics", &heading, widths);
+    json_array_foreach(metrics, i, metric)
+    {
+        fill_cells(metric, &cells);
+        print_cells(output, "", &cells, widths);
+    }
+    if (omitted > 0)
+        out_line(output, "",
+                 "up to %lld more metrics are not shown; see the evaluation's report",
+                 (long long)omitted);
+    if (out_text_in(row, "version_in_use")[0] != '\0')
+        out_line(output, "", "the values in use are those of %s",
+                 out_text_in(row, "version_in_use"));
+}
+
+/* ---- the review page --------------------------------------------------------------------- */
+
+static void print_licences(struct output *output, const json_t *dossier)
+{
+    const json_t *item = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(dossier, "licences"), i, item)
+    {
+        const char *input = out_text_or_null(item, "input");
+        const char *licence = out_text_or_null(item, "licence");
+        const char *by = out_text_or_null(item, "stated_by");
+
+        if (licence == NULL)
+            out_line(output, "  licence", "%s: none is recorded", input);
+        else if (strcmp(input, by) == 0)
+            out_line(output, "  licence", "%s: %s", input, licence);
+        else
+            out_line(output, "  licence", "%s: %s, as stated for the same content in %s", input,
+                     licence, by);
+    }
+}
+
+static void print_authors(struct output *output, const json_t *facts)
 {
     const json_t *authors = json_object_get(facts, "authors");
     const char *first = out_text_in(facts, "registered_by");
 
-    out_line(cli->output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
+    out_line(output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
     for (size_t i = 0; i < json_array_size(authors); i++) {
         const char *author = json_string_value(json_array_get(authors, i));
 
         if (strcmp(author, first) != 0)
-            out_line(cli->output, "  author", "%s, for a part in making it or a source",
-                     author);
+            out_line(output, "  author", "%s, for a part in making it or a source", author);
     }
 }
 
-static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
+static void print_facts(struct output *output, const json_t *facts, bool has_table)
 {
     const json_t *config = json_object_get(facts, "config");
 
-    out_line(cli->output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
+    out_line(output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
              out_text_in(facts, "kind"), config == NULL ? "" : " ",
              out_text_in(config, "method"),
              out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
-    print_authors(cli, facts);
-    dossier_print_inputs(cli->output, facts);
-    request_licences_print(cli->output, facts);
-    dossier_print_results(cli->output, facts, has_table);
-    dossier_print_history(cli->output, facts);
+    print_authors(output, facts);
+    dossier_print_inputs(output, facts);
+    print_licences(output, facts);
+    dossier_print_results(output, facts, has_table);
+    dossier_print_history(output, facts);
 }
 
 /* `changes` begins with the summary, which diff_print() prints itself. */
-static void print_active(struct cli *cli, const json_t *row)
+static void print_active(struct output *output, const json_t *row)
 {
     const json_t *active = json_object_get(row, "active"), *diff = json_object_get(row, "diff");
     const json_t *changes = json_object_get(active, "changes");
     json_t *summary = diff_summary(diff);
 
     if (active == NULL)
-        out_line(cli->output, "  in use", "no other version");
+        out_line(output, "  in use", "no other version");
     else
-        out_line(cli->output, "  in use", "%s%s%s", out_text_in(active, "version"),
+        out_line(output, "  in use", "%s%s%s", out_text_in(active, "version"),
                  out_text_in(active, "endpoint")[0] == '\0' ? "" : " at ",
                  out_text_in(active, "endpoint"));
     for (size_t i = json_array_size(summary); i < json_array_size(changes); i++)
         if (!dossier_prints_change(diff, json_array_get(changes, i)))
-            out_line(cli->output, "  changes", "%s",
-                     json_string_value(json_array_get(changes, i)));
+            out_line(output, "  changes", "%s", json_string_value(json_array_get(changes, i)));
     json_decref(summary);
-    diff_print(cli->output->out, diff, DIFF_REVIEW);
-    dossier_print_diff(cli->output, diff);
+    diff_print(output->out, diff, DIFF_REVIEW);
+    dossier_print_diff(output, diff);
 }
 
 /* Prints the facts of the request that need no look-up of the version. */
-static void print_asked(struct cli *cli, const json_t *row)
+static void print_asked(struct output *output, const json_t *row)
 {
-    out_line(cli->output, "request", "%s for %s", out_text_in(row, "version"),
+    out_line(output, "request", "%s for %s", out_text_in(row, "version"),
              out_text_in(row, "environment"));
-    out_line(cli->output, "  asked", "by %s at %s%s%s", out_text_in(row, "by"),
+    out_line(output, "  asked", "by %s at %s%s%s", out_text_in(row, "by"),
              out_text_in(row, "time"), out_text_in(row, "expires")[0] == '\0' ? "" : ", until ",
              out_text_in(row, "expires"));
 }
 
 /* Tensor files are left out, because the weights have a statement of their own. */
-static void warn_of_unseen(struct cli *cli, const json_t *diff, const char *whose)
+static void warn_of_unseen(struct output *output, const json_t *diff, const char *whose)
 {
     const json_t *files = json_object_get(diff, "files"), *file = NULL;
     size_t i = 0, count = 0;
 
     if (out_is(files, "state", "unknown"))
-        out_line(cli->output, "  warning", "this review cannot show which files%s change",
-                 whose);
+        out_line(output, "  warning", "this review cannot show which files%s change", whose);
     json_array_foreach(json_object_get(files, "changes"), i, file)
     {
         count += json_object_get(file, "metadata") == NULL &&
                  out_is(json_object_get(file, "content"), "state", "unknown");
     }
     if (count > 0)
-        out_line(cli->output, "  warning",
-                 "this review cannot show what changes in %zu file%s%s", count,
-                 count == 1 ? "" : "s", whose);
+        out_line(output, "  warning", "this review cannot show what changes in %zu file%s%s",
+                 count, count == 1 ? "" : "s", whose);
 }
 
-static void print_warnings(struct cli *cli, const json_t *row)
+static void print_warnings(struct output *output, const json_t *row)
 {
     const json_t *item = NULL;
     size_t i = 0;
 
     json_array_foreach(json_object_get(row, "warnings"), i, item)
     {
-        out_line(cli->output, "  warning", "%s: %s", out_text_in(item, "type"),
+        out_line(output, "  warning", "%s: %s", out_text_in(item, "type"),
                  out_text_in(item, "text"));
     }
     json_array_foreach(json_object_get(json_object_get(row, "facts"), "results"), i, item)
     {
         if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
-            out_line(cli->output, "  warning", "the result of %s may be about another model",
+            out_line(output, "  warning", "the result of %s may be about another model",
                      out_text_in(item, "suite"));
     }
 }
 
 /* Prints why the version is proposed, and how its author describes it. */
-static void print_purpose(struct cli *cli, const json_t *row)
+static void print_purpose(struct output *output, const json_t *row)
 {
     const json_t *reason = json_object_get(row, "reason"),
                  *change = json_object_get(row, "change");
@@ -140,45 +279,45 @@ static void print_purpose(struct cli *cli, const json_t *row)
 
     if (json_object_get(row, "documents") == NULL) return; /* the store was not read */
     if (reason == NULL)
-        out_line(cli->output, "  reason", "the request gives none");
+        out_line(output, "  reason", "the request gives none");
     else
-        document_view_print(cli->output->out, "  reason   ", reason, TEXT_LINES_MAX);
+        document_view_print(output->out, "  reason   ", reason, TEXT_LINES_MAX);
     if (change != NULL)
-        out_line(cli->output, "  change", "%s: %s for %s, by %s at %s",
+        out_line(output, "  change", "%s: %s for %s, by %s at %s",
                  out_text_in(change, "subject"), out_text_in(change, "kind"),
                  out_text_in(change, "model"), out_text_in(change, "by"),
                  out_text_in(change, "time"));
     if (json_object_get(change, "rationale") != NULL)
-        document_view_print(cli->output->out, CONTINUED, json_object_get(change, "rationale"),
+        document_view_print(output->out, CONTINUED, json_object_get(change, "rationale"),
                             TEXT_LINES_MAX);
-    dossier_print_documents(cli->output, "  attached ", row);
+    dossier_print_documents(output, "  attached ", row);
     if (card == NULL) {
-        out_line(cli->output, "  card", "the registration names no model card");
+        out_line(output, "  card", "the registration names no model card");
     } else if (out_true_in(card, "template") && out_true_in(card, "proven")) {
-        out_line(cli->output, "  card", "README.md is a template with unfilled sections");
+        out_line(output, "  card", "README.md is a template with unfilled sections");
     } else if (json_object_get(card, "proven") == NULL) {
-        document_view_print(cli->output->out, "  card     ", card, TEXT_LINES_MAX);
+        document_view_print(output->out, "  card     ", card, TEXT_LINES_MAX);
     } else {
-        out_line(cli->output, "  card", "%s",
+        out_line(output, "  card", "%s",
                  out_true_in(card, "proven")
                      ? "README.md, verified as a file of the artifact"
                      : "named by the registration, but not verified as a file of the artifact");
-        document_view_print(cli->output->out, CONTINUED, card, TEXT_LINES_MAX);
+        document_view_print(output->out, CONTINUED, card, TEXT_LINES_MAX);
     }
     if (out_is(reason, "state", "missing") || out_is(card, "state", "missing"))
-        out_line(cli->output, "  note",
+        out_line(output, "  note",
                  "the author may use another document store; ask them to run 'tally documents "
                  "upload', or name the team's store with --documents or " DOCUMENTS_VARIABLE);
 }
 
 /* Prints the comment of this event, if it has one, and removes it from `comments`. */
-static void print_comment_of(struct cli *cli, json_t *comments, const json_t *event)
+static void print_comment_of(struct output *output, json_t *comments, const json_t *event)
 {
     for (size_t i = 0; i < json_array_size(comments); i++) {
         const json_t *item = json_array_get(comments, i);
 
         if (!out_is(item, "event", out_text_in(event, "event"))) continue;
-        document_view_print(cli->output->out, CONTINUED, json_object_get(item, "comment"),
+        document_view_print(output->out, CONTINUED, json_object_get(item, "comment"),
                             TEXT_LINES_MAX);
         (void)json_array_remove(comments, i);
         return;
@@ -186,7 +325,7 @@ static void print_comment_of(struct cli *cli, json_t *comments, const json_t *ev
 }
 
 /* Prints what other people decided and wrote about the version. */
-static void print_opinions(struct cli *cli, const json_t *row)
+static void print_opinions(struct output *output, const json_t *row)
 {
     json_t *comments = json_copy(json_object_get(row, "comments"));
     const json_t *item = NULL;
@@ -194,112 +333,112 @@ static void print_opinions(struct cli *cli, const json_t *row)
 
     json_array_foreach(json_object_get(json_object_get(row, "facts"), "rejections"), i, item)
     {
-        out_line(cli->output, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
+        out_line(output, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
                  out_text_in(item, "time"), out_text_in(item, "cause"));
-        print_comment_of(cli, comments, item);
+        print_comment_of(output, comments, item);
     }
     json_array_foreach(json_object_get(row, "approvals"), i, item)
     {
-        out_line(cli->output, "  approved", "by %s at %s", out_text_in(item, "by"),
+        out_line(output, "  approved", "by %s at %s", out_text_in(item, "by"),
                  out_text_in(item, "time"));
-        print_comment_of(cli, comments, item);
+        print_comment_of(output, comments, item);
         if (out_text_in(item, "lost")[0] != '\0')
-            out_line(cli->output, "  lost", "%s", out_text_in(item, "lost"));
+            out_line(output, "  lost", "%s", out_text_in(item, "lost"));
     }
     json_array_foreach(comments, i, item)
     {
         const char *type = out_text_in(item, "type");
 
-        out_line(cli->output, "  comment", "on %s by %s at %s",
+        out_line(output, "  comment", "on %s by %s at %s",
                  strcmp(type, "approval.commented") == 0 ? "another request" : type,
                  out_text_in(item, "by"), out_text_in(item, "time"));
-        document_view_print(cli->output->out, CONTINUED, json_object_get(item, "comment"),
+        document_view_print(output->out, CONTINUED, json_object_get(item, "comment"),
                             TEXT_LINES_MAX);
     }
     json_decref(comments);
 }
 
-static void print_page(struct cli *cli, const json_t *row)
+static void print_page(struct output *output, const json_t *row)
 {
     const json_t *item = NULL;
     bool lacks_more = false;
     size_t i = 0;
 
-    print_asked(cli, row);
+    print_asked(output, row);
     if (out_true_in(row, "renewal"))
-        out_line(cli->output, "  renewal",
+        out_line(output, "  renewal",
                  "the version is already approved there; this replaces that approval");
-    print_warnings(cli, row);
-    warn_of_unseen(cli, json_object_get(row, "diff"), "");
-    warn_of_unseen(cli, json_object_get(json_object_get(row, "diff"), "runs_on"),
+    print_warnings(output, row);
+    warn_of_unseen(output, json_object_get(row, "diff"), "");
+    warn_of_unseen(output, json_object_get(json_object_get(row, "diff"), "runs_on"),
                    " of the source");
-    print_purpose(cli, row);
-    print_facts(cli, json_object_get(row, "facts"),
+    print_purpose(output, row);
+    print_facts(output, json_object_get(row, "facts"),
                 json_array_size(json_object_get(row, "metrics")) > 0);
-    request_metrics_print(cli->output, row);
-    print_active(cli, row);
-    print_opinions(cli, row);
-    request_discussion_print(cli->output, row, false);
+    print_metrics(output, row);
+    print_active(output, row);
+    print_opinions(output, row);
+    print_discussion(output, row, false);
     if (out_text_in(row, "tier")[0] != '\0')
-        out_line(cli->output, "  tier", "%s: this risk tier selects the policy's requirements",
+        out_line(output, "  tier", "%s: this risk tier selects the policy's requirements",
                  out_text_in(row, "tier"));
     json_array_foreach(json_object_get(row, "policy_asks"), i, item)
     {
         const char *lacks =
             json_string_value(json_array_get(json_object_get(row, "policy_lacks"), i));
 
-        out_line(cli->output, "  policy", "requires %s%s%s", json_string_value(item),
+        out_line(output, "  policy", "requires %s%s%s", json_string_value(item),
                  lacks[0] == '\0' ? "" : ": ", lacks);
         lacks_more |= lacks[0] != '\0';
     }
     if (out_true_in(row, "ready"))
-        out_line(cli->output, "  next", "no approval is missing%s: tally promote %s",
+        out_line(output, "  next", "no approval is missing%s: tally promote %s",
                  lacks_more ? "; once the other requirements are met" : "",
                  out_text_in(row, "options"));
     if (out_text_in(row, "not_for_you")[0] != '\0') {
-        out_line(cli->output, "  note", "%s", out_text_in(row, "not_for_you"));
+        out_line(output, "  note", "%s", out_text_in(row, "not_for_you"));
         return;
     }
-    out_line(cli->output, "  answer", "tally approve %s", out_text_in(row, "options"));
-    out_line(cli->output, "  or", "tally reject %s --cause=CAUSE", out_text_in(row, "options"));
+    out_line(output, "  answer", "tally approve %s", out_text_in(row, "options"));
+    out_line(output, "  or", "tally reject %s --cause=CAUSE", out_text_in(row, "options"));
 }
 
-static void print_stuck(struct cli *cli, const json_t *row)
+static void print_stuck(struct output *output, const json_t *row)
 {
-    print_asked(cli, row);
-    out_line(cli->output, "  stuck", "%s; the request cannot be completed",
-             out_text_in(row, "why"));
+    print_asked(output, row);
+    out_line(output, "  stuck", "%s; the request cannot be completed", out_text_in(row, "why"));
     if (out_true_in(row, "again"))
-        out_line(cli->output, "  next", "request again: tally request %s",
+        out_line(output, "  next", "request again: tally request %s",
                  out_text_in(row, "options"));
     else
-        out_line(cli->output, "  next", "the requester can withdraw it: tally withdraw %s",
+        out_line(output, "  next", "the requester can withdraw it: tally withdraw %s",
                  out_text_in(row, "options"));
 }
 
 /* Prints a request as an entry of a list. */
-static void print_brief(struct cli *cli, const json_t *row)
+static void print_brief(struct output *output, const json_t *row)
 {
     const json_int_t missing = out_number_in(row, "approvals_missing");
 
-    print_asked(cli, row);
-    print_warnings(cli, row);
+    print_asked(output, row);
+    print_warnings(output, row);
     if (json_object_get(row, "reason") != NULL)
-        document_view_print(cli->output->out, "  reason   ", json_object_get(row, "reason"), 1);
+        document_view_print(output->out, "  reason   ", json_object_get(row, "reason"), 1);
     if (missing == 0)
-        out_line(cli->output, "  votes", "no approval is missing");
+        out_line(output, "  votes", "no approval is missing");
     else
-        out_line(cli->output, "  votes", "%lld approval%s missing", (long long)missing,
+        out_line(output, "  votes", "%lld approval%s missing", (long long)missing,
                  missing == 1 ? " is" : "s are");
-    request_discussion_print(cli->output, row, true);
+    print_discussion(output, row, true);
     if (out_text_in(row, "not_for_you")[0] != '\0')
-        out_line(cli->output, "  note", "%s", out_text_in(row, "not_for_you"));
-    out_line(cli->output, "  review", "tally pending %s", out_text_in(row, "options"));
+        out_line(output, "  note", "%s", out_text_in(row, "not_for_you"));
+    out_line(output, "  review", "tally pending %s", out_text_in(row, "options"));
 }
 
 /* Print a request that has `facts` as a review page, and any other as an entry of a list.
  * The principals in `review` are replaced with their names. */
-static void request_print_all(struct cli *cli, const struct review_query *query, json_t *review)
+static void print_review(struct output *output, const struct review_query *query,
+                         json_t *review)
 {
     const json_t *requests = json_object_get(review, "requests"), *item = NULL;
     const json_t *others = json_object_get(review, "others"),
@@ -310,37 +449,37 @@ static void request_print_all(struct cli *cli, const struct review_query *query,
     document_view_rename(review, json_object_get(review, "names"));
     json_array_foreach(requests, i, item)
     {
-        if (i > 0) out_line(cli->output, NULL, "%s", "");
+        if (i > 0) out_line(output, NULL, "%s", "");
         if (json_object_get(item, "facts") != NULL)
-            print_page(cli, item);
+            print_page(output, item);
         else
-            print_brief(cli, item);
+            print_brief(output, item);
     }
     json_array_foreach(others, i, item)
     {
-        out_line(cli->output, "due", "%s of %s by %s; respond by %s",
-                 out_text_in(item, "event"), out_text_in(item, "subject"),
-                 out_text_in(item, "by"), out_text_in(item, "due"));
-        out_line(cli->output, "  answer", "%s", out_text_in(item, "answer"));
+        out_line(output, "due", "%s of %s by %s; respond by %s", out_text_in(item, "event"),
+                 out_text_in(item, "subject"), out_text_in(item, "by"),
+                 out_text_in(item, "due"));
+        out_line(output, "  answer", "%s", out_text_in(item, "answer"));
     }
     if (query->version != NULL && json_array_size(requests) + json_array_size(stuck) == 0)
-        out_line(cli->output, NULL, "%s has no open request%s%s", query->version,
+        out_line(output, NULL, "%s has no open request%s%s", query->version,
                  query->environment == NULL ? "" : " for ",
                  query->environment == NULL ? "" : query->environment);
     else if (query->version == NULL && json_array_size(requests) + json_array_size(others) == 0)
-        out_line(cli->output, NULL, "nothing is pending for %s",
+        out_line(output, NULL, "nothing is pending for %s",
                  query->person == NULL || query->person[0] == '\0' ? "anyone" : query->person);
     json_array_foreach(stuck, i, item)
     {
-        print_stuck(cli, item);
+        print_stuck(output, item);
     }
     if (hidden > 0)
-        out_line(cli->output, NULL, "%lld other %s not waiting for you; use --all to show %s",
+        out_line(output, NULL, "%lld other %s not waiting for you; use --all to show %s",
                  (long long)hidden, hidden == 1 ? "request is" : "requests are",
                  hidden == 1 ? "it" : "them");
 }
 
-/* ---- cmd pending ----------------------------------------------------------------------- */
+/* ---- the command ------------------------------------------------------------------------- */
 
 /* Determines the principal from --key or --principal. */
 static enum tally_err find_me(struct cli *cli, struct user_key *key,
@@ -389,7 +528,7 @@ static enum tally_err list(struct cli *cli, struct user_key *key)
     cluster_calls->close(client);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (cli_flag(cli, "json")) return out_json(cli->output, review);
-    request_print_all(cli, &query, review);
+    print_review(cli->output, &query, review);
     json_decref(review);
     return TALLY_OK;
 }

@@ -1,5 +1,6 @@
 #include "server/api/dossier_schemas.h"
 
+#include "review/dossier.h"
 #include "server/api/record_schemas.h"
 #include "server/api/schema_rows.h"
 
@@ -38,6 +39,8 @@ SCHEMA(licence, "FactLicence", "The licence of an input.",
 
 /* ---- results ---- */
 
+#define DETAIL_FIELD(type, key, label, text) type(key, text, MAYBE)
+
 SCHEMA(act, "FactDecision", "A rejection or a retraction.", ACT_FIELDS, CAUSE);
 SCHEMA(result, "FactResult", "An evaluation, an attestation or a risk assessment.", ACT_FIELDS,
        TEXT("kind", "The category of an evaluation, the kind of an attestation, or risk.",
@@ -46,8 +49,7 @@ SCHEMA(result, "FactResult", "An evaluation, an attestation or a risk assessment
        HASH("suite_digest", "The digest of an evaluation's tests.", MAYBE),
        TEXT("result", "The recorded verdict, or the assessed tier.", MAYBE),
        {"metrics", API_TEXTS, .text = "The overall values as decimal numbers, by metric."},
-       NUMBER("samples", "The number of samples.", MAYBE),
-       TEXT("measured_model", "The model that the result file names.", MAYBE),
+       DOSSIER_RESULT_DETAILS(DETAIL_FIELD),
        TEXT("version", "The version that it was recorded for, if that is another one.", MAYBE),
        TEXT("artifact", "How the measured artifact relates to this one.", MAYBE),
        TEXT("note", "The node's remark, for people.", MAYBE),
