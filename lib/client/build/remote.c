@@ -7,9 +7,9 @@
 #include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/prompts.h"
-#include "client/build/register/register_hosted.h"
+#include "client/build/register/register.h"
 
-/* ---- classifying options ------------------------------------------------------------- */
+/* ---- classifying options ----------------------------------------------------------------- */
 
 /* The placeholders of options that are not fields and are never paths. */
 static const char plain_arguments[] =
@@ -68,21 +68,15 @@ bool remote_offers(const struct workflow *row)
     return true;
 }
 
-/* ---- admitting options --------------------------------------------------------------- */
-
-static bool is_hash(const char *text, size_t size)
-{
-    struct tally_hash hash;
-
-    return bytes_unhex(text, size, hash.bytes, sizeof hash.bytes);
-}
+/* ---- admitting options ------------------------------------------------------------------- */
 
 static bool are_hashes(const char *text, size_t count_max)
 {
     for (size_t count = 0; count < count_max; count++) {
         const size_t size = strcspn(text, ",");
+        struct tally_hash hash;
 
-        if (!is_hash(text, size)) return false;
+        if (!bytes_unhex(text, size, hash.bytes, sizeof hash.bytes)) return false;
         if (text[size] == '\0') return true;
         text += size + 1;
     }

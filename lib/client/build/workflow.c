@@ -1,3 +1,10 @@
+/* Turns a row of rows.c and a command's options into the JSON of an event.
+ *
+ * The options are derived from the event's fields, and each value is parsed by the form of its
+ * field, so a new field needs no code here. workflow_make() has two phases. The `take` steps
+ * read the options and files, on every attempt. The `find` steps ask a node for the rest, and a
+ * retry copies their results from the earlier event, so that it is identical and is not
+ * recorded twice. Nothing is signed, sent or stored here. */
 #include "client/build/workflow.h"
 
 #include <ctype.h>
@@ -18,17 +25,15 @@
 #include "base/text/moment.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/metrics.h"
 #include "client/build/notes.h"
 #include "client/build/once.h"
-#include "client/build/register/data_set.h"
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
 #include "client/build/register/register.h"
-#include "client/build/register/register_hosted.h"
 #include "client/build/remote.h"
-#include "client/build/report_path.h"
+#include "client/build/result_file.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
 #include "crypto/keys/public_file.h"
@@ -37,9 +42,7 @@
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 
-/* ---- options --------------------------------------------------------------------------- */
-
-/* Derives each command's options from its event's fields. */
+/* ---- words ------------------------------------------------------------------------------- */
 
 bool workflow_word_in(const char *words, const char *word)
 {
@@ -55,19 +58,17 @@ bool workflow_word_in(const char *words, const char *word)
 }
 
 /* Return whether this is the field `mode`, whose only value is offered as the flag --add. */
-static bool workflow_is_add(const struct event_field *field)
+static bool is_add_flag(const struct event_field *field)
 {
     return strcmp(field->name, "mode") == 0;
 }
 
 bool workflow_ends(const char *text, const char *ending)
 {
-    const size_t size = strlen(text), tail = strlen(ending);
-
-    return size >= tail && strcmp(text + size - tail, ending) == 0;
+    return text_ends(text, ending);
 }
 
-/* ---- names of options ---------------------------------------------------------------- */
+/* ---- names of options -------------------------------------------------------------------- */
 
 const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
 {
@@ -92,11 +93,8 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
             (void)snprintf(to, WORKFLOW_OPTION_SIZE, "%s", own[i][1]);
             return to;
         }
-    for (size_t i = 0; i < COUNT(endings); i++) {
-        const size_t ending = strlen(endings[i]);
-
-        if (size > ending && strcmp(field + size - ending, endings[i]) == 0) size -= ending;
-    }
+    for (size_t i = 0; i < COUNT(endings); i++)
+        if (text_ends(field, endings[i])) size -= strlen(endings[i]);
     (void)snprintf(to, WORKFLOW_OPTION_SIZE, "%.*s", (int)size, field);
     for (char *c = to; *c != '\0'; c++)
         if (*c == '_') *c = '-';
@@ -119,18 +117,18 @@ const char *workflow_words(const struct event_message *message, const struct eve
     return to;
 }
 
-/* ---- all options --------------------------------------------------------------------- */
+/* ---- the options of a row ---------------------------------------------------------------- */
 
 static struct workflow_option option_of(const struct workflow *row,
                                         const struct event_field *field)
 {
-    const bool is_count = field->form == FORM_NUMBER && !workflow_ends(field->name, "_ms");
+    const bool is_count = field->form == FORM_NUMBER && !text_ends(field->name, "_ms");
     struct workflow_option option = {.required = !field->optional &&
                                                  !workflow_word_in(row->filled, field->name),
                                      .field = field};
 
     (void)workflow_option(field->name, option.name);
-    if (workflow_is_add(field) || field->form == FORM_FLAG) {
+    if (is_add_flag(field) || field->form == FORM_FLAG) {
         option.flag = true;
         option.field = NULL;
         option.text =
@@ -174,11 +172,7 @@ bool workflow_option_at(const struct workflow *row, size_t n,
     return true;
 }
 
-/* ---- values ---------------------------------------------------------------------------- */
-
-/* Parses option values (subjects, times, files, keys) into the JSON values of an event. */
-
-/* ---- subjects ------------------------------------------------------------------------ */
+/* ---- values: subjects -------------------------------------------------------------------- */
 
 enum tally_err workflow_subject(const struct command_context *context, const char *option,
                                 enum event_subject_kind kind, const char *text,
@@ -248,7 +242,7 @@ static enum tally_err text_value(struct workflow_run *run, const struct event_fi
                                "each command");
 }
 
-/* ---- enum values --------------------------------------------------------------------- */
+/* ---- values: enum values ----------------------------------------------------------------- */
 
 /* Returns whether `text` spells the JSON enum value `word`, such as roll-back for ROLL_BACK. */
 static bool same_word(const char *text, size_t size, const char *word)
@@ -293,7 +287,7 @@ static enum tally_err enum_value(struct workflow_run *run, const struct event_fi
     return TALLY_OK;
 }
 
-/* ---- times and numbers --------------------------------------------------------------- */
+/* ---- values: times and numbers ----------------------------------------------------------- */
 
 static enum tally_err time_of(struct workflow_run *run, const char *option, const char *text,
                               uint64_t *ret_time_ms)
@@ -354,7 +348,7 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
     return TALLY_OK;
 }
 
-/* ---- files --------------------------------------------------------------------------- */
+/* ---- values: files ----------------------------------------------------------------------- */
 
 /* Computes the SHA-256 of a file that is not stored, or its commitment with FILE.salt. */
 static enum tally_err hash_file(const struct command_context *context, const char *path,
@@ -460,10 +454,10 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
 
         err = workflow_subject(run->context, option, SUBJECT_VERSION, text, subject);
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
-    } else if (workflow_ends(field->name, "key_id")) {
+    } else if (text_ends(field->name, "key_id")) {
         err = public_key(run->context, text, &key);
         if (err == TALLY_OK) pubkey_id(pubkey_bytes(&key.key), &hash);
-    } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
+    } else if (text_ends(field->name, "digest") || text_ends(field->name, "root")) {
         err = hash_path(run, field, text, &hash);
     } else {
         err = context_failf(
@@ -524,7 +518,7 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
     return err;
 }
 
-/* ---- any field ----------------------------------------------------------------------- */
+/* ---- values: any field ------------------------------------------------------------------- */
 
 static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
                                const char *option, const char *text, json_t **ret_value)
@@ -548,7 +542,7 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     case FORM_NUMBER:
         if (strcmp(field->name, "delay_ms") == 0)
             return span_value(run, option, text, ret_value);
-        if (workflow_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
+        if (text_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
         *ret_value = out_json_number(context_number(run->context, option, 0));
         return TALLY_OK;
     case FORM_PART:
@@ -582,18 +576,52 @@ enum tally_err workflow_value(struct workflow_run *run, const struct event_field
     return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
-/* ---- the payload --------------------------------------------------------------------- */
+/* ---- the payload ------------------------------------------------------------------------- */
 
 bool workflow_has(const struct workflow_run *run, const char *field)
 {
     return json_object_get(run->payload, field) != NULL;
 }
 
-enum tally_err workflow_set(struct workflow_run *run, const char *field, struct json_t *value)
+bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32])
 {
-    return json_object_set_new(run->payload, field, value) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    char hex[OUT_HEX_SIZE];
+
+    return !workflow_has(run, field) || out_is(run->payload, field, out_hex(hash, hex));
+}
+
+enum tally_err workflow_put(struct workflow_run *run, json_t *object, const char *key,
+                            json_t *value)
+{
+    if (json_object_set_new(object, key, value) == 0) return TALLY_OK;
+    return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_append(const struct command_context *context, json_t *list,
+                               json_t *value)
+{
+    if (json_array_append_new(list, value) == 0) return TALLY_OK;
+    return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_set(struct workflow_run *run, const char *field, json_t *value)
+{
+    return workflow_put(run, run->payload, field, value);
+}
+
+enum tally_err workflow_default(struct workflow_run *run, const char *field, json_t *value)
+{
+    if (!workflow_has(run, field)) return workflow_set(run, field, value);
+    json_decref(value);
+    return TALLY_OK;
+}
+
+json_t *workflow_event_json(struct bytes event, struct arena *arena)
+{
+    struct bytes text = {0};
+
+    if (event_json_encode(event, false, arena, &text, NULL) != TALLY_OK) return NULL;
+    return json_loadb((const char *)text.data, text.size, 0, NULL);
 }
 
 enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
@@ -622,7 +650,7 @@ static enum tally_err take_options(struct workflow_run *run)
         if (text == NULL || workflow_is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
         if (strcmp(option, "report") == 0) text = run->report;
-        if (workflow_is_add(field)) {
+        if (is_add_flag(field)) {
             err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
             text = "add";
         }
@@ -634,7 +662,7 @@ static enum tally_err take_options(struct workflow_run *run)
 }
 
 /* Add the artifact that the subject is registered with, from a directory or a manifest root. */
-static enum tally_err take_bytes(struct workflow_run *run)
+static enum tally_err take_artifact(struct workflow_run *run)
 {
     const char *role = event_type_info(run->row->type)->artifact;
     const char *text = run->context->directory;
@@ -646,14 +674,11 @@ static enum tally_err take_bytes(struct workflow_run *run)
     if (!bytes_unhex(text, strlen(text), root, sizeof root))
         return run->row->type == EVENT_BASE_MODEL_REGISTERED ? workflow_base_folder(run, role)
                                                              : workflow_folder(run, role, NULL);
-    return json_object_set_new(
-               run->event, "artifacts",
-               json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_put(run, run->event, "artifacts",
+                        json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text));
 }
 
-/* ---- fields that are looked up ------------------------------------------------------- */
+/* ---- fields that are looked up ----------------------------------------------------------- */
 
 /* Reuses the values that an earlier attempt looked up, so that the event is identical. */
 static enum tally_err find_again(struct workflow_run *run)
@@ -681,15 +706,7 @@ static enum tally_err find_again(struct workflow_run *run)
     return status == 0 ? TALLY_OK : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
-/* Returns whether the row's event type resolves this event, and no such event has done so. */
-static bool is_waiting(const struct workflow_run *run, const struct history *history,
-                       const struct event *event)
-{
-    return event->type == run->row->answers && strcmp(event->subject, run->subject) == 0 &&
-           !history_is_answered(history, &event->hash, run->row->type);
-}
-
-/* Finds the subject's only unresolved event. */
+/* Finds the subject's only event that the row's event type resolves, and has not resolved. */
 static enum tally_err find_answered(struct workflow_run *run)
 {
     const char *field = run->row->answers_field;
@@ -700,9 +717,13 @@ static enum tally_err find_answered(struct workflow_run *run)
     enum tally_err err = find_history(run, run->subject, 0, &history);
 
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < history.count; i++)
-        if (is_waiting(run, &history, &history.events[i].event))
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->type == run->row->answers && strcmp(event->subject, run->subject) == 0 &&
+            !history_is_answered(&history, &event->hash, run->row->type))
             find_add(&choice, &history.events[i]);
+    }
     (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
                    event_type_info(run->row->answers)->name);
     err = find_choose(run, &choice, workflow_option(field, option), nothing, &found);
@@ -710,30 +731,21 @@ static enum tally_err find_answered(struct workflow_run *run)
 }
 
 /* Look up the subject's manifest root and newest change, if the event needs them. */
-static enum tally_err find_subject(struct workflow_run *run)
+static enum tally_err find_root_and_head(struct workflow_run *run)
 {
     const bool wants_root = workflow_word_in(run->row->found, "manifest_root") &&
                             !workflow_has(run, "manifest_root");
     const bool wants_head = event_type_info(run->row->type)->head == HEAD_CLAIMED;
-    const struct tally_subject_result *result = NULL;
-    struct tally_diag diag = {""};
+    struct found_subject found;
 
     if (!wants_root && !wants_head) return TALLY_OK;
-    enum tally_err err =
-        run->cluster.calls->subject(run->cluster.client, run->subject, &result, &diag);
-    if (err == TALLY_E_NOT_FOUND)
-        return context_failf(
-            run->context, err,
-            "%s is not registered in this ledger; check the name, or register it first",
-            run->subject);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    if (wants_root) err = workflow_set_hash(run, "manifest_root", result->manifest_root);
-    if (err == TALLY_OK && wants_head &&
-        json_object_set_new(run->event, "expected_head",
-                            out_json_hex(result->head, TALLY_HASH_BYTES)) != 0)
-        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    run->cluster.calls->free_result(result);
-    return err;
+    enum tally_err err = find_registered(run, run->subject, &found);
+
+    if (err == TALLY_OK && wants_root)
+        err = workflow_set_hash(run, "manifest_root", found.root.bytes);
+    if (err != TALLY_OK || !wants_head) return err;
+    return workflow_put(run, run->event, "expected_head",
+                        out_json_hex(found.head.bytes, TALLY_HASH_BYTES));
 }
 
 /* A node of an older release would only report an undefined value. */
@@ -757,10 +769,10 @@ static enum tally_err find_all(struct workflow_run *run)
         err = find_answered(run);
     if (err == TALLY_OK && row->find != NULL) err = row->find(run);
     if (err == TALLY_OK) err = find_emergency(run);
-    return err == TALLY_OK ? find_subject(run) : err;
+    return err == TALLY_OK ? find_root_and_head(run) : err;
 }
 
-/* ---- one event ----------------------------------------------------------------------- */
+/* ---- one event --------------------------------------------------------------------------- */
 
 enum tally_err workflow_begin(struct workflow_run *run)
 {
@@ -777,16 +789,10 @@ enum tally_err workflow_begin(struct workflow_run *run)
 /* Loads the event of an earlier attempt, if it has the same type and subject. */
 static enum tally_err take_earlier(struct workflow_run *run)
 {
-    struct tally_diag diag = {""};
-    struct bytes json = {0};
-
     if (run->before == NULL || run->before->type != run->row->type ||
         strcmp(run->before->subject, run->subject) != 0)
         return TALLY_OK;
-    const enum tally_err err =
-        event_json_encode(run->before->bytes, false, run->arena, &json, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    run->earlier = json_loadb((const char *)json.data, json.size, 0, NULL);
+    run->earlier = workflow_event_json(run->before->bytes, run->arena);
     run->now_ms = run->before->claimed_time_ms;
     return run->earlier == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
                                 : TALLY_OK;
@@ -825,7 +831,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     if (err == TALLY_OK) err = check_cause(run);
     if (err == TALLY_OK) err = notes_take(run);
-    if (err == TALLY_OK) err = take_bytes(run);
+    if (err == TALLY_OK) err = take_artifact(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
     if (err == TALLY_OK) err = find_all(run);
     if (err == TALLY_OK) err = once_find(run);

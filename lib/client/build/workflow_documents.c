@@ -87,14 +87,13 @@ static enum tally_err stage(struct workflow_run *run, const char *name, bool onl
                             struct document *document)
 {
     struct workflow_staged *staged = arena_alloc(run->arena, sizeof *staged);
-    const struct bytes copy = arena_copy(run->arena, bytes_of(name, strlen(name)));
+    const char *copy = arena_strdup(run->arena, name);
 
-    if (staged == NULL || copy.data == NULL) {
+    if (staged == NULL || copy == NULL) {
         document_free(document);
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     }
-    *staged = (struct workflow_staged){run->staged, *document, (const char *)copy.data,
-                                       only_copy, false};
+    *staged = (struct workflow_staged){run->staged, *document, copy, only_copy, false};
     run->staged = staged;
     return TALLY_OK;
 }
@@ -128,11 +127,9 @@ static enum tally_err add_commitment(struct workflow_run *run, const char *kind,
 {
     if (json_object_get(run->event, "commitments") == NULL)
         (void)json_object_set_new(run->event, "commitments", json_array());
-    return json_array_append_new(json_object_get(run->event, "commitments"),
-                                 json_pack("{s:s, s:o}", "kind", kind, "hash",
-                                           out_json_hex(hash->bytes, TALLY_HASH_BYTES))) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_append(run->context, json_object_get(run->event, "commitments"),
+                           json_pack("{s:s, s:o}", "kind", kind, "hash",
+                                     out_json_hex(hash->bytes, TALLY_HASH_BYTES)));
 }
 
 enum tally_err workflow_commit_files(struct workflow_run *run)
@@ -188,8 +185,8 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     return same;
 }
 
-static enum tally_err commit(struct workflow_run *run, const char *kind, struct bytes content,
-                             bool only_copy, bool optional)
+static enum tally_err commit_content(struct workflow_run *run, const char *kind,
+                                     struct bytes content, bool only_copy, bool optional)
 {
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct tally_diag diag = {""};
@@ -216,18 +213,18 @@ static enum tally_err commit(struct workflow_run *run, const char *kind, struct 
 enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
                                bool only_copy)
 {
-    return commit(run, kind, content, only_copy, false);
+    return commit_content(run, kind, content, only_copy, false);
 }
 
 enum tally_err workflow_commit_optional(struct workflow_run *run, const char *kind,
                                         struct bytes content)
 {
-    return commit(run, kind, content, false, true);
+    return commit_content(run, kind, content, false, true);
 }
 
 /* Keeps a document of a stop, which the store did not take, in the private store. */
-static void keep(struct workflow_run *run, const struct workflow_staged *staged,
-                 const struct tally_diag *why)
+static void keep_privately(struct workflow_run *run, const struct workflow_staged *staged,
+                           const struct tally_diag *why)
 {
     struct documents own;
 
@@ -268,7 +265,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
         if (err != TALLY_E_TOO_LARGE && stop) {
-            keep(run, at, &diag);
+            keep_privately(run, at, &diag);
             continue;
         }
         if (err != TALLY_E_TOO_LARGE &&

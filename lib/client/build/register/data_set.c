@@ -1,4 +1,10 @@
-#include "client/build/register/data_set.h"
+/* Connects a new data set with the registered ones that have a file in common with it.
+ *
+ * The ledger connects data sets that list the same file, and a registration lists only
+ * OVERLAPS_LISTED_MAX files. The search therefore prefers files that earlier registrations
+ * list. It compares the other files with stored file lists, and names each data set that no
+ * listed file connects. */
+#include "client/build/register/register.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -10,7 +16,8 @@
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
+#include "client/build/register/folder.h"
 #include "client/build/register/model_card.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
@@ -19,14 +26,7 @@
 #include "formats/event/event_documents.h"
 #include "formats/event/level.h"
 
-/* ---- overlaps -------------------------------------------------------------------------- */
-
-/* Finds the registered data sets that have a file in common with a new one.
- *
- * The ledger connects data sets that list the same file, and a registration lists only
- * OVERLAPS_LISTED_MAX files. The search therefore prefers files that earlier registrations
- * list. It compares the other files with stored file lists, and names each data set that no
- * listed file connects. One thread. */
+/* ---- the search for overlaps ------------------------------------------------------------- */
 
 enum { OVERLAPS_LISTED_MAX = 64 };
 
@@ -131,7 +131,7 @@ static int add_related(const struct overlaps *found, const char *subject, bool n
            (named ? json_object_set(found->to_name, subject, json_true()) : 0);
 }
 
-static enum tally_err visit(void *context, const struct history_event *item)
+static enum tally_err compare_registration(void *context, const struct history_event *item)
 {
     struct search *search = context;
     struct overlaps *found = search->found;
@@ -186,18 +186,17 @@ static enum tally_err resolve_unknown(const struct search *search)
 
 /* Fill in the second group of members. Errors, reported: those of the client,
  * TALLY_E_NO_MEMORY. */
-static enum tally_err overlaps_find(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err find_overlaps(struct workflow_run *run, struct overlaps *overlaps)
 {
     struct search search = {
         .run = run, .found = overlaps, .unknown = json_object(), .compared = json_object()};
-    struct tally_diag diag = {""};
 
     search.has_store = workflow_store(run, &search.store, NULL) == TALLY_OK;
     overlaps->listed = arena_zalloc(run->arena, overlaps->files.count, sizeof(bool));
-    enum tally_err err =
-        overlaps->listed == NULL
-            ? TALLY_E_NO_MEMORY
-            : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED, visit, &search, &diag);
+    enum tally_err err = overlaps->listed == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
+                                                 compare_registration, &search, &run->diag);
 
     if (err == TALLY_OK) err = resolve_unknown(&search);
     /* Data sets that are registered at the same time then tend to list the same files. */
@@ -208,16 +207,10 @@ static enum tally_err overlaps_find(struct workflow_run *run, struct overlaps *o
     }
     json_decref(search.unknown);
     json_decref(search.compared);
-    return err == TALLY_OK ? workflow_store_failure(run)
-                           : cluster_refused(run->context, err, &diag);
+    return err == TALLY_OK ? workflow_store_failure(run) : find_checked(run, err);
 }
 
-/* ---- inherited ------------------------------------------------------------------------- */
-
-/* Warns of findings that a new data set may inherit without the ledger knowing it.
- *
- * The node's remarks name those that the ledger knows. The JSON objects are sets of subjects.
- * Errors, reported: those of the client, TALLY_E_NO_MEMORY. One thread. */
+/* ---- findings that may be inherited unnoticed -------------------------------------------- */
 
 enum { UNCOMPARED_SHOWN = 5 };
 
@@ -228,21 +221,20 @@ static enum tally_err add_subject(void *context, const struct history_event *ite
 }
 
 /* Add the data sets that were ever withdrawn or quarantined. */
-static enum tally_err inherited_find_flagged(struct workflow_run *run, json_t *flagged)
+static enum tally_err find_flagged(struct workflow_run *run, json_t *flagged)
 {
-    struct tally_diag diag = {""};
     enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
-                                           add_subject, flagged, &diag);
+                                           add_subject, flagged, &run->diag);
 
     if (err == TALLY_OK)
         err = history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, flagged,
-                                &diag);
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+                                &run->diag);
+    return find_checked(run, err);
 }
 
-/* Print a note for each open finding of a data set that could not be compared. */
-static enum tally_err inherited_tell_uncompared(struct workflow_run *run,
-                                                const struct overlaps *overlaps)
+/* Print a note for each open finding of a data set that could not be compared. The node's
+ * remarks name those that the ledger knows of. */
+static enum tally_err tell_uncompared(struct workflow_run *run, const struct overlaps *overlaps)
 {
     enum tally_err err = TALLY_OK;
     uint32_t told = 0;
@@ -272,7 +264,7 @@ static enum tally_err inherited_tell_uncompared(struct workflow_run *run,
     return err;
 }
 
-/* ---- data set -------------------------------------------------------------------------- */
+/* ---- the registration -------------------------------------------------------------------- */
 
 static const char shares_field[] = "shares_files_with";
 
@@ -322,15 +314,11 @@ static enum tally_err list_files(struct workflow_run *run, const struct overlaps
 {
     json_t *aliases = json_object_get(artifact_of(run), "aliases");
 
-    for (size_t i = 0; i < overlaps->files.count; i++) {
-        const struct tally_hash *digest = &overlaps->files.digests[i];
-
-        if (!overlaps->listed[i] || run->manifest.files_count == 1) continue;
-        if (json_array_append_new(
-                aliases, json_pack("{s:s, s:o}", "kind", EVENT_ALIAS_DATA_FILE, "digest",
-                                   out_json_hex(digest->bytes, TALLY_HASH_BYTES))) != 0)
+    for (size_t i = 0; i < overlaps->files.count && run->manifest.files_count != 1; i++)
+        if (overlaps->listed[i] &&
+            json_array_append_new(aliases, workflow_alias(EVENT_ALIAS_DATA_FILE,
+                                                          &overlaps->files.digests[i])) != 0)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    }
     return overlaps->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
 }
 
@@ -387,7 +375,7 @@ static void tell_related(const struct workflow_run *run, json_t *related)
                      run->subject, line);
 }
 
-static enum tally_err describe(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err describe_new(struct workflow_run *run, struct overlaps *overlaps)
 {
     const json_t *given = json_object_get(run->payload, shares_field);
     struct weight_digests weights = {.count = 0};
@@ -413,14 +401,14 @@ static enum tally_err connect_data_set(struct workflow_run *run)
                                 .related = json_object(),
                                 .to_name = json_object(),
                                 .uncompared = json_object()};
-    enum tally_err err = inherited_find_flagged(run, overlaps.flagged);
+    enum tally_err err = find_flagged(run, overlaps.flagged);
 
-    if (err == TALLY_OK) err = describe(run, &overlaps);
-    if (err == TALLY_OK) err = overlaps_find(run, &overlaps);
+    if (err == TALLY_OK) err = describe_new(run, &overlaps);
+    if (err == TALLY_OK) err = find_overlaps(run, &overlaps);
     if (err == TALLY_OK) err = list_files(run, &overlaps);
     if (err == TALLY_OK) err = name_data_sets(run, &overlaps);
     if (err == TALLY_OK) tell_related(run, overlaps.related);
-    if (err == TALLY_OK) err = inherited_tell_uncompared(run, &overlaps);
+    if (err == TALLY_OK) err = tell_uncompared(run, &overlaps);
     json_decref(overlaps.flagged);
     json_decref(overlaps.related);
     json_decref(overlaps.to_name);

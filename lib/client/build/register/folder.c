@@ -1,3 +1,8 @@
+/* Hashes a folder, and makes it the artifact of an event.
+ *
+ * A model's files are read once: the manifest and the tensors come from the same pass. A retry
+ * and a run's output must get the root that was recorded before, so those keep the leftovers
+ * and the aliases that an earlier release included. */
 #include "client/build/register/folder.h"
 
 #include <jansson.h>
@@ -17,7 +22,7 @@
 #include "client/build/remote.h"
 #include "crypto/hash.h"
 
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- reading a folder -------------------------------------------------------------------- */
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 
@@ -110,7 +115,7 @@ const struct tally_manifest *folder_recorded(const struct command_context *conte
     return ret_whole;
 }
 
-/* ---- faults -------------------------------------------------------------------------- */
+/* ---- faults ------------------------------------------------------------------------------ */
 
 enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note)
@@ -146,13 +151,17 @@ enum tally_err folder_check(const struct command_context *context, const char *d
     return err == TALLY_OK ? refused : context_fail(context, err, &diag);
 }
 
-/* ---- workflow -------------------------------------------------------------------------- */
+/* ---- the artifact of an event ------------------------------------------------------------ */
+
+json_t *workflow_alias(const char *kind, const struct tally_hash *digest)
+{
+    return json_pack("{s:s, s:o}", "kind", kind, "digest",
+                     out_json_hex(digest->bytes, TALLY_HASH_BYTES));
+}
 
 static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
 {
-    return json_array_append_new(aliases,
-                                 json_pack("{s:s, s:o}", "kind", kind, "digest",
-                                           out_json_hex(digest->bytes, TALLY_HASH_BYTES))) == 0;
+    return json_array_append_new(aliases, workflow_alias(kind, digest)) == 0;
 }
 
 json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
@@ -239,10 +248,7 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
             "findings do not follow those files; register a folder with fewer model files "
             "or checkpoints to avoid this",
             WEIGHTS_DIGESTS_MAX, weights.omitted);
-    return json_object_set_new(run->event, "artifacts",
-                               workflow_artifacts(run, role, &weights)) == 0
-               ? TALLY_OK
-               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_put(run, run->event, "artifacts", workflow_artifacts(run, role, &weights));
 }
 
 /* A pending event keeps its aliases, which an earlier release may have chosen differently. */
