@@ -13,6 +13,7 @@
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
+#include "ledger/views/place.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
 #include "report/lineage.h"
@@ -21,38 +22,9 @@
 
 /* ---- where the users serve, and their answers -------------------------------------------- */
 
-/* The keys with one prefix, without that prefix. */
-struct keys {
-    size_t prefix_size;
-    json_t *list;
-    bool no_memory;
-};
-
-static bool add_key(void *context, struct bytes key, struct bytes value)
-{
-    struct keys *keys = context;
-
-    (void)value;
-    keys->no_memory =
-        json_array_append_new(keys->list,
-                              json_stringn_nocheck((const char *)key.data + keys->prefix_size,
-                                                   key.size - keys->prefix_size)) != 0;
-    return !keys->no_memory;
-}
-
-/* Appends the keys to `list`. Zero bytes separate the parts of a key. */
-static enum tally_err list_keys(const struct impact *impact, struct bytes prefix, json_t *list)
-{
-    struct keys keys = {.prefix_size = prefix.size, .list = list};
-    const enum tally_err err =
-        replay_scan(impact->query.replay, prefix, add_key, &keys, impact->query.diag);
-
-    return keys.no_memory ? TALLY_E_NO_MEMORY : err;
-}
-
-/* Several replicas of an endpoint are one place. */
-static enum tally_err add_place(struct impact *impact, const struct served *served,
-                                struct bytes environment, const char *name)
+/* Several deployments of a version at an endpoint are one place. */
+static enum tally_err add_place(struct impact *impact, const struct place *at,
+                                const struct served *served)
 {
     char hex[OUT_HEX_SIZE];
     const char *key = served->how == SERVED_OBSERVED ? out_hex(served->manifest_root.bytes, hex)
@@ -62,9 +34,11 @@ static enum tally_err add_place(struct impact *impact, const struct served *serv
         json_object_set_new(impact->places, key, json_array()) != 0)
         return TALLY_E_NO_MEMORY;
     json_t *list = json_object_get(impact->places, key),
-           *place = json_pack("{s:s%, s:s, s:s}", "environment", environment.data,
-                              environment.size, "name", name, "how",
-                              tally_serving_how_name((enum tally_serving_how)served->how));
+           *name = at->alias == NULL ? json_string(at->subject)
+                                     : json_sprintf("%s@%s", at->subject, at->alias),
+           *place =
+               json_pack("{s:s, s:o, s:s}", "environment", at->environment, "name", name, "how",
+                         tally_serving_how_name((enum tally_serving_how)served->how));
 
     if (!json_equal(place, json_array_get(list, json_array_size(list) - 1)))
         return json_array_append_new(list, place) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
@@ -72,57 +46,22 @@ static enum tally_err add_place(struct impact *impact, const struct served *serv
     return TALLY_OK;
 }
 
-static enum tally_err add_endpoint(struct impact *impact, const char *name)
-{
-    const struct entries *entries = replay_entries(impact->query.replay, impact->query.diag);
-    struct endpoint endpoint = {.count = 0};
-    struct about about;
-    enum tally_err err = about_get(entries, name, strlen(name), &about);
-
-    if (err == TALLY_OK) err = endpoint_get(entries, name, &endpoint);
-    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++) {
-        const struct served *served = &endpoint.items[i];
-
-        /* The observation of a deployed artifact is about the deployed version. */
-        if (served->how != SERVED_OBSERVED ||
-            (endpoint_find(&endpoint, SERVED_LIVE, &served->manifest_root) == NULL &&
-             endpoint_find(&endpoint, SERVED_ROLLOUT, &served->manifest_root) == NULL))
-            err = add_place(impact, served, about.environment, name);
-    }
-    return err;
-}
-
-static enum tally_err add_alias(struct impact *impact, const json_t *key)
-{
-    const struct entries *entries = replay_entries(impact->query.replay, impact->query.diag);
-    const char *model = json_string_value(key), *end = model + json_string_length(key),
-               *environment = model + strlen(model) + 1,
-               *alias = environment > end ? NULL : environment + strlen(environment) + 1;
-    char name[2 * LIMIT_SUBJECT_SIZE];
-    struct served target;
-
-    if (alias == NULL || alias > end) return entry_damaged(entries, "key of an alias");
-    const enum tally_err err = alias_get(entries, model, environment, alias, &target);
-
-    if (err != TALLY_OK || environment[0] == '\0' || target.version[0] == '\0') return err;
-    (void)snprintf(name, sizeof name, "%s@%s", model, alias);
-    return add_place(impact, &target, text_bytes(environment), name);
-}
-
 /* Sets impact->places, which maps each version that is deployed or behind an alias, and the
  * manifest root of each artifact that is only observed, to a list of places. */
 static enum tally_err read_places(struct impact *impact)
 {
-    json_t *keys = json_array();
-    enum tally_err err = list_keys(impact, text_bytes("d"), keys);
-    const size_t endpoints = json_array_size(keys);
+    struct places places = {.count = 0};
+    enum tally_err err =
+        places_read(impact->query.replay, impact->arena, &places, impact->query.diag);
 
     impact->places = json_object();
-    if (err == TALLY_OK) err = list_keys(impact, text_bytes("j"), keys);
-    for (size_t i = 0; i < json_array_size(keys) && err == TALLY_OK; i++)
-        err = i < endpoints ? add_endpoint(impact, json_string_value(json_array_get(keys, i)))
-                            : add_alias(impact, json_array_get(keys, i));
-    json_decref(keys);
+    for (uint32_t i = 0; i < places.count && err == TALLY_OK; i++) {
+        const struct endpoint *served = &places.items[i].served;
+
+        for (uint32_t k = 0; k < served->count && err == TALLY_OK; k++)
+            if (!served_is_repeat(served, &served->items[k]))
+                err = add_place(impact, &places.items[i], &served->items[k]);
+    }
     return err;
 }
 
@@ -159,25 +98,44 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
                                                                   : TALLY_E_NO_MEMORY;
 }
 
+struct stages {
+    json_t *approved; /* the environments in which the version was ever approved */
+    enum tally_err err;
+};
+
+static bool take_stage(void *context, struct bytes key, struct bytes value)
+{
+    struct stages *stages = context;
+    struct bytes version, environment;
+    struct stage stage;
+
+    if (!stage_read(key, value, &version, &environment, &stage))
+        stages->err = TALLY_E_CORRUPT;
+    else if (stage.index != 0 &&
+             json_array_append_new(
+                 stages->approved,
+                 json_stringn((const char *)environment.data, environment.size)) != 0)
+        stages->err = TALLY_E_NO_MEMORY;
+    return stages->err == TALLY_OK;
+}
+
 static enum tally_err add_approved(struct impact *impact,
                                    const struct eligibility_question *question, json_t *answers)
 {
-    json_t *environments = json_array();
+    struct stages stages = {json_array(), TALLY_OK};
     struct entry_key prefix;
 
     entry_key_make('x', question->version, strlen(question->version) + 1, &prefix);
-    enum tally_err err = list_keys(impact, bytes_of(prefix.data, prefix.size), environments);
+    enum tally_err err = replay_scan(impact->query.replay, bytes_of(prefix.data, prefix.size),
+                                     take_stage, &stages, impact->query.diag);
 
-    for (size_t i = 0; i < json_array_size(environments) && err == TALLY_OK; i++) {
-        const char *environment = json_string_value(json_array_get(environments, i));
-        struct stage stage;
-
-        err = stage_get(replay_entries(impact->query.replay, impact->query.diag),
-                        question->version, text_bytes(environment), &stage);
-        if (err == TALLY_OK && stage.index != 0)
-            err = add_answer(impact, *question, environment, answers);
-    }
-    json_decref(environments);
+    if (err == TALLY_OK) err = stages.err;
+    if (stages.err == TALLY_E_CORRUPT)
+        err = entry_damaged(&impact->entries, "stage of a version");
+    for (size_t i = 0; i < json_array_size(stages.approved) && err == TALLY_OK; i++)
+        err = add_answer(impact, *question,
+                         json_string_value(json_array_get(stages.approved, i)), answers);
+    json_decref(stages.approved);
     return err;
 }
 
