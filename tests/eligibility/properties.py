@@ -14,6 +14,7 @@ from typing import NamedTuple
 from properties_authors import derivation, independence, refusals
 from properties_impact import impact
 from properties_inventory import inventory
+from properties_judgement import has_failure, judgement
 from properties_ledger import LEVEL, Trial, Violation
 from properties_results import form, order, packaging
 from properties_surfaces import agreement, disclosure
@@ -35,6 +36,7 @@ def at(*commands: str) -> Callable[[list[Played], int], bool]:
 PROPERTIES = {
     "Order": Property(order, at("request"), 0.15),
     "Form": Property(form, at("evaluate"), 0.3),
+    "Judgement": Property(judgement, has_failure, 0.15),
     "Packaging": Property(packaging, at("evaluate"), 0.15),
     "Derivation": Property(derivation, at("request"), 0.15),
     "Independence": Property(independence, refusals, 0.3),
