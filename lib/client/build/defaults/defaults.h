@@ -142,7 +142,8 @@ struct found_subject {
     struct tally_hash registered, head, root; /* see struct tally_subject_result */
     bool has_root;
 };
-/* Query a subject. Errors are not reported, so that the caller can explain TALLY_E_NOT_FOUND. */
+/* Query a subject. Errors are not reported, so that the caller can explain
+ * TALLY_E_NOT_FOUND. */
 enum tally_err find_subject(struct cluster cluster, const char *subject,
                             struct found_subject *ret_found, struct tally_diag *diag);
 /* The same with the usual messages. */
