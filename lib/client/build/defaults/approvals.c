@@ -1,3 +1,10 @@
+/* Completes the events that approve a version: recipes, requests, votes, questions and
+ * promotions.
+ *
+ * One approvals query supplies the open requests and what each step is bound to: the artifact,
+ * the stages, the results and the policy. A vote and a promotion copy those from their request,
+ * so they are about exactly what was requested. If the query names an environment, its last row
+ * describes a promotion without a request. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +14,7 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/defaults/find.h"
+#include "client/build/defaults/defaults.h"
 #include "client/build/discussion.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
@@ -15,14 +22,12 @@
 #include "client/read/history.h"
 #include "formats/event/level.h"
 
-/* ---- recipe ---------------------------------------------------------------------------- */
-
-/* The fields of recipe.* events. */
+/* ---- recipes ----------------------------------------------------------------------------- */
 
 enum { JSON_SIZE_MAX = 1024 * 1024 };
 
 /* The library reads the payload as JSON, which is checked with the rest of the event. */
-static enum tally_err read_json(struct workflow_run *run, const char *path)
+static enum tally_err read_recipe_json(struct workflow_run *run, const char *path)
 {
     struct tally_diag diag = {""};
     struct bytes text = {0};
@@ -51,7 +56,7 @@ enum tally_err find_recipe(struct workflow_run *run)
     const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
 
     if (err != TALLY_OK) return err;
-    return run->recipe == NULL ? read_json(run, path) : run->recipe(run, path);
+    return run->recipe == NULL ? read_recipe_json(run, path) : run->recipe(run, path);
 }
 
 enum tally_err find_proposal(struct workflow_run *run)
@@ -68,15 +73,12 @@ enum tally_err find_proposal(struct workflow_run *run)
     return workflow_set_hash(run, "proposal", history.events[0].event.hash.bytes);
 }
 
-/* ---- readable -------------------------------------------------------------------------- */
-
-/* Warns the author of an approval request about documents that an approver could not
- * read. One thread. */
+/* ---- documents that approvers cannot read ------------------------------------------------ */
 
 enum { LISTED_MAX = 5 };
 
-static enum tally_err add_subject(struct workflow_run *run, const char *subject,
-                                  struct inventory *inventory, struct tally_diag *diag)
+static enum tally_err add_documents_of(struct workflow_run *run, const char *subject,
+                                       struct inventory *inventory, struct tally_diag *diag)
 {
     struct history history;
     enum tally_err err = history_read(run->cluster, subject, 0, run->arena, &history, diag);
@@ -99,8 +101,9 @@ static void warn_lacking(const struct workflow_run *run, const struct documents 
                  out_hex(entry->id.hash.bytes, hex));
 }
 
-static enum tally_err warn(struct workflow_run *run, const struct inventory *inventory,
-                           struct tally_diag *diag)
+static enum tally_err warn_of_inventory(struct workflow_run *run,
+                                        const struct inventory *inventory,
+                                        struct tally_diag *diag)
 {
     uint32_t stored = run->staged == NULL ? 0 : 1, lacking = 0;
     struct documents store;
@@ -135,18 +138,18 @@ static enum tally_err warn(struct workflow_run *run, const struct inventory *inv
 /* Looks in the store for the documents that the events of run->subject name, and those of the
  * change request `change`, which may be NULL. The request does not depend on the result, so a
  * failure is only a further warning. */
-static void readable_warn(struct workflow_run *run, const struct history_event *change)
+static void warn_of_unreadable(struct workflow_run *run, const struct history_event *change)
 {
     struct inventory inventory = {0};
     struct tally_diag diag = {""};
 
     if (run->context->remote != NULL) return; /* the warnings would name the server's files */
-    enum tally_err err = add_subject(run, run->subject, &inventory, &diag);
+    enum tally_err err = add_documents_of(run, run->subject, &inventory, &diag);
     if (err == TALLY_OK && change != NULL)
-        err = add_subject(run, change->event.subject, &inventory, &diag);
+        err = add_documents_of(run, change->event.subject, &inventory, &diag);
     inventory_finish(&inventory);
     if (err == TALLY_OK && (inventory.count > 0 || run->staged != NULL))
-        err = warn(run, &inventory, &diag);
+        err = warn_of_inventory(run, &inventory, &diag);
     inventory_close(&inventory);
     if (err == TALLY_OK) return;
     context_note(run->context,
@@ -154,21 +157,7 @@ static void readable_warn(struct workflow_run *run, const struct history_event *
     if (run->context->documents != NULL) run->context->documents->warned = true;
 }
 
-/* ---- stage ----------------------------------------------------------------------------- */
-
-/* Looks up approval requests, votes and stage transitions by querying a node. */
-
-/* The two stages that a version can have in an environment. */
-static const char registered[] = "registered", approved[] = "approved";
-
-const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
-{
-    const char *model = subject + strlen("model/"), *end = strchr(model, '/');
-
-    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s/%s", (int)(end - model), model,
-                   strrchr(subject, '/') + 1);
-    return to;
-}
+/* ---- open requests ----------------------------------------------------------------------- */
 
 static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_SIZE + 16])
 {
@@ -178,17 +167,15 @@ static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_S
 
 /* Set run->approvals to the version's open requests. If an environment is given, a last row
  * describes promotion without a request. */
-static enum tally_err ask(struct workflow_run *run, const char *version,
-                          const char *environment)
+static enum tally_err read_approvals(struct workflow_run *run, const char *version,
+                                     const char *environment)
 {
     char person[LIMIT_NAME_SIZE + 16];
     const struct tally_approvals_query query = {
         .version = version, .environment = environment, .person = own_name(run, person)};
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        run->cluster.calls->approvals(run->cluster.client, &query, &run->approvals, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+    return find_checked(run, run->cluster.calls->approvals(run->cluster.client, &query,
+                                                           &run->approvals, &run->diag));
 }
 
 static bool is_none(const uint8_t hash[32])
@@ -204,11 +191,6 @@ static const struct tally_approval *without_request(const struct workflow_run *r
     return &run->approvals->approvals[run->approvals->approvals_count - 1];
 }
 
-static enum tally_err set_text(struct workflow_run *run, const char *field, const char *text)
-{
-    return workflow_has(run, field) ? TALLY_OK : workflow_set(run, field, json_string(text));
-}
-
 /* Set the fields that every step repeats: manifest root, stages and, if there is one, the
  * policy. */
 static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest_root[32],
@@ -216,17 +198,18 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
 {
     enum tally_err err = workflow_set_hash(run, "manifest_root", manifest_root);
 
-    if (err == TALLY_OK) err = set_text(run, "from_stage", registered);
-    if (err == TALLY_OK) err = set_text(run, "to_stage", approved);
+    if (err == TALLY_OK) err = workflow_default(run, "from_stage", json_string("registered"));
+    if (err == TALLY_OK) err = workflow_default(run, "to_stage", json_string("approved"));
     return err == TALLY_OK && !is_none(policy_digest)
                ? workflow_set_hash(run, "policy_digest", policy_digest)
                : err;
 }
 
-/* ---- requesting approval ------------------------------------------------------------- */
+/* ---- requesting approval ----------------------------------------------------------------- */
 
 /* Suggest the next step, given the number of missing approvals. */
-static void tell_missing(struct workflow_run *run, const char *environment, uint32_t missing)
+static void suggest_next_step(struct workflow_run *run, const char *environment,
+                              uint32_t missing)
 {
     char version[LIMIT_SUBJECT_SIZE + 1];
 
@@ -295,8 +278,7 @@ static enum tally_err set_change(struct workflow_run *run,
                             "--change: %s is about %s, which is not the model of %s", subject,
                             model, run->subject);
     json_decref(payload);
-    return find_set_refs(run, err,
-                         json_pack("[o]", find_ref("REL_CAUSED_BY", change->event.hash.bytes)));
+    return err == TALLY_OK ? find_set_ref(run, "REL_CAUSED_BY", change) : err;
 }
 
 /* From feature level 5 on, the event repeats a request that is open, which keeps its votes. */
@@ -319,64 +301,52 @@ enum tally_err find_request(struct workflow_run *run)
     uint32_t missing = 0;
     enum tally_err err = check_end(run);
 
-    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err == TALLY_OK) err = read_approvals(run, run->subject, environment);
     if (err == TALLY_OK)
         err =
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
     if (err == TALLY_OK) err = set_results(run);
     if (err == TALLY_OK) err = set_change(run, &change);
     if (err == TALLY_OK) err = count_missing(run, &missing);
-    if (err == TALLY_OK) tell_missing(run, environment, missing);
-    if (err == TALLY_OK) readable_warn(run, change);
+    if (err == TALLY_OK) suggest_next_step(run, environment, missing);
+    if (err == TALLY_OK) warn_of_unreadable(run, change);
     return err;
 }
 
-/* ---- approving and rejecting --------------------------------------------------------- */
+/* ---- approving and rejecting ------------------------------------------------------------- */
 
-/* Did the event with this hash, in hexadecimal, repeat the request? A later request would have
- * replaced it otherwise. */
-static bool is_repetition(struct workflow_run *run, const char *hex,
-                          const struct tally_approval *row)
+/* Did the event of --request repeat the request? A later request would have replaced it
+ * otherwise. */
+static bool is_repetition(struct workflow_run *run, const struct tally_approval *row)
 {
     struct history_event first, later;
     struct tally_hash hash, request;
-    struct tally_diag diag = {""};
     uint32_t level = 0;
 
     memcpy(request.bytes, row->request, sizeof request.bytes);
-    return bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes) &&
-           cluster_level(run->cluster, &level, &diag) == TALLY_OK && level >= LEVEL_EVIDENCE &&
-           history_event(run->cluster, &request, run->arena, &first, &diag) == TALLY_OK &&
-           history_event(run->cluster, &hash, run->arena, &later, &diag) == TALLY_OK &&
+    return out_hash_in(run->payload, "request", &hash) &&
+           cluster_level(run->cluster, &level, NULL) == TALLY_OK && level >= LEVEL_EVIDENCE &&
+           history_event(run->cluster, &request, run->arena, &first, NULL) == TALLY_OK &&
+           history_event(run->cluster, &hash, run->arena, &later, NULL) == TALLY_OK &&
            later.event.type == EVENT_APPROVAL_REQUESTED && later.index > first.index &&
            strcmp(later.event.subject, run->subject) == 0 &&
            strcmp(later.event.environment, row->environment) == 0;
 }
 
-/* Returns whether the request matches the options. */
-static bool is_meant(struct workflow_run *run, const struct tally_approval *row)
-{
-    const char *chosen = out_text_or_null(run->payload, "request"); /* of --request */
-    char hex[OUT_HEX_SIZE];
-
-    return !is_none(row->request) &&
-           (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0 ||
-            is_repetition(run, chosen, row));
-}
-
-/* Make a candidate for find_choose() from a request, or from a vote on it. */
-static struct history_event *item_of(struct workflow_run *run, const struct tally_approval *row,
-                                     const struct tally_vote *vote)
+/* Add a request, or a vote on it, as a candidate for find_choose(). */
+static enum tally_err add_candidate(struct workflow_run *run, const struct tally_approval *row,
+                                    const struct tally_vote *vote, struct find_choice *choice)
 {
     struct history_event *item = arena_zalloc(run->arena, 1, sizeof *item);
 
-    if (item == NULL) return NULL;
+    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     item->event.type = vote == NULL ? EVENT_APPROVAL_REQUESTED : EVENT_APPROVAL_GRANTED;
     item->event.environment = row->environment;
     item->event.actor = vote == NULL ? row->by : vote->by;
     item->time_ms = vote == NULL ? row->time_ms : vote->time_ms;
     memcpy(item->event.hash.bytes, vote == NULL ? row->request : vote->event, 32);
-    return item;
+    find_add(choice, item);
+    return TALLY_OK;
 }
 
 /* A request that cannot be completed can still be rejected or withdrawn (`ends`) until it
@@ -392,17 +362,16 @@ static enum tally_err list_open(struct workflow_run *run, bool ends, struct find
 {
     for (size_t i = 0; i < run->approvals->approvals_count; i++) {
         const struct tally_approval *row = &run->approvals->approvals[i];
-        const struct history_event *item;
 
-        if (!is_meant(run, row)) continue;
+        if (is_none(row->request) ||
+            (!workflow_allows(run, "request", row->request) && !is_repetition(run, row)))
+            continue;
         if (!is_open(run, row, ends)) {
             context_note(run->context, "the request for %s cannot be completed: %s",
                          row->environment, row->stuck);
             continue;
         }
-        item = item_of(run, row, NULL);
-        if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-        find_add(choice, item);
+        if (add_candidate(run, row, NULL, choice) != TALLY_OK) return TALLY_E_NO_MEMORY;
         *ret_row = row;
     }
     return TALLY_OK;
@@ -415,7 +384,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     char version[LIMIT_SUBJECT_SIZE + 1], nothing[512];
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
@@ -431,16 +400,17 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
 /* The hash of --request stays, so that a retry builds the same event. */
 static enum tally_err set_request(struct workflow_run *run, const struct tally_approval *row)
 {
-    return workflow_has(run, "request") ? TALLY_OK
-                                        : workflow_set_hash(run, "request", row->request);
+    return workflow_default(run, "request", out_json_hex(row->request, TALLY_HASH_BYTES));
 }
 
 /* Copy the fields that an approval and a transition repeat from their request. */
-static enum tally_err repeat(struct workflow_run *run, const struct tally_approval *row)
+static enum tally_err copy_from_request(struct workflow_run *run,
+                                        const struct tally_approval *row)
 {
     enum tally_err err = set_request(run, row);
 
-    if (err == TALLY_OK) err = set_text(run, "environment", row->environment);
+    if (err == TALLY_OK)
+        err = workflow_default(run, "environment", json_string(row->environment));
     return err == TALLY_OK ? set_bound(run, row->manifest_root, row->policy_digest) : err;
 }
 
@@ -449,8 +419,8 @@ enum tally_err find_approved(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     enum tally_err err = find_open(run, false, &row);
 
-    if (err == TALLY_OK) err = repeat(run, row);
-    if (err == TALLY_OK) tell_missing(run, row->environment, row->votes_missing_then);
+    if (err == TALLY_OK) err = copy_from_request(run, row);
+    if (err == TALLY_OK) suggest_next_step(run, row->environment, row->votes_missing_then);
     return err;
 }
 
@@ -463,16 +433,7 @@ enum tally_err find_rejected(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
 }
 
-/* Set the field `request` to the only request that can still be completed, and return it. */
-static enum tally_err find_open_request(struct workflow_run *run,
-                                        const struct tally_approval **ret_row)
-{
-    const enum tally_err err = find_open(run, false, ret_row);
-
-    return err == TALLY_OK ? set_request(run, *ret_row) : err;
-}
-
-/* ---- withdrawing --------------------------------------------------------------------- */
+/* ---- withdrawing ------------------------------------------------------------------------- */
 
 /* Add the signer's vote on an open request, or else the request if the signer made it. */
 static enum tally_err add_given(struct workflow_run *run, const struct tally_approval *row,
@@ -485,10 +446,7 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
     for (size_t i = 0; i < row->votes_count; i++)
         if (strcmp(row->votes[i].by, person) == 0) vote = &row->votes[i];
     if (vote == NULL && strcmp(row->by, person) != 0) return TALLY_OK;
-    const struct history_event *item = item_of(run, row, vote);
-    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    find_add(choice, item);
-    return TALLY_OK;
+    return add_candidate(run, row, vote, choice);
 }
 
 /* The transition that approved the version in the environment. */
@@ -501,7 +459,7 @@ static enum tally_err find_approval(struct workflow_run *run)
                              "--approval withdraws the approval for one environment: give "
                              "--environment=NAME, and no --event");
     enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--approval");
-    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err == TALLY_OK) err = read_approvals(run, run->subject, environment);
     if (err != TALLY_OK) return err;
     if (is_none(without_request(run)->transition))
         return context_failf(run->context, TALLY_E_NOT_FOUND,
@@ -517,7 +475,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
 
     if (context_flag(run->context, "approval")) return find_approval(run);
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
@@ -529,7 +487,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
 }
 
-/* ---- promoting ----------------------------------------------------------------------- */
+/* ---- promoting --------------------------------------------------------------------------- */
 
 static enum tally_err set_votes(struct workflow_run *run, const struct tally_approval *row)
 {
@@ -569,7 +527,7 @@ enum tally_err find_promoted(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     struct find_choice choice = {0};
     const struct history_event *found = NULL;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
         err = context_failf(run->context, TALLY_E_NOT_FOUND,
@@ -580,22 +538,22 @@ enum tally_err find_promoted(struct workflow_run *run)
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);
     err = find_choose(run, &choice, "request", "", &found);
-    if (err == TALLY_OK) err = repeat(run, row);
+    if (err == TALLY_OK) err = copy_from_request(run, row);
     return err == TALLY_OK ? set_votes(run, row) : err;
 }
 
-/* ---- going live ---------------------------------------------------------------------- */
+/* ---- going live -------------------------------------------------------------------------- */
 
 enum tally_err find_transition(struct workflow_run *run, const char *version)
 {
     const struct tally_check_query query = {.version = version, .endpoint = run->subject};
     const struct tally_check_result *where = NULL;
     const struct tally_approval *row;
-    struct tally_diag diag = {""};
-    enum tally_err err = run->cluster.calls->check(run->cluster.client, &query, &where, &diag);
+    enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &where, &run->diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    err = ask(run, version, where->environment);
+    if (err != TALLY_OK) return find_checked(run, err);
+    err = read_approvals(run, version, where->environment);
     if (err == TALLY_OK) {
         row = without_request(run);
         if (is_none(row->transition))
@@ -610,17 +568,16 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     return err;
 }
 
-/* ---- question -------------------------------------------------------------------------- */
+/* ---- questions and answers --------------------------------------------------------------- */
 
-/* Looks up the request of a question, and the question of an answer. */
-
+/* Set the field `request` to the only request that can still be completed, and return it. */
 static enum tally_err find_discussed(struct workflow_run *run,
                                      const struct tally_approval **ret_row)
 {
-    const enum tally_err err =
-        find_require_level(run, LEVEL_EVIDENCE, "a question or an answer");
+    enum tally_err err = find_require_level(run, LEVEL_EVIDENCE, "a question or an answer");
 
-    return err == TALLY_OK ? find_open_request(run, ret_row) : err;
+    if (err == TALLY_OK) err = find_open(run, false, ret_row);
+    return err == TALLY_OK ? set_request(run, *ret_row) : err;
 }
 
 enum tally_err find_asked(struct workflow_run *run)
@@ -643,7 +600,7 @@ enum tally_err find_question(struct workflow_run *run)
 
     if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
-    (void)snprintf(person, sizeof person, "principal/%s", run->signer->name);
+    (void)own_name(run, person);
     memcpy(hash.bytes, row->request, sizeof hash.bytes);
     const struct history_event *request = history_find(&history, &hash);
 
@@ -664,7 +621,5 @@ enum tally_err find_question(struct workflow_run *run)
                                    : "no question of another person is unanswered; to add to "
                                      "a question, name it with --question",
                       &found);
-    if (err != TALLY_OK) return err;
-    return find_set_refs(run, TALLY_OK,
-                         json_pack("[o]", find_ref("REL_CAUSED_BY", found->event.hash.bytes)));
+    return err == TALLY_OK ? find_set_ref(run, "REL_CAUSED_BY", found) : err;
 }

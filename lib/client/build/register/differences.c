@@ -1,3 +1,8 @@
+/* Explains why a folder is not a registered version.
+ *
+ * It compares the folder with the best description at hand: the checksums in the registration,
+ * a file list that has the registered root, or else the counts and sizes. A checksum has only
+ * 32 bits, so the result is a hint for people, and no verdict may depend on it. */
 #include "client/build/register/differences.h"
 
 #include <jansson.h>
@@ -12,11 +17,11 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/build/defaults/defaults.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
-#include "formats/event/json/event_json.h"
 
-/* ---- differences ----------------------------------------------------------------------- */
+/* ---- checksums --------------------------------------------------------------------------- */
 
 static const char alias_kind[] = "files";
 
@@ -68,18 +73,14 @@ bool differences_add_aliases(const struct tally_manifest *manifest, struct json_
     return true;
 }
 
-/* ---- the registered files ------------------------------------------------------------ */
+/* ---- the registered files ---------------------------------------------------------------- */
 
 /* The checksums among the aliases of the event's artifact. */
 static enum tally_err read_aliases(const struct event *event,
                                    const struct event_artifact *artifact, struct arena *arena,
-                                   struct checksums *ret_checksums, struct tally_diag *diag)
+                                   struct checksums *ret_checksums)
 {
-    struct bytes text = {0};
-    const enum tally_err err = event_json_encode(event->bytes, false, arena, &text, diag);
-
-    if (err != TALLY_OK) return err;
-    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    json_t *json = workflow_event_json(event->bytes, arena);
     const json_t *aliases =
         json_object_get(json_array_get(json_object_get(json, "artifacts"),
                                        (size_t)(artifact - event->artifacts)),
@@ -131,7 +132,7 @@ static void read_list(const char *directory, const struct tally_manifest *manife
     }
 }
 
-/* ---- the comparison ------------------------------------------------------------------ */
+/* ---- the comparison ---------------------------------------------------------------------- */
 
 struct names {
     const char *paths[NAMES_SHOWN];
@@ -177,8 +178,8 @@ static int compare_paths(const void *a, const void *b)
     return memcmp(x->path, y->path, sizeof x->path);
 }
 
-static void compare(struct checksums *registered, const struct tally_hash *root,
-                    const struct tally_manifest *manifest, struct text *text)
+static void compare_files(struct checksums *registered, const struct tally_hash *root,
+                          const struct tally_manifest *manifest, struct text *text)
 {
     struct names added = {0}, changed = {0};
 
@@ -215,9 +216,10 @@ static void compare_totals(const struct event_artifact *artifact,
                  manifest->files_count, (unsigned long long)manifest->size);
 }
 
-static enum tally_err describe(const struct event *event, const char *directory,
-                               const struct tally_manifest *manifest, struct arena *arena,
-                               struct text *text, struct tally_diag *diag)
+static enum tally_err describe_registration(const struct event *event, const char *directory,
+                                            const struct tally_manifest *manifest,
+                                            struct arena *arena, struct text *text,
+                                            struct tally_diag *diag)
 {
     const struct event_artifact *artifact = event_artifact(event, "adapter");
     struct checksums registered = {0};
@@ -228,12 +230,12 @@ static enum tally_err describe(const struct event *event, const char *directory,
         text_put(text, "no file differs");
         return TALLY_OK;
     }
-    const enum tally_err err = read_aliases(event, artifact, arena, &registered, diag);
+    const enum tally_err err = read_aliases(event, artifact, arena, &registered);
 
     if (err != TALLY_OK) return err;
     if (registered.count == 0)
         read_list(directory, manifest, &artifact->files_root, arena, &registered);
-    if (registered.count > 0) compare(&registered, &artifact->files_root, manifest, text);
+    if (registered.count > 0) compare_files(&registered, &artifact->files_root, manifest, text);
     if (text->at == 0) compare_totals(artifact, manifest, text);
     return TALLY_OK;
 }
@@ -244,30 +246,27 @@ enum tally_err differences_describe(struct cluster cluster, const char *version,
                                     char to[DIFFERENCES_TEXT_SIZE], struct tally_diag *diag)
 {
     struct text text = text_begin(to, DIFFERENCES_TEXT_SIZE);
-    const struct tally_subject_result *subject = NULL;
     struct history_event registration;
+    struct found_subject found;
     struct arena *arena = NULL;
-    struct tally_hash hash;
-    enum tally_err err = cluster.calls->subject(cluster.client, version, &subject, diag);
+    enum tally_err err = find_subject(cluster, version, &found, diag);
 
-    if (err != TALLY_OK) return err;
-    memcpy(hash.bytes, subject->registered, sizeof hash.bytes);
-    cluster.calls->free_result(subject);
-    err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = history_event(cluster, &hash, arena, &registration, diag);
+    if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK)
-        err = describe(&registration.event, directory, manifest, arena, &text, diag);
+        err = history_event(cluster, &found.registered, arena, &registration, diag);
+    if (err == TALLY_OK)
+        err =
+            describe_registration(&registration.event, directory, manifest, arena, &text, diag);
     arena_close(arena);
     return err;
 }
 
-/* ---- same weights ---------------------------------------------------------------------- */
+/* ---- same weights ------------------------------------------------------------------------ */
 
 enum tally_err same_weights_find(struct cluster cluster, const char *environment,
                                  const char *directory, const struct tally_manifest *manifest,
                                  struct tally_same_weights *ret_same, struct tally_diag *diag)
 {
-    static const struct tally_hash none;
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX + 1];
     struct tally_question question = {
         .check = {.manifest_root = manifest->root.bytes, .environment = environment},
@@ -280,7 +279,7 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
     /* A version that was registered below feature level 4 has only the alias "weights". */
     question.weights_count = weights.primary_count;
     memcpy(digests, weights.digests, weights.primary_count * sizeof *digests);
-    if (!hash_equal(&weights.name, &none)) digests[question.weights_count++] = weights.name;
+    if (!hash_is_zero(&weights.name)) digests[question.weights_count++] = weights.name;
     err = cluster.calls->answer(cluster.client, &question, &answer, diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_same->version, sizeof ret_same->version, "%s", answer->same_weights);

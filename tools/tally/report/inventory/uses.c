@@ -1,4 +1,10 @@
-/* Finds where the versions of each model serve or are approved, by scans of the state. */
+/* Finds where the versions of each model serve or are approved, and describes each such use.
+ *
+ * What serves is read once for the whole ledger, because endpoints are not stored by model. The
+ * approvals of a model are read only when a filter or its item needs them. An answer is the most
+ * expensive fact, so it is asked late and only once. Everything that may run is listed: an
+ * approval is left out only if its version has ended, if it serves in that environment, or if
+ * it is superseded and may not run. */
 #include <jansson.h>
 #include <stdlib.h>
 
@@ -7,14 +13,15 @@
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
+#include "ledger/views/judged_results.h"
+#include "ledger/views/serving.h"
+#include "ledger/views/version_inputs.h"
 #include "output/out.h"
 #include "report/inventory/survey.h"
-#include "report/judgement.h"
 #include "status/answer.h"
 
-/* ---- uses ------------------------------------------------------------------------------ */
-
-static void add(struct survey *survey, struct arena *arena, struct uses *uses, struct use use)
+static void append_use(struct survey *survey, struct arena *arena, struct uses *uses,
+                       struct use use)
 {
     struct use *items = arena_grow(arena, uses->items, uses->count, sizeof use);
 
@@ -31,35 +38,92 @@ static bool is_wanted(const struct survey *survey, struct bytes environment)
            (wanted == NULL || bytes_equal(environment, text_bytes(wanted)));
 }
 
-/* ---- answers ---- */
+/* ---- facts about a use ---- */
 
-bool use_answer(struct survey *survey, struct use *use, struct eligibility *ret_eligibility)
+const struct tally_answer *use_answer(struct survey *survey, struct use *use)
 {
     struct report *report = survey->report;
     const struct eligibility_question question = {.root = use->root,
                                                   .environment = text_bytes(use->environment),
                                                   .version = use->version,
                                                   .time_ms = report_moment(report)};
+    struct answer_copier copier = {.arena =
+                                       use->target == NULL ? survey->of_model : report->arena};
+    struct eligibility eligibility;
 
+    if (use->answer != NULL || use->environment[0] == '\0') return use->answer;
     if (!survey_ok(survey, report_continues(report)) ||
         !survey_ok(survey, use->target == NULL
-                               ? replay_eligibility(report->replay, &question, ret_eligibility,
+                               ? replay_eligibility(report->replay, &question, &eligibility,
                                                     &report->refusal)
                                : report_serving_answer(report, report->replay, use->target,
-                                                       use->item, ret_eligibility)))
-        return false;
-    use->judged = true;
-    use->until_ms = ret_eligibility->answer.valid_until_ms;
-    use->refused = use->target != NULL && ret_eligibility->answer.check.answer != TALLY_OK;
-    return true;
+                                                       use->item, &eligibility)))
+        return NULL;
+    use->answer = answer_copy(&copier, &eligibility.answer);
+    if (copier.no_memory) (void)survey_has(survey, NULL);
+    return use->answer;
 }
 
 bool use_is_refused(struct survey *survey, struct use *use)
 {
-    struct eligibility eligibility;
+    const struct tally_answer *answer = use_answer(survey, use);
 
-    if (use->target != NULL && !use->judged) (void)use_answer(survey, use, &eligibility);
-    return use->refused;
+    return answer != NULL && answer->check.answer != TALLY_OK;
+}
+
+bool use_is_listed(struct survey *survey, struct use *use)
+{
+    return !use->superseded || !use_is_refused(survey, use);
+}
+
+/* The answer for an artifact that serves can be about another version with that artifact. */
+static const char *checked_version(struct survey *survey, struct use *use)
+{
+    const struct tally_answer *answer = use->target == NULL ? NULL : use_answer(survey, use);
+
+    return answer != NULL && answer->check.version[0] != '\0' ? answer->check.version
+                                                              : use->version;
+}
+
+/* What the rules find for the checked version. It lives in the scratch arena. */
+struct version_facts {
+    struct inquiry inquiry;
+    struct verdict verdict;
+    uint8_t tier;
+};
+
+/* Returns false if no version has the artifact, and after an error. */
+static bool read_facts(struct survey *survey, struct use *use, struct version_facts *ret_facts)
+{
+    const char *version = checked_version(survey, use);
+    struct inquiry *inquiry = &ret_facts->inquiry;
+    struct verdict *verdict = &ret_facts->verdict;
+
+    return version[0] != '\0' &&
+           survey_ok(survey, inquiry_open(survey_entries(survey), report_moment(survey->report),
+                                          inquiry)) &&
+           survey_ok(survey,
+                     verdict_find(inquiry, version, text_bytes(use->environment), verdict)) &&
+           survey_ok(survey,
+                     ancestry_applied_tier(inquiry, &verdict->concerns, &ret_facts->tier));
+}
+
+uint32_t use_tier(struct survey *survey, struct use *use)
+{
+    struct version_facts facts;
+
+    return read_facts(survey, use, &facts) ? facts.tier : 0;
+}
+
+void use_incidents(struct survey *survey, const struct use *use, struct names *found)
+{
+    const struct incident_query query = {
+        .version = use->version,
+        .environment = use->environment,
+        .endpoint = use->target == NULL ? NULL : use->target->endpoint};
+
+    (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
+                                           survey->of_model, found));
 }
 
 /* ---- what serves ---- */
@@ -69,16 +133,14 @@ bool use_is_refused(struct survey *survey, struct use *use)
 static const char *version_of(struct survey *survey, struct use *use)
 {
     const struct entries *entries = survey_entries(survey);
-    struct eligibility eligibility;
     struct content content;
     struct names approved;
 
     if (!survey_ok(survey, verdict_versions(entries, &use->root, text_bytes(use->environment),
                                             &approved)))
         return "";
-    if (approved.count > 1 && use_answer(survey, use, &eligibility) &&
-        eligibility.answer.check.version[0] != '\0')
-        return eligibility.answer.check.version;
+    if (approved.count > 1 && checked_version(survey, use)[0] != '\0')
+        return checked_version(survey, use);
     if (approved.count > 0) return approved.items[0];
     return survey_ok(survey, content_get(entries, &use->root, &content)) &&
                    content.versions.count > 0
@@ -102,74 +164,24 @@ static void add_served(struct survey *survey, const struct report_target *target
                           endpoint_find(&target->served, SERVED_OBSERVED, &item->manifest_root),
                       .differs = differs};
 
-    if (item->how == SERVED_OBSERVED) {
-        /* An artifact has one use for all its observations: its deployment, if it has one. */
-        if (item != use.seen || !mismatch_is(&target->served, true, item)) return;
+    if (item->how == SERVED_OBSERVED)
         use.version = survey_copy(survey, arena, text_bytes(version_of(survey, &use)));
-    }
     if (use.version[0] != '\0') use.model = subject_top(arena, use.version);
-    if (survey_has(survey, use.model)) add(survey, arena, &survey->serving, use);
+    if (survey_has(survey, use.model)) append_use(survey, arena, &survey->serving, use);
 }
 
-/* The targets outlive the scratch arena. */
-static struct entries lasting_entries(const struct survey *survey)
+/* Does the endpoint serve an artifact that is not deployed there? */
+static bool has_mismatch(struct survey *survey, const struct report_target *target)
 {
-    struct entries entries = survey->entries;
-
-    entries.arena = survey->report->arena;
-    return entries;
-}
-
-static void add_endpoint(struct survey *survey, const char *path)
-{
-    const struct entries entries = lasting_entries(survey);
-    struct report_target *target = arena_zalloc(entries.arena, 1, sizeof *target);
-    struct about about;
-    bool differs = false;
-
-    if (!survey_has(survey, target) ||
-        !survey_ok(survey, about_get(survey_entries(survey), path, strlen(path), &about)) ||
-        !is_wanted(survey, about.environment))
-        return;
-    target->endpoint = path;
-    target->alias = "";
-    target->environment = survey_copy(survey, entries.arena, about.environment);
-    if (!survey_ok(survey, endpoint_get(&entries, path, &target->served))) return;
+    const struct mirror_query started = {MIRROR_SUBJECT, .text = target->endpoint,
+                                         .type = EVENT_DEPLOYMENT_STARTED, .limit = 1};
     const struct endpoint *served = &target->served;
 
-    for (uint32_t i = 0; i < served->count && !differs; i++)
-        differs = mismatch_is(served, true, &served->items[i]);
-    if (differs && endpoint_count(served, SERVED_OBSERVED) == served->count)
-        differs = survey_find(survey, (struct mirror_query){MIRROR_SUBJECT, .text = path,
-                                                            .type = EVENT_DEPLOYMENT_STARTED,
-                                                            .limit = 1})
-                      .count > 0;
     for (uint32_t i = 0; i < served->count; i++)
-        add_served(survey, target, &served->items[i], differs);
-}
-
-/* The key is the model, the environment and the alias, each with a NUL. */
-static void add_alias(struct survey *survey, const char *model)
-{
-    const char *environment = model + strlen(model) + 1;
-    const char *alias = environment + strlen(environment) + 1;
-    const struct entries entries = lasting_entries(survey);
-    struct report_target *target = arena_zalloc(entries.arena, 1, sizeof *target);
-    struct served *item = arena_zalloc(entries.arena, 1, sizeof *item);
-    char name[2 * LIMIT_SUBJECT_SIZE];
-
-    if (!survey_has(survey, target) || !survey_has(survey, item) ||
-        !is_wanted(survey, text_bytes(environment)) ||
-        !survey_ok(survey, alias_get(&entries, model, environment, alias, item)) ||
-        item->version[0] == '\0')
-        return;
-    (void)snprintf(name, sizeof name, "%s@%s", model, alias);
-    *target =
-        (struct report_target){.endpoint = "",
-                               .alias = survey_copy(survey, entries.arena, text_bytes(name)),
-                               .environment = environment,
-                               .served = {1, item}};
-    add_served(survey, target, item, false);
+        if (mismatch_is(served, true, &served->items[i]))
+            return endpoint_count(served, SERVED_OBSERVED) < served->count ||
+                   survey_find(survey, started).count > 0;
+    return false;
 }
 
 static int compare_uses(const void *a, const void *b)
@@ -186,13 +198,20 @@ static int compare_uses(const void *a, const void *b)
 
 void uses_read_serving(struct survey *survey)
 {
-    const struct names endpoints = survey_keys(survey, 'd', "endpoint/");
-    const struct names aliases = survey_keys(survey, 'j', "model/");
+    struct report_targets targets;
 
-    for (uint32_t i = 0; i < endpoints.count && survey->err == TALLY_OK; i++)
-        add_endpoint(survey, endpoints.items[i]);
-    for (uint32_t i = 0; i < aliases.count && survey->err == TALLY_OK; i++)
-        add_alias(survey, aliases.items[i]);
+    (void)survey_ok(survey,
+                    report_serving_read(survey->report, survey->report->replay, &targets));
+    for (uint32_t i = 0; i < targets.count && survey->err == TALLY_OK; i++) {
+        const struct report_target *target = &targets.items[i];
+
+        if (!is_wanted(survey, text_bytes(target->environment))) continue;
+        const bool differs = has_mismatch(survey, target);
+
+        for (uint32_t k = 0; k < target->served.count; k++)
+            if (!served_is_repeat(&target->served, &target->served.items[k]))
+                add_served(survey, target, &target->served.items[k], differs);
+    }
     if (survey->serving.count > 1)
         qsort(survey->serving.items, survey->serving.count, sizeof(struct use), compare_uses);
 }
@@ -212,6 +231,7 @@ struct model_uses uses_of_model(const struct survey *survey, const char *model)
     }
     while (end < all->count && strcmp(all->items[end].model, model) == 0) end++;
     return (struct model_uses){.model = model,
+                               .owner = "",
                                .uses = {end - first, end == first ? NULL : all->items + first},
                                .serving_count = end - first,
                                .complete = model[0] == '\0'};
@@ -236,13 +256,13 @@ static bool take_version(void *context, struct bytes key, struct bytes value)
     if (!subject_state_decode(value, &state))
         return survey_ok(survey, entry_damaged(&survey->entries, "state of a version"));
     if (state.registered)
-        add(survey, survey->of_model, &versions->registered,
-            (struct use){.model = versions->model->model,
-                         .version = survey_copy(survey, survey->of_model,
-                                                bytes_of(key.data + 1, key.size - 1)),
-                         .environment = "",
-                         .root = state.manifest_root,
-                         .ended = state.ended});
+        append_use(survey, survey->of_model, &versions->registered,
+                   (struct use){.model = versions->model->model,
+                                .version = survey_copy(survey, survey->of_model,
+                                                       bytes_of(key.data + 1, key.size - 1)),
+                                .environment = "",
+                                .root = state.manifest_root,
+                                .ended = state.ended});
     return survey->err == TALLY_OK;
 }
 
@@ -268,7 +288,7 @@ static bool take_stage(void *context, struct bytes key, struct bytes value)
     use.environment = survey_copy(survey, survey->of_model, environment);
     use.index = stage.index;
     use.time_ms = stage.time_ms;
-    if (!use.ended) add(survey, survey->of_model, &versions->approvals, use);
+    if (!use.ended) append_use(survey, survey->of_model, &versions->approvals, use);
     return survey->err == TALLY_OK;
 }
 
@@ -284,28 +304,25 @@ static int compare_approvals(const void *a, const void *b)
 static void add_approvals(struct survey *survey, struct model_uses *model,
                           struct uses approvals)
 {
-    json_t *serving = json_object();
+    MAP_OF(bool) serving = {0};
     char key[2 * LIMIT_SUBJECT_SIZE + 2];
 
     for (uint32_t i = 0; i < model->serving_count; i++) {
         const struct use *use = &model->uses.items[i];
 
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
-        survey_set(survey, serving, key, json_true());
+        (void)survey_has(survey, MAP_PUT(survey->of_model, &serving, key));
     }
     if (approvals.count > 1)
         qsort(approvals.items, approvals.count, sizeof(struct use), compare_approvals);
     for (uint32_t i = 0; i < approvals.count; i++) {
-        const struct use *use = &approvals.items[i];
+        struct use *use = &approvals.items[i];
 
+        use->superseded = i > 0 && strcmp(use[-1].environment, use->environment) == 0;
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
-        if (json_object_get(serving, key) != NULL) continue;
-        if (i > 0 && strcmp(approvals.items[i - 1].environment, use->environment) == 0)
-            model->older_approvals++;
-        else
-            add(survey, survey->of_model, &model->uses, *use);
+        if (MAP_GET(&serving, key) == NULL)
+            append_use(survey, survey->of_model, &model->uses, *use);
     }
-    json_decref(serving);
 }
 
 /* A version that has not ended takes precedence. */
@@ -325,7 +342,7 @@ static void add_newest(struct survey *survey, struct model_uses *model, struct u
             (use->ended == newest->ended ? use->index > newest->index : newest->ended))
             newest = use;
     }
-    if (newest != NULL) add(survey, survey->of_model, &model->uses, *newest);
+    if (newest != NULL) append_use(survey, survey->of_model, &model->uses, *newest);
 }
 
 void uses_complete(struct survey *survey, struct model_uses *model)
@@ -338,7 +355,7 @@ void uses_complete(struct survey *survey, struct model_uses *model)
     model->complete = true;
     model->uses = (struct uses){.count = 0};
     for (uint32_t i = 0; i < serving.count; i++)
-        add(survey, survey->of_model, &model->uses, serving.items[i]);
+        append_use(survey, survey->of_model, &model->uses, serving.items[i]);
     model->serving_count = model->uses.count;
     (void)snprintf(prefix, sizeof prefix, "%s/version/", model->model);
     survey_scan(survey, 's', prefix, take_version, &versions);
@@ -349,24 +366,13 @@ void uses_complete(struct survey *survey, struct model_uses *model)
         add_newest(survey, model, versions.registered);
 }
 
-/* ---- use json -------------------------------------------------------------------------- */
+/* ---- the answer as JSON ---- */
 
-/* Describes one use: its answer, its approval, its lineage and its newest results. */
-
-enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
-
-/* ---- the answer ---- */
-
-/* Returns the version that the answer is about, or else that of the use. */
-static const char *put_answer(struct survey *survey, struct use *use, json_t *object)
+static void put_answer(struct survey *survey, const struct tally_answer *found, json_t *object)
 {
     static const char *const kept[] = {"reason", "why", "valid_until", "warnings", "recipe"};
-    struct eligibility eligibility;
-
-    if (use->environment[0] == '\0' || !use_answer(survey, use, &eligibility))
-        return use->version;
-    const struct tally_check_result *check = &eligibility.answer.check;
-    json_t *answer = answer_add_json(json_object(), &eligibility.answer);
+    const struct tally_check_result *check = &found->check;
+    json_t *answer = answer_add_json(json_object(), found);
 
     for (size_t i = 0; i < COUNT(kept); i++)
         survey_set(survey, object, kept[i], json_incref(json_object_get(answer, kept[i])));
@@ -378,9 +384,6 @@ static const char *put_answer(struct survey *survey, struct use *use, json_t *ob
                  json_pack("{s:b, s:s, s:o}", "may_run", check->answer == TALLY_OK,
                            "checked_version", check->version, "approved",
                            survey_time(check->index == 0 ? 0 : check->time_ms)));
-    return check->version[0] == '\0'
-               ? use->version
-               : survey_copy(survey, survey->of_model, text_bytes(check->version));
 }
 
 /* ---- lineage ---- */
@@ -390,9 +393,6 @@ static void put_inputs(struct survey *survey, const struct provenance *provenanc
 {
     static const char *const kinds[] = {
         [ITEM_VERSION] = "version", [ITEM_BASE] = "base", [ITEM_DATA] = "dataset"};
-    static const char *const links[] = {[LINK_DECLARED] = "declared",
-                                        [LINK_BY_MAKER] = "by_maker",
-                                        [LINK_BY_OTHERS] = "by_others"};
     struct input_licences licences;
     uint32_t at = 0;
 
@@ -407,81 +407,36 @@ static void put_inputs(struct survey *survey, const struct provenance *provenanc
         if (i > 0 || json_array_size(texts) > 0)
             survey_append(survey, list,
                           json_pack("{s:s, s:s, s:s, s:O}", "subject", item->subject, "kind",
-                                    kinds[item->what], "link", links[item->link], "licences",
-                                    texts));
+                                    kinds[item->what], "link", version_link_word(item->link),
+                                    "licences", texts));
         json_decref(texts);
     }
 }
 
 /* ---- evaluations ---- */
 
-static const struct finding *failure_at(const struct provenance_item *version, uint64_t index)
-{
-    const struct finding *failure = NULL;
-
-    for (uint32_t i = 0; i < version->registration.keys.count && failure == NULL; i++)
-        failure = findings_at(&version->contents[i].findings, index);
-    return failure;
-}
-
-static json_t *evaluation_json(const struct result *result, const struct finding *failure)
-{
-    const char *word = failure != NULL ? "failed"
-                       : result->measured
-                           ? "measured"
-                           : policy_word_text(POLICY_WORD_VERDICT, result->verdict);
-
-    return json_pack("{s:s, s:s%, s:s, s:s, s:o, s:o}", "category",
-                     policy_word_text(POLICY_WORD_EVIDENCE, result->kind), "suite",
-                     result->suite.size == 0 ? "" : (const char *)result->suite.data,
-                     result->suite.size, "result", word, "missed_threshold",
-                     failure == NULL ? "" : failure->miss, "time",
-                     out_json_time(result->time_ms), "index", out_json_number(result->index));
-}
-
-static bool is_standing(const struct concerns *concerns, uint64_t index)
-{
-    for (uint32_t i = 0; i < concerns->count; i++)
-        if (concerns->items[i].finding->index == index) return true;
-    return false;
-}
-
-/* The newest result of each suite that counts for the version: a failure that still stands, or
- * a result under its model that is not retracted and depends on no compromised key. */
 static void put_evaluations(struct survey *survey, struct inquiry *inquiry,
                             const struct verdict *verdict, json_t *list)
 {
-    const struct provenance *provenance = &verdict->concerns.provenance;
-    const struct result *newest[RESULTS_MAX];
-    struct evidence evidence;
-    uint32_t count = 0;
+    struct judged_suites suites;
 
-    if (!survey_ok(survey, evidence_open(inquiry, provenance, &verdict->terms, &evidence)))
-        return;
-    for (uint32_t i = 0; i < evidence.results.count; i++) {
-        const struct result *result = &evidence.results.items[i];
-        bool counts = is_standing(&verdict->concerns, result->index);
-        uint32_t at = 0;
+    if (!survey_ok(survey, judged_suites_find(inquiry, verdict, &suites))) return;
+    for (uint32_t i = 0; i < suites.count; i++) {
+        const struct judged_suite *suite = &suites.items[i];
 
-        while (at < count && (newest[at]->kind != result->kind ||
-                              !bytes_equal(newest[at]->suite, result->suite)))
-            at++;
-        if (result->kind > POLICY_EVIDENCE_ROBUSTNESS ||
-            (at < count && newest[at]->index > result->index))
-            continue;
-        if (!counts && result->owning_subject == evidence.model)
-            (void)survey_ok(
-                survey, inquiry_pass_counts(inquiry, &result->event, result->index, &counts));
-        if (counts) newest[at] = result;
-        if (counts && at == count) count++;
+        survey_append(survey, list,
+                      json_pack("{s:s, s:s, s:s, s:s, s:o, s:o}", "category",
+                                policy_word_text(POLICY_WORD_EVIDENCE, suite->shown->kind),
+                                "suite", suite->name, "result", suite->outcome,
+                                "missed_threshold", suite->miss, "time",
+                                out_json_time(suite->shown->time_ms), "index",
+                                out_json_number(suite->shown->index)));
     }
-    for (uint32_t i = 0; i < count; i++)
-        survey_append(
-            survey, list,
-            evaluation_json(newest[i], failure_at(provenance->items, newest[i]->index)));
 }
 
 /* ---- monitoring ---- */
+
+enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
 
 static void put_breaches(struct survey *survey, const struct concerns *concerns, json_t *list)
 {
@@ -537,7 +492,7 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
     const struct replay_item *item = index == 0 ? NULL : survey_record(survey, index);
 
     if (item == NULL ||
-        !survey_ok(survey, judgement_of(survey->report, &item->event, index, &judgement)))
+        !survey_ok(survey, judgement_of(&survey->entries, &item->event, index, &judgement)))
         return json_null();
     const uint32_t outcome = item->event.monitoring.outcome;
 
@@ -551,33 +506,20 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
 
 /* ---- the use ---- */
 
-static void put_version(struct survey *survey, const struct use *use, const char *version,
-                        json_t *object)
+static void put_version(struct survey *survey, struct version_facts *facts, json_t *object)
 {
-    const struct entries *entries = survey_entries(survey);
-    char model[LIMIT_SUBJECT_SIZE + 1];
-    struct inquiry inquiry;
-    struct verdict verdict;
-    struct setting setting;
-    uint8_t tier = 0;
+    const struct verdict *verdict = &facts->verdict;
+    const char *hosted = verdict->registration.hosted;
 
-    if (!survey_ok(survey, inquiry_open(entries, report_moment(survey->report), &inquiry)) ||
-        !survey_ok(survey,
-                   verdict_find(&inquiry, version, text_bytes(use->environment), &verdict)) ||
-        !survey_ok(survey, ancestry_tier(&inquiry, &verdict.concerns, &tier)) ||
-        !survey_ok(survey, setting_get(entries, report_model_of(version, model), &setting)))
-        return;
-    survey_merge(
-        survey, object,
-        json_pack(
-            "{s:o, s:s, s:s}", "approval_expires",
-            survey_time(verdict.stage.approved ? verdict.terms.expires_ms : 0), "tier",
-            policy_word_text(POLICY_WORD_TIER, tier > setting.grade ? tier : setting.grade),
-            "hosted", verdict.registration.hosted == NULL ? "" : verdict.registration.hosted));
-    put_inputs(survey, &verdict.concerns.provenance, json_object_get(object, "inputs"));
-    put_evaluations(survey, &inquiry, &verdict, json_object_get(object, "evaluations"));
-    put_breaches(survey, &verdict.concerns, json_object_get(object, "breaches"));
-    if (inquiry.out_of_memory) (void)survey_has(survey, NULL);
+    survey_merge(survey, object,
+                 json_pack("{s:o, s:s, s:s}", "approval_expires",
+                           survey_time(verdict->stage.approved ? verdict->terms.expires_ms : 0),
+                           "tier", policy_word_text(POLICY_WORD_TIER, facts->tier), "hosted",
+                           hosted == NULL ? "" : hosted));
+    put_inputs(survey, &verdict->concerns.provenance, json_object_get(object, "inputs"));
+    put_evaluations(survey, &facts->inquiry, verdict, json_object_get(object, "evaluations"));
+    put_breaches(survey, &verdict->concerns, json_object_get(object, "breaches"));
+    if (facts->inquiry.out_of_memory) (void)survey_has(survey, NULL);
 }
 
 static const char *how_of(const struct use *use)
@@ -594,8 +536,8 @@ static const char *how_of(const struct use *use)
 json_t *use_json(struct survey *survey, struct use *use)
 {
     const struct report_target *target = use->target;
-    json_t *incidents = json_object(), *unused;
-    const char *incident;
+    struct names incidents = {.count = 0};
+    struct version_facts facts;
     json_t *object = json_pack(
         "{s:s, s:b, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:n, s:s, s:s, s:n, s:[], s:s, "
         "s:[], s:s, s:n, s:n, s:s, s:s, s:[], s:[], s:n, s:[], s:[]}",
@@ -608,14 +550,14 @@ json_t *use_json(struct survey *survey, struct use *use)
         "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
         "tier", "", "hosted", "", "inputs", "evaluations", "monitoring", "breaches",
         "incidents");
-    const char *version = put_answer(survey, use, object);
 
-    if (version[0] != '\0') put_version(survey, use, version, object);
+    if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
+    if (read_facts(survey, use, &facts)) put_version(survey, &facts, object);
     if (target != NULL && target->endpoint[0] != '\0')
         survey_set(survey, object, "monitoring", monitoring_json(survey, use));
-    incidents_of_use(survey, use, incidents);
-    json_object_foreach(incidents, incident, unused)
-        survey_append(survey, json_object_get(object, "incidents"), json_string(incident));
-    json_decref(incidents);
+    use_incidents(survey, use, &incidents);
+    for (uint32_t i = 0; i < incidents.count; i++)
+        survey_append(survey, json_object_get(object, "incidents"),
+                      json_string(incidents.items[i]));
     return object;
 }
