@@ -476,15 +476,17 @@ START_TEST(the_changes_of_a_model_have_its_incidents)
     cli_fleet_export();
     ck_assert_uint_eq(ask("--model=a"), 1);
     ck_assert_uint_eq(json_array_size(at("0.incidents")), COUNT(abouts));
-    for (int mirrored = 0; mirrored < 2; mirrored++) {
+    for (int i = 0; i < 4; i++) {
+        const bool of_version = i >= 2; /* its bundle lacks those about the environment */
         size_t opened = 0;
 
-        ck_assert_int_eq(cli_run("report changes --from-log=log --jobs=1 --model=a %s",
-                                 mirrored ? "--state=mirror" : ""),
+        ck_assert_int_eq(cli_run("report %s --from-log=log --jobs=1 %s",
+                                 of_version ? "bundle --version=a/1" : "changes --model=a",
+                                 i % 2 == 1 ? "--state=mirror" : ""),
                          0);
         for (const char *c = cli_run_out; (c = strstr(c, "incident.opened")) != NULL; c++)
             opened++;
-        ck_assert_uint_eq(opened, COUNT(abouts) + 1);
+        ck_assert_uint_eq(opened, COUNT(abouts) + 1 - of_version);
         cli_must_print("incident.closed  incident/0");
         ck_assert_ptr_null(strstr(cli_run_out, "incident/earlier"));
         ck_assert_ptr_null(strstr(cli_run_out, "incident/other"));

@@ -15,7 +15,6 @@
 #include "governance/state/subject.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
-#include "report/lineage.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 
@@ -209,29 +208,47 @@ static enum tally_err add_places_and_answers(struct impact *impact, const char *
 
 /* ---- code that was registered below feature level 5 -------------------------------------- */
 
-enum tally_err impact_code_learn(json_t *ran_code, const char *code,
+enum tally_err impact_code_learn(struct ran_code *ran_code, const char *code,
                                  const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    char run[LIMIT_SUBJECT_SIZE + 1];
+    char run[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
+    const char *key = NULL;
 
     if (!report_allowed(item)) return TALLY_OK;
     if (event->type == EVENT_CODE_REGISTERED && strcmp(event->subject, code) == 0)
-        return lineage_note_hash(ran_code, &event->hash, code);
+        key = out_hex(event->hash.bytes, hex);
     for (uint32_t i = 0; event->type == EVENT_RUN_STARTED && i < event->refs_count; i++)
         if (event->refs[i].rel == REL_PRODUCED_BY &&
-            lineage_at_hash(ran_code, &event->refs[i].event_hash) != NULL)
-            return lineage_note(ran_code, event->subject, event->subject);
-    return event->type == EVENT_VERSION_REGISTERED && subject_run(event, run) &&
-                   lineage_has(ran_code, run)
-               ? lineage_note(ran_code, event->subject, run)
-               : TALLY_OK;
+            MAP_GET(&ran_code->known, out_hex(event->refs[i].event_hash.bytes, hex)) != NULL)
+            key = event->subject;
+    if (key != NULL)
+        return MAP_PUT(ran_code->arena, &ran_code->known, key) == NULL ? TALLY_E_NO_MEMORY
+                                                                       : TALLY_OK;
+    if (event->type != EVENT_VERSION_REGISTERED || !subject_run(event, run)) return TALLY_OK;
+    const bool *known = MAP_GET(&ran_code->known, run);
+
+    if (known == NULL) return TALLY_OK;
+    const char **of_version = MAP_PUT(ran_code->arena, &ran_code->runs, event->subject);
+
+    if (of_version == NULL) return TALLY_E_NO_MEMORY;
+    *of_version = map_key(known);
+    return TALLY_OK;
+}
+
+/* Returns the version's run if that names the code, or else "". */
+static const char *run_of(const struct ran_code *ran_code, const char *version)
+{
+    const char **run = ran_code == NULL ? NULL : MAP_GET(&ran_code->runs, version);
+
+    return run == NULL ? "" : *run;
 }
 
 struct search {
     struct needs *needs;
     const char *code;
-    json_t *ran_code, *prefixes; /* of the versions of each model with such a run */
+    struct ran_code *ran_code;
+    MAP_OF(bool) prefixes; /* of the versions of each model with such a run */
 };
 
 static void learn_from_mirror(void *context, const struct replay_item *item)
@@ -250,29 +267,30 @@ static void learn_from_mirror(void *context, const struct replay_item *item)
     if (event->type != EVENT_RUN_STARTED) return;
     (void)snprintf(prefix, sizeof prefix, "%s/version/",
                    report_model_of(event->subject, model));
-    (void)needs_ok(search->needs, lineage_note(search->prefixes, prefix, ""));
+    if (MAP_PUT(search->ran_code->arena, &search->prefixes, prefix) == NULL)
+        (void)needs_ok(search->needs, TALLY_E_NO_MEMORY);
 }
 
 void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
-                      json_t *ran_code)
+                      struct ran_code *ran_code)
 {
     struct mirror_query query = {MIRROR_SUBJECT, .text = code, .type = EVENT_CODE_REGISTERED,
                                  .allowed = true};
     struct registration registration;
-    json_t *unused;
 
     if (!needs_ok(needs,
                   registration_get(replay_entries(replay, needs->diag), code, &registration)) ||
         registration.index != 0)
         return;
-    struct search search = {needs, code, ran_code, json_object()};
+    struct search search = {.needs = needs, .code = code, .ran_code = ran_code};
 
     needs_each(needs, query, learn_from_mirror, &search);
     query.type = EVENT_VERSION_REGISTERED;
     query.prefix = true;
-    json_object_foreach(search.prefixes, query.text, unused)
+    MAP_EACH (&search.prefixes, prefix) {
+        query.text = map_key(prefix);
         needs_each(needs, query, learn_from_mirror, &search);
-    json_decref(search.prefixes);
+    }
 }
 
 /* ---- a copy of the entries that provenances read ----------------------------------------- */
@@ -340,7 +358,7 @@ static enum tally_err get_entry(void *context, const struct entry_key *key, stru
 
 static bool has_run_code(const void *ran_code, const char *version)
 {
-    return lineage_has(ran_code, version);
+    return run_of(ran_code, version)[0] != '\0';
 }
 
 const struct provenance_item *impact_find(const struct impact *impact,
@@ -513,8 +531,8 @@ static int add_last_steps(const struct impact *impact, const struct provenance_i
             path, step(item->subject, data ? HOW_SHARES_DATA : HOW_SAME_WEIGHTS, subject));
     }
     const bool in_state = names_have(origins, impact->reach.first_code);
-    const char *run = in_state ? origins->items[0]
-                               : out_text_in(impact->query.ran_code, item->subject),
+    const char *run =
+                   in_state ? origins->items[0] : run_of(impact->query.ran_code, item->subject),
                *code = in_state && !names_have(origins, subject) ? impact->reach.first_code
                                                                  : subject;
     int status = json_array_append_new(path, step(item->subject, HOW_RUN, run));

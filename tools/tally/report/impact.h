@@ -9,6 +9,7 @@
 #ifndef REPORT_IMPACT_H
 #define REPORT_IMPACT_H
 
+#include "base/map.h"
 #include "ledger/views/version_inputs.h"
 #include "report/needs.h"
 
@@ -23,7 +24,7 @@ struct impact_user {
 struct impact_query {
     struct ledger_replay *replay; /* it must not advance while the impact is open */
     const char *subject;
-    const struct json_t *ran_code; /* see below; NULL unless the subject is code */
+    const struct ran_code *ran_code; /* see below; it may be NULL unless the subject is code */
     struct tally_diag *diag;
 };
 
@@ -60,16 +61,20 @@ const struct provenance_item *impact_find(const struct impact *impact,
 
 /* Finds, in the records, the versions whose run names a piece of code.
  *
- * The state has this link only for code that was registered at feature level 5 or later.
- * `ran_code` is a JSON object that maps each such version to its run; it also has other keys.
- */
+ * The state has this link only for code that was registered at feature level 5 or later. Zero
+ * the struct, and set its arena. */
+struct ran_code {
+    struct arena *arena;
+    MAP_OF(bool) known; /* the code's registrations, by hash, and the runs that name one */
+    MAP_OF(const char *) runs; /* of the versions that those runs made */
+};
 
 /* Takes the records of a log in their order. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err impact_code_learn(struct json_t *ran_code, const char *code,
+TALLY_NODISCARD enum tally_err impact_code_learn(struct ran_code *ran_code, const char *code,
                                                  const struct replay_item *item);
 /* Learns the same from a mirror, unless the state of `replay` has the link. */
 void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
-                      struct json_t *ran_code);
+                      struct ran_code *ran_code);
 
 /* ---- view ------------------------------------------------------------------------------ */
 

@@ -114,10 +114,9 @@ struct report {
     struct report_policy *policies; /* that were published, the newest first */
     struct json_t *keys;            /* key id -> owner */
     struct json_t *recoveries;      /* see log/recoveries.h */
-    struct incidents incidents;     /* of the ledger, if the rows are filtered by model */
+    struct incidents incidents;     /* of the ledger, for --model and for a bundle */
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
-    report_item_fn *visit;          /* of report_bundle_each() */
     struct report_documents documents;
     struct pack_work *work; /* of `report pack` */
 };

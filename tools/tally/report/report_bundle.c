@@ -1,18 +1,18 @@
 /* report bundle: the records of a version and of its inputs.
  *
  * One pass keeps the records that may belong to the bundle. The state then names the inputs,
- * results and findings that the version's answer depends on, and the kept records add what only
- * events link: runs, code, test data, recipes and incidents.
+ * results, findings and incidents that concern the version, and the kept records add what only
+ * events link: runs, code, test data, recipes and further incidents.
  *
  * Invariant: a mirror gives the same rows as the whole log. bundle_needs() therefore follows
  * every link that the decision follows, and a new reason for a record to belong to the bundle
  * needs a query there too. */
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/level.h"
@@ -26,10 +26,52 @@
 #include "report/needs.h"
 #include "report/report.h"
 
-/* In report->maps: event hash -> subject, for the kept events; the bundle's subjects; the
- * records that belong to it individually; subject -> its one shared string. report->state is
- * the version's manifest root. */
-enum { SUBJECT_OF, SUBJECTS, RECORDS, STRINGS };
+typedef MAP_OF(bool) text_set;
+
+/* What belongs to a bundle. */
+struct members {
+    struct arena *arena;
+    text_set subjects;        /* with all their records */
+    MAP_OF(uint64_t) records; /* individual ones, by their index in decimal */
+};
+
+/* report->state, also of a pack. */
+struct bundle {
+    struct members members;
+    lineage_subjects subject_of; /* of the kept events */
+    text_set strings;            /* those subjects, each stored once */
+    struct tally_hash root;      /* of the version; zeros until it is registered */
+    report_item_fn *visit;       /* during report_bundle_each() */
+};
+
+/* Returns NULL without memory. */
+static struct bundle *bundle_open(struct report *report)
+{
+    if (report->state == NULL)
+        report->state = arena_zalloc(report->arena, 1, sizeof(struct bundle));
+    struct bundle *bundle = report->state;
+
+    if (bundle != NULL) bundle->members.arena = report->arena;
+    return bundle;
+}
+
+static enum tally_err add_subject(struct members *members, const char *subject)
+{
+    return MAP_PUT(members->arena, &members->subjects, subject) == NULL ? TALLY_E_NO_MEMORY
+                                                                        : TALLY_OK;
+}
+
+static enum tally_err add_record(struct members *members, uint64_t index)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    uint64_t *record = MAP_PUT(members->arena, &members->records, number);
+
+    if (record == NULL) return TALLY_E_NO_MEMORY;
+    *record = index;
+    return TALLY_OK;
+}
 
 /* Returns the static text of the column `part`, such as "evaluation". */
 static const char *bundle_part(const struct event *event)
@@ -89,17 +131,10 @@ static bool may_be_shared(enum event_type type)
            type == EVENT_CORRECTION_RECORDED;
 }
 
-static enum tally_err add_record(struct json_t *map, uint64_t index)
-{
-    char number[24];
-
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    return lineage_note(map, number, "");
-}
-
 /* A pass under another model does not count for the version. */
 static enum tally_err add_results(const struct entries *entries,
-                                  const struct provenance_item *version, struct json_t *map)
+                                  const struct provenance_item *version,
+                                  struct members *members)
 {
     const struct tally_hash *list = registration_results(&version->registration);
     uint64_t model = 0;
@@ -114,10 +149,10 @@ static enum tally_err add_results(const struct entries *entries,
 
         err = result_get(entries, list, i, &result);
         if (err != TALLY_OK || result.owning_subject != model) continue;
-        err = add_record(map, result.index);
+        err = add_record(members, result.index);
         if (err == TALLY_OK)
             err = retracted_get(entries, &result.event, &retracted, &retraction);
-        if (err == TALLY_OK && retracted) err = add_record(map, retraction);
+        if (err == TALLY_OK && retracted) err = add_record(members, retraction);
     }
     return err;
 }
@@ -128,7 +163,7 @@ static enum tally_err add_results(const struct entries *entries,
  * input. */
 static enum tally_err add_finding(const struct entries *entries,
                                   const struct provenance_item *version,
-                                  const struct finding *finding, json_t *records)
+                                  const struct finding *finding, struct members *members)
 {
     struct registration other;
     bool concerns = finding->kind <= FINDING_WITHDRAWAL ||
@@ -142,15 +177,15 @@ static enum tally_err add_finding(const struct entries *entries,
             err == TALLY_OK && registration_same_behaviour(&version->registration, &other);
     }
     if (!concerns) return err;
-    err = add_record(records, finding->index);
+    err = add_record(members, finding->index);
     for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK; i++)
-        err = add_record(records, finding->endings[i].index);
+        err = add_record(members, finding->endings[i].index);
     return err;
 }
 
 static enum tally_err add_findings(const struct entries *entries,
                                    const struct provenance_item *item, bool is_version,
-                                   json_t *records)
+                                   struct members *members)
 {
     enum tally_err err = TALLY_OK;
 
@@ -158,7 +193,7 @@ static enum tally_err add_findings(const struct entries *entries,
         const struct findings *findings = &item->contents[i].findings;
 
         for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
-            err = add_finding(entries, is_version ? item : NULL, &findings->items[k], records);
+            err = add_finding(entries, is_version ? item : NULL, &findings->items[k], members);
     }
     return err;
 }
@@ -177,28 +212,13 @@ static bool is_input(const struct event *event)
 /* Does it name an event about the version? */
 static bool refers(const struct report *report, const struct event *event)
 {
-    for (uint32_t i = 0; i < event->refs_count; i++) {
-        const char *subject =
-            lineage_at_hash(report->maps[SUBJECT_OF], &event->refs[i].event_hash);
+    const struct bundle *bundle = report->state;
 
-        if (subject != NULL && strcmp(subject, report->subject) == 0) return true;
-    }
+    for (uint32_t i = 0; i < event->refs_count; i++)
+        if (text_same(lineage_subject_of(&bundle->subject_of, &event->refs[i]),
+                      report->subject))
+            return true;
     return false;
-}
-
-static enum tally_err note_root(struct report *report, const struct event *event)
-{
-    if (event->type != EVENT_VERSION_REGISTERED || strcmp(event->subject, report->subject) != 0)
-        return TALLY_OK;
-    const struct event_artifact *artifact =
-        event_artifact(event, event_type_info(event->type)->artifact);
-    struct tally_hash *root = arena_alloc(report->arena, sizeof *root);
-
-    ASSERT(artifact != NULL); /* else it would not have been decoded */
-    if (root == NULL) return TALLY_E_NO_MEMORY;
-    *root = artifact->manifest_root;
-    report->state = root;
-    return TALLY_OK;
 }
 
 /* Does it bring an artifact to an endpoint or remove it? */
@@ -210,11 +230,9 @@ static bool is_deployment(enum event_type type)
 }
 
 /* Returns whether the event brings the version's artifact to an endpoint or removes it. */
-static bool deploys(const struct report *report, const struct event *event)
+static bool deploys(const struct tally_hash *root, const struct event *event)
 {
-    const struct tally_hash *root = report->state;
-
-    if (root == NULL || !is_deployment(event->type)) return false;
+    if (hash_is_zero(root) || !is_deployment(event->type)) return false;
     return hash_equal(&event->deployment.manifest_root, root) ||
            (event->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
             hash_equal(&event->deployment.to_root, root));
@@ -240,74 +258,91 @@ static bool may_concern(const struct event *event)
            event->type == EVENT_VERSION_RELEASED;
 }
 
-/* An incident.opened event names the affected subject in its `about` field. */
-static enum tally_err check_about(struct report *report, const struct replay_item *item)
+/* Returns the incident that a quarantine or a revocation names, or NULL. */
+static const char *named_incident(const struct event *event)
 {
-    enum tally_err err = TALLY_OK;
-    json_t *payload;
-    const char *about;
+    return event->type == EVENT_VERSION_QUARANTINED || event->type == EVENT_VERSION_REVOKED
+               ? text_or_null(event->bytes_changed.named)
+               : NULL;
+}
 
-    if (item->event.type != EVENT_INCIDENT_OPENED) return TALLY_OK;
-    payload = report_payload(item);
-    if (payload == NULL) return TALLY_E_NO_MEMORY;
-    about = out_text_or_null(payload, "about");
-    if ((about != NULL && strcmp(about, report->subject) == 0) || refers(report, &item->event))
-        err = lineage_note(report->maps[SUBJECTS], item->event.subject, "");
-    json_decref(payload);
-    return err;
+/* Takes note of the version's root, and of the incidents that only an allowed event links to
+ * it. */
+static enum tally_err note_links(struct report *report, const struct event *event, bool is_it)
+{
+    struct bundle *bundle = report->state;
+
+    if (is_it && event->type == EVENT_VERSION_REGISTERED) {
+        const struct event_artifact *artifact =
+            event_artifact(event, event_type_info(event->type)->artifact);
+
+        ASSERT(artifact != NULL); /* else it would not have been decoded */
+        bundle->root = artifact->manifest_root;
+    }
+    if (is_it && named_incident(event) != NULL)
+        return add_subject(&bundle->members, named_incident(event));
+    return event->type == EVENT_INCIDENT_OPENED &&
+                   (strcmp(event->incident.about, report->subject) == 0 ||
+                    refers(report, event))
+               ? add_subject(&bundle->members, event->subject)
+               : TALLY_OK;
 }
 
 /* Keeps every record that may turn out to belong to the bundle. */
 static enum tally_err bundle_record(struct report *report, const struct replay_item *item)
 {
+    struct bundle *bundle = bundle_open(report);
     const struct event *event = &item->event;
     const bool is_it =
         item->record.kind == RECORD_EVENT && strcmp(event->subject, report->subject) == 0;
     char model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
-    enum tally_err err;
 
+    if (bundle == NULL) return TALLY_E_NO_MEMORY;
     if (is_it) report->found = true;
     if (!is_it && !report_allowed(item)) return TALLY_OK;
-    err = check_about(report, item);
-    if (err == TALLY_OK && report_allowed(item)) err = note_root(report, event);
+    enum tally_err err = report_allowed(item) ? note_links(report, event, is_it) : TALLY_OK;
+
     if (err != TALLY_OK) return err;
     (void)report_model_of(report->subject, model);
-    if (refers(report, event) || deploys(report, event)) {
-        err = add_record(report->maps[RECORDS], item->record.index);
+    if (refers(report, event) || deploys(&bundle->root, event)) {
+        err = add_record(&bundle->members, item->record.index);
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
-               strcmp(event->subject, model) != 0 &&
-               !lineage_has(report->maps[SUBJECTS], event->subject)) {
-        return may_be_shared(event->type) ? report_keep(report, item) : TALLY_OK;
+               strcmp(event->subject, model) != 0) {
+        return may_be_shared(event->type) || text_begins(event->subject, "incident/")
+                   ? report_keep(report, item)
+                   : TALLY_OK;
     }
-    /* The model is always in the bundle, so a reference to one of its events adds nothing. */
-    if (err == TALLY_OK && strcmp(event->subject, model) == 0) return report_keep(report, item);
-    if (err == TALLY_OK && !lineage_has(report->maps[STRINGS], event->subject))
-        err = lineage_note(report->maps[STRINGS], event->subject, event->subject);
     if (err != TALLY_OK) return err;
-    if (json_object_set(report->maps[SUBJECT_OF], out_hex(event->hash.bytes, hex),
-                        json_object_get(report->maps[STRINGS], event->subject)) != 0)
-        return TALLY_E_NO_MEMORY;
+    /* The model is always in the bundle, so a reference to one of its events adds nothing. */
+    if (strcmp(event->subject, model) == 0) return report_keep(report, item);
+    const bool *shared = MAP_PUT(report->arena, &bundle->strings, event->subject);
+    const char **subject =
+        MAP_PUT(report->arena, &bundle->subject_of, out_hex(event->hash.bytes, hex));
+
+    if (shared == NULL || subject == NULL) return TALLY_E_NO_MEMORY;
+    *subject = map_key(shared);
     return report_keep(report, item);
 }
 
-static enum tally_err add_origin(struct report *report, const char *subject, const char *how)
+static enum tally_err add_origin(struct report *report, const char *subject)
 {
-    return lineage_note(report->maps[SUBJECTS], subject, how);
+    return add_subject(&((struct bundle *)report->state)->members, subject);
 }
 
 /* Returns whether a kept event belongs to the bundle. */
 static bool in_bundle(const struct report *report, const struct replay_item *item)
 {
+    const struct members *members = &((const struct bundle *)report->state)->members;
     const struct event *event = &item->event;
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-    if (lineage_has(report->maps[RECORDS], number)) return true;
+    if (MAP_GET(&members->records, number) != NULL) return true;
     /* Of a source version's results, only those that can be failures belong to it. */
     if (may_be_shared(event->type) && !may_fail(event) &&
         event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
         return strcmp(event->subject, report->subject) == 0;
-    return lineage_has(report->maps[SUBJECTS], event->subject);
+    return MAP_GET(&members->subjects, event->subject) != NULL;
 }
 
 /* Does the version have the artifact of `other`, or contain its weights? Errors, here and
@@ -328,6 +363,7 @@ static enum tally_err has_weights_of(struct report *report, const char *other, b
 
 static enum tally_err find_failures(struct report *report, const struct replay_item *item)
 {
+    struct bundle *bundle = report->state;
     struct judgement judgement;
     bool concerns = false;
     enum tally_err err = TALLY_OK;
@@ -337,7 +373,7 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
     err = judgement_of(replay_entries(report->replay, &report->refusal), &item->event,
                        item->record.index, &judgement);
     return err == TALLY_OK && judgement.adverse
-               ? add_record(report->maps[RECORDS], item->record.index)
+               ? add_record(&bundle->members, item->record.index)
                : err;
 }
 
@@ -350,32 +386,33 @@ static bool has_origins(enum event_type type)
 
 static enum tally_err find_origins(struct report *report, const struct replay_item *item)
 {
+    const struct bundle *bundle = report->state;
     const bool made = report_allowed(item) && has_origins(item->event.type);
 
     /* An event that only refers to the version does not add its own origins. */
-    return made && lineage_has(report->maps[SUBJECTS], item->event.subject)
-               ? lineage_each_origin(report, item, add_origin)
+    return made && MAP_GET(&bundle->members.subjects, item->event.subject) != NULL
+               ? lineage_each_origin(report, &bundle->subject_of, &item->event, add_origin)
                : TALLY_OK;
 }
 
 /* Adds the data sets that the version was tested on, and the recipes that approved it. */
 static enum tally_err find_tests(struct report *report, const struct replay_item *item)
 {
+    struct bundle *bundle = report->state;
     char recipe[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = TALLY_OK;
 
     if (event_recipe(&item->event) != NULL && in_bundle(report, item)) {
         (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(&item->event));
-        return lineage_note(report->maps[SUBJECTS], recipe, "");
+        return add_subject(&bundle->members, recipe);
     }
     if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
         return TALLY_OK;
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
-        const char *subject =
-            lineage_at_hash(report->maps[SUBJECT_OF], &item->event.refs[i].event_hash);
+        const char *subject = lineage_subject_of(&bundle->subject_of, &item->event.refs[i]);
 
         if (item->event.refs[i].rel == REL_TESTED_ON && subject != NULL)
-            err = lineage_note(report->maps[SUBJECTS], subject, "");
+            err = add_subject(&bundle->members, subject);
     }
     return err;
 }
@@ -397,12 +434,31 @@ static enum tally_err bundle_row(struct report *report, const struct replay_item
 
 static enum tally_err visit_member(struct report *report, const struct replay_item *item)
 {
-    return in_bundle(report, item) ? report->visit(report, item) : TALLY_OK;
+    const struct bundle *bundle = report->state;
+
+    return in_bundle(report, item) ? bundle->visit(report, item) : TALLY_OK;
 }
 
-/* Add the version's model, and the subjects and record numbers that the ledger's state
- * attributes to the version, to two maps (lineage.h). */
-static enum tally_err add_from_state(struct report *report, json_t *subjects, json_t *records)
+/* Adds the incidents that concerned the version at any time since record `since`. */
+static enum tally_err add_incidents(struct report *report, uint64_t since,
+                                    struct members *members)
+{
+    const struct incident_query query = {.version = report->subject, .since = since};
+    struct names found = {.count = 0};
+    enum tally_err err =
+        incidents_read(&report->incidents, report->replay, false, &report->refusal);
+
+    if (err == TALLY_OK)
+        err =
+            incidents_find(&report->incidents, replay_entries(report->replay, &report->refusal),
+                           &query, report->arena, &found);
+    for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++)
+        err = add_subject(members, found.items[i]);
+    return err;
+}
+
+/* Adds the version's model, and what the ledger's state attributes to the version. */
+static enum tally_err add_from_state(struct report *report, struct members *members)
 {
     struct provenance provenance;
     struct governance governance;
@@ -412,30 +468,34 @@ static enum tally_err add_from_state(struct report *report, json_t *subjects, js
 
     if (err == TALLY_OK) err = governance_get(entries, &governance);
     if (err == TALLY_OK && governance.level >= LEVEL_EVIDENCE)
-        err = add_results(entries, provenance.items, records);
+        err = add_results(entries, provenance.items, members);
     for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance.items[i];
 
         /* What others attribute is no input of the version, but its findings still count. */
-        if (provenance_by_makers(item)) err = lineage_note(subjects, item->subject, "");
-        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, records);
+        if (provenance_by_makers(item)) err = add_subject(members, item->subject);
+        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, members);
     }
-    return err == TALLY_OK ? lineage_note(subjects, report_model_of(report->subject, model), "")
-                           : err;
+    if (err == TALLY_OK) err = add_subject(members, report_model_of(report->subject, model));
+    return err == TALLY_OK
+               ? add_incidents(report, provenance.items->registration.index, members)
+               : err;
 }
 
 enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
 {
-    enum tally_err err = add_from_state(report, report->maps[SUBJECTS], report->maps[RECORDS]);
-    size_t before;
+    struct bundle *bundle = bundle_open(report);
 
-    do {
-        before = json_object_size(report->maps[SUBJECTS]);
-        if (err == TALLY_OK) err = report_each_kept(report, find_origins);
-    } while (err == TALLY_OK && json_object_size(report->maps[SUBJECTS]) > before);
+    if (bundle == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = add_from_state(report, &bundle->members);
+
+    for (size_t before = 0; err == TALLY_OK && bundle->members.subjects.map.count > before;) {
+        before = bundle->members.subjects.map.count;
+        err = report_each_kept(report, find_origins);
+    }
     if (err == TALLY_OK) err = report_each_kept(report, find_failures);
     if (err == TALLY_OK) err = report_each_kept(report, find_tests);
-    report->visit = visit;
+    bundle->visit = visit;
     return err == TALLY_OK ? report_each_kept(report, visit_member) : err;
 }
 
@@ -447,52 +507,41 @@ static enum tally_err bundle_state(struct report *report, struct ledger_replay *
 
 /* ---- the candidates in a mirror ---------------------------------------------------------- */
 
-/* A list that has each text once, and that may grow while it is read. */
-struct queue {
-    json_t *set, *list;
-    size_t next;
-};
-
 struct search {
     struct report *report;
     struct needs *needs;
-    struct queue subjects; /* whose records may all belong to the bundle */
-    struct queue keys;     /* roots and content keys, in hexadecimal */
-    struct arena *arena;
+    /* Both sets are queues, which grow while they are read. */
+    struct members members; /* the subjects whose records may all belong to the bundle */
+    text_set keys;          /* roots and content keys, in hexadecimal */
+    struct arena *arena;    /* for one subject or key */
 };
 
-static void push(struct search *search, struct queue *queue, const char *text)
+static void push(struct search *search, text_set *queue, const char *text)
 {
-    if (lineage_has(queue->set, text)) return;
-    if (lineage_note(queue->set, text, "") != TALLY_OK ||
-        json_array_append_new(queue->list, json_string(text)) != 0)
+    if (MAP_PUT(search->report->arena, queue, text) == NULL)
         (void)needs_ok(search->needs, TALLY_E_NO_MEMORY);
 }
 
-/* Returns NULL at the end, and after an error. */
-static const char *pop(struct search *search, struct queue *queue)
+static void follow_each(struct search *search, const text_set *queue,
+                        void (*follow)(struct search *search, const char *text))
 {
-    if (!needs_ok(search->needs, report_continues(search->report)) ||
-        queue->next == json_array_size(queue->list))
-        return NULL;
-    arena_reset(search->arena, 0);
-    return json_string_value(json_array_get(queue->list, queue->next++));
+    MAP_EACH (queue, each) {
+        if (!needs_ok(search->needs, report_continues(search->report))) return;
+        arena_reset(search->arena, 0);
+        follow(search, map_key(each));
+    }
 }
 
 static void push_subject(void *context, const struct replay_item *item)
 {
     struct search *search = context;
 
-    push(search, &search->subjects, item->event.subject);
+    push(search, &search->members.subjects, item->event.subject);
 }
 
-static enum tally_err push_origin(struct report *report, const char *subject, const char *how)
+static enum tally_err push_origin(struct report *report, const char *subject)
 {
-    struct search *search = report->state;
-
-    (void)how;
-    push(search, &search->subjects, subject);
-    return TALLY_OK;
+    return add_subject(&((struct search *)report->state)->members, subject);
 }
 
 /* Follows a record that may be in the bundle to its incident, its recipe or its test data. */
@@ -506,7 +555,7 @@ static void follow_member(void *context, const struct replay_item *item)
     if (event->type == EVENT_INCIDENT_OPENED) push_subject(search, item);
     if (event_recipe(event) != NULL) {
         (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
-        push(search, &search->subjects, recipe);
+        push(search, &search->members.subjects, recipe);
     }
     for (uint32_t i = 0; i < event->refs_count; i++)
         if (event->type == EVENT_EVALUATION_RECORDED && event->refs[i].rel == REL_TESTED_ON)
@@ -515,10 +564,12 @@ static void follow_member(void *context, const struct replay_item *item)
 
 static void follow_origins(void *context, const struct replay_item *item)
 {
+    static const lineage_subjects none; /* the references are followed by their hashes */
     struct search *search = context;
 
     lineage_need_references(search->needs, &item->event, push_subject, search);
-    (void)needs_ok(search->needs, lineage_each_origin(search->report, item, push_origin));
+    (void)needs_ok(search->needs,
+                   lineage_each_origin(search->report, &none, &item->event, push_origin));
 }
 
 /* Most records of a subject lead nowhere, and are not read here. */
@@ -545,6 +596,8 @@ static void follow_own(void *context, const struct replay_item *item)
                                        .allowed = true};
 
     follow_member(search, item);
+    if (named_incident(&item->event) != NULL)
+        push(search, &search->members.subjects, named_incident(&item->event));
     needs_each(search->needs, query, follow_member, search);
 }
 
@@ -598,44 +651,25 @@ static void follow_key(struct search *search, const char *hex)
     }
 }
 
-static void follow_state(struct search *search)
-{
-    json_t *subjects = json_object(), *records = json_object(), *unused;
-    const char *key;
-
-    (void)needs_ok(search->needs, add_from_state(search->report, subjects, records));
-    json_object_foreach(subjects, key, unused) push(search, &search->subjects, key);
-    json_object_foreach(records, key, unused)
-        needs_record(search->needs, strtoull(key, NULL, 10), follow_member, search);
-    json_decref(subjects);
-    json_decref(records);
-}
-
 static void bundle_needs(struct report *report, struct needs *needs)
 {
-    struct search search = {.report = report,
-                            .needs = needs,
-                            .subjects = {.set = json_object(), .list = json_array()},
-                            .keys = {.set = json_object(), .list = json_array()}};
+    struct search search = {.report = report, .needs = needs, .members.arena = report->arena};
     const struct mirror_query own = {MIRROR_SUBJECT, .text = report->subject};
     const struct mirror_query incidents = {MIRROR_INPUT_SUBJECT, .text = report->subject,
                                            .type = EVENT_INCIDENT_OPENED, .allowed = true};
-    const char *next;
 
     report->state = &search;
     (void)needs_ok(needs, arena_open(0, &search.arena));
     needs_each(needs, own, follow_own, &search);
     needs_each(needs, incidents, follow_member, &search);
-    follow_state(&search);
+    (void)needs_ok(needs, add_from_state(report, &search.members));
+    MAP_EACH (&search.members.records, index)
+        needs_record(needs, *index, follow_member, &search);
     push_keys(&search, report->subject, true);
-    while ((next = pop(&search, &search.keys)) != NULL) follow_key(&search, next);
-    while ((next = pop(&search, &search.subjects)) != NULL) follow_subject(&search, next);
+    follow_each(&search, &search.keys, follow_key);
+    follow_each(&search, &search.members.subjects, follow_subject);
     report->state = NULL;
     arena_close(search.arena);
-    json_decref(search.subjects.set);
-    json_decref(search.subjects.list);
-    json_decref(search.keys.set);
-    json_decref(search.keys.list);
 }
 
 static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",

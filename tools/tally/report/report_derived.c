@@ -5,14 +5,19 @@
 #include "report/impact.h"
 #include "report/lineage.h"
 
-/* In report->maps: event hash -> subject, for lineage_each_origin(); the origins of the current
- * version through which it uses the subject; the map of impact_code_learn(). */
-enum { SUBJECTS, THROUGH, RAN_CODE };
-
 struct derived {
     struct impact impact;
+    struct ran_code ran_code;
+    struct arena *of_row;             /* NULL until the impact is opened */
+    struct names origins;             /* of the current row */
     uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
+
+static enum tally_err derived_begin(struct report *report)
+{
+    ((struct derived *)report->state)->ran_code.arena = report->arena;
+    return TALLY_OK;
+}
 
 static bool is_about_code(const struct report *report)
 {
@@ -21,42 +26,46 @@ static bool is_about_code(const struct report *report)
 
 static enum tally_err open_impact(struct report *report)
 {
-    const struct impact_query query = {report->replay, report->subject, report->maps[RAN_CODE],
+    struct derived *derived = report->state;
+    const struct impact_query query = {report->replay, report->subject, &derived->ran_code,
                                        &report->refusal};
 
-    if (report->state != NULL) return TALLY_OK;
-    struct derived *derived = arena_zalloc(report->arena, 1, sizeof *derived);
+    if (derived->of_row != NULL) return TALLY_OK;
+    const enum tally_err err = arena_open(0, &derived->of_row);
 
-    report->state = derived;
-    return derived == NULL ? TALLY_E_NO_MEMORY : impact_open(&query, &derived->impact);
+    return err == TALLY_OK ? impact_open(&query, &derived->impact) : err;
 }
 
 static void derived_close(struct report *report)
 {
     struct derived *derived = report->state;
 
-    if (derived != NULL) impact_close(&derived->impact);
+    if (derived == NULL) return;
+    impact_close(&derived->impact);
+    arena_close(derived->of_row);
 }
 
 static void derived_needs(struct report *report, struct needs *needs)
 {
+    struct derived *derived = report->state;
+
     needs_query(needs, (struct mirror_query){MIRROR_SUBJECT, .text = report->subject,
                                              .allowed = true, .limit = 1});
     if (is_about_code(report))
-        impact_code_read(needs, report->replay, report->subject, report->maps[RAN_CODE]);
+        impact_code_read(needs, report->replay, report->subject, &derived->ran_code);
     if (needs->err != TALLY_OK || !needs_ok(needs, open_impact(report))) return;
-    const struct derived *derived = report->state;
-
     for (uint32_t i = 0; i < derived->impact.count; i++)
         needs_record(needs, derived->impact.users[i].index, NULL, NULL);
 }
 
 static enum tally_err derived_record(struct report *report, const struct replay_item *item)
 {
+    struct derived *derived = report->state;
+
     if (!report_allowed(item)) return TALLY_OK;
     if (strcmp(item->event.subject, report->subject) == 0) report->found = true;
     const enum tally_err err =
-        is_about_code(report) ? impact_code_learn(report->maps[RAN_CODE], report->subject, item)
+        is_about_code(report) ? impact_code_learn(&derived->ran_code, report->subject, item)
                               : TALLY_OK;
 
     return err == TALLY_OK && item->event.type == EVENT_VERSION_REGISTERED
@@ -66,15 +75,17 @@ static enum tally_err derived_record(struct report *report, const struct replay_
 
 /* ---- rows ---- */
 
-static enum tally_err note_origin(struct report *report, const char *origin, const char *how)
+static enum tally_err note_origin(struct report *report, const char *origin)
 {
     struct derived *derived = report->state;
     struct provenance provenance;
-    const enum tally_err err = impact_provenance(&derived->impact, origin, &provenance);
+    const char *copy = arena_strdup(derived->of_row, origin);
+    const enum tally_err err = copy == NULL
+                                   ? TALLY_E_NO_MEMORY
+                                   : impact_provenance(&derived->impact, copy, &provenance);
 
-    (void)how;
     return err == TALLY_OK && impact_find(&derived->impact, &provenance) != NULL
-               ? lineage_note(report->maps[THROUGH], origin, "")
+               ? names_add(derived->of_row, &derived->origins, copy)
                : err;
 }
 
@@ -83,28 +94,30 @@ static enum tally_err note_origin(struct report *report, const char *origin, con
 static enum tally_err add_origins(struct report *report, const struct replay_item *item,
                                   const json_t *path, json_t *origins)
 {
-    const struct entries *entries = replay_entries(report->replay, &report->refusal);
+    struct derived *derived = report->state;
+    struct entries entries = *replay_entries(report->replay, &report->refusal);
+    lineage_subjects subjects = {0};
+    char hex[OUT_HEX_SIZE];
     enum tally_err err = TALLY_OK;
-    const char *origin = NULL;
-    json_t *unused;
 
-    (void)json_object_clear(report->maps[SUBJECTS]);
-    (void)json_object_clear(report->maps[THROUGH]);
+    arena_reset(derived->of_row, 0);
+    entries.arena = derived->of_row;
+    derived->origins = (struct names){.count = 0};
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
         const struct tally_hash *hash = &item->event.refs[i].event_hash;
+        const char **subject = MAP_PUT(entries.arena, &subjects, out_hex(hash->bytes, hex));
 
-        err = registered_path_get(entries, hash, &origin);
-        if (err == TALLY_OK && origin != NULL)
-            err = lineage_note_hash(report->maps[SUBJECTS], hash, origin);
-    }
-    if (err == TALLY_OK) err = lineage_each_origin(report, item, note_origin);
-    if (err == TALLY_OK && json_object_size(report->maps[THROUGH]) == 0)
         err =
-            lineage_note(report->maps[THROUGH], out_text_in(json_array_get(path, 0), "to"), "");
-    json_object_foreach(report->maps[THROUGH], origin, unused)
-    {
-        if (json_array_append_new(origins, json_string(origin)) != 0) err = TALLY_E_NO_MEMORY;
+            subject == NULL ? TALLY_E_NO_MEMORY : registered_path_get(&entries, hash, subject);
     }
+    if (err == TALLY_OK)
+        err = lineage_each_origin(report, &subjects, &item->event, note_origin);
+    if (err == TALLY_OK && derived->origins.count == 0)
+        err = names_add(entries.arena, &derived->origins,
+                        out_text_in(json_array_get(path, 0), "to"));
+    for (uint32_t i = 0; i < derived->origins.count && err == TALLY_OK; i++)
+        if (json_array_append_new(origins, json_string(derived->origins.items[i])) != 0)
+            err = TALLY_E_NO_MEMORY;
     return err;
 }
 
@@ -161,7 +174,9 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
                           json_object_get(row, "derived_from"));
     if (err == TALLY_OK)
         err = replay_failed(report->replay, user->version, &failed, &report->refusal);
-    if (err == TALLY_OK) err = lineage_note(row, "tests", failed ? "failed" : "");
+    if (err == TALLY_OK &&
+        json_object_set_new(row, "tests", json_string(failed ? "failed" : "")) != 0)
+        err = TALLY_E_NO_MEMORY;
     json_decref(view);
     if (err == TALLY_OK) return report_add(report, row);
     json_decref(row);
@@ -197,4 +212,6 @@ const struct report_kind report_derived = {.command = "report derived",
                                            .needs = derived_needs,
                                            .record = derived_record,
                                            .state = derived_state,
+                                           .state_size = sizeof(struct derived),
+                                           .begin = derived_begin,
                                            .close = derived_close};

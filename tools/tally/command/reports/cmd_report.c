@@ -499,9 +499,9 @@ REPORT(command_report_bundle, "bundle", bundle_options,
        "Lists, in ledger order, the records about: the model; the version itself (its "
        "registration, evaluations, approvals, attestations and corrections, including denied "
        "events); the deployments of its artifact; its inputs (base, data sets, code, run and "
-       "merged versions, and their inputs in turn); the data that it was tested on; and "
-       "incidents and other events that refer to it. For merged versions, only the "
-       "registrations are listed." INTERVAL,
+       "merged versions, and their inputs in turn); the data that it was tested on; "
+       "the incidents that concern it, and other events that refer to it. For merged versions, "
+       "only the registrations are listed." INTERVAL,
        " --version=credit-scorer/7");
 REPORT(command_report_pack, "pack", pack_options,
        "write an evidence pack: a readable page and a receipt for each record",

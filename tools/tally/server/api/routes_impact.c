@@ -115,9 +115,9 @@ static enum tally_err respond(struct call *call, struct mirror_reader *reader,
 static enum tally_err list_users(struct call *call, struct mirror_reader *reader,
                                  const struct list_cursor *cursor)
 {
-    json_t *ran_code = json_object();
+    struct ran_code ran_code = {.arena = call->arena};
     struct impact_query query = {
-        .subject = call_text(call, "subject"), .ran_code = ran_code, .diag = &call->diag};
+        .subject = call_text(call, "subject"), .ran_code = &ran_code, .diag = &call->diag};
     struct impact impact = {.count = 0};
     enum tally_err err =
         mirror_replay_at(reader, cursor->size, NULL, &query.replay, &call->diag);
@@ -127,7 +127,7 @@ static enum tally_err list_users(struct call *call, struct mirror_reader *reader
         struct needs needs;
 
         needs_open(reader, cursor->size, &call->diag, &needs);
-        impact_code_read(&needs, query.replay, query.subject, ran_code);
+        impact_code_read(&needs, query.replay, query.subject, &ran_code);
         err = needs.err;
         needs_close(&needs);
     }
@@ -135,7 +135,6 @@ static enum tally_err list_users(struct call *call, struct mirror_reader *reader
     if (err == TALLY_OK) err = respond(call, reader, cursor, &impact);
     impact_close(&impact);
     replay_close(query.replay);
-    json_decref(ran_code);
     return err;
 }
 
