@@ -1,3 +1,10 @@
+/* The parts that all kinds of report share: their lifetime, the kept records, and the row of an
+ * event.
+ *
+ * A report must have the same rows from a mirror as from an audit of the whole log. Whatever a
+ * row needs from earlier records, such as the owner of a key or the name of a rule, is
+ * therefore learnt only from the types that every pass selects. Records are kept in a spool and
+ * decoded one at a time, so memory does not grow with their number. */
 #include "report/report.h"
 
 #include <jansson.h>
@@ -7,6 +14,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/x509/authority.h"
 #include "formats/event/json/event_describe.h"
@@ -265,7 +273,7 @@ enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
     return err;
 }
 
-/* ---- rows ---- */
+/* ---- the columns of an event ---- */
 
 /* The event as JSON; NULL without memory. */
 static json_t *event_json(const struct replay_item *item)
@@ -282,23 +290,15 @@ static json_t *event_json(const struct replay_item *item)
     return event;
 }
 
-/* Removes a member from an object and returns it, or NULL if it is absent. */
-static json_t *take(json_t *object, const char *name)
-{
-    json_t *value = json_incref(json_object_get(object, name));
-
-    (void)json_object_del(object, name);
-    return value;
-}
-
 json_t *report_payload(const struct replay_item *item)
 {
     char name[EVENT_PAYLOAD_NAME_SIZE];
-    json_t *event, *payload;
 
     if (item->record.event.cut) return json_object();
-    event = event_json(item);
-    payload = event == NULL ? NULL : take(event, event_payload_name(item->event.type, name));
+    json_t *event = event_json(item);
+    json_t *payload =
+        json_incref(json_object_get(event, event_payload_name(item->event.type, name)));
+
     if (event != NULL && payload == NULL) payload = json_object();
     json_decref(event);
     return payload;
@@ -371,20 +371,21 @@ static const char *passkey_note(const struct webauthn_assertion *assertion)
  * passkeys are marked. */
 static void put_signers(const struct record *record, const json_t *keys, char to[SIGNERS_SIZE])
 {
+    struct text text = text_begin(to, SIGNERS_SIZE);
     char hex[OUT_HEX_SIZE];
-    size_t at = 0;
 
-    to[0] = '\0';
-    for (uint32_t i = 0; i < record->event.signers_count && at < SIGNERS_SIZE; i++) {
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const char *id = out_hex(record->event.signers[i].key_id.bytes, hex);
         const char *whose = out_text_or_null(keys, id);
 
-        at += (size_t)snprintf(
-            to + at, SIGNERS_SIZE - at, "%s%s:%s%s", i == 0 ? "" : " ",
-            event_meaning_name(record->event.signers[i].meaning), whose == NULL ? id : whose,
-            keys == NULL ? "" : passkey_note(record->event.signers[i].assertion));
+        text_put(&text, "%s%s:%s%s", i == 0 ? "" : " ",
+                 event_meaning_name(record->event.signers[i].meaning),
+                 whose == NULL ? id : whose,
+                 keys == NULL ? "" : passkey_note(record->event.signers[i].assertion));
     }
 }
+
+/* ---- keys and policies ---- */
 
 struct report_policy {
     struct report_policy *next;
@@ -433,12 +434,10 @@ static enum tally_err learn_genesis(struct report *report, const struct event_ge
 static enum tally_err learn_policy(struct report *report, uint64_t index, uint64_t version,
                                    struct bytes policy)
 {
-    struct report_policy *learnt = NULL;
-    struct bytes encoded = {0};
+    struct report_policy *learnt = arena_alloc(report->arena, sizeof *learnt);
+    const struct bytes encoded = arena_copy(report->arena, policy);
     struct tally_diag diag;
 
-    learnt = arena_alloc(report->arena, sizeof *learnt);
-    encoded = arena_copy(report->arena, policy);
     if (learnt == NULL || encoded.data == NULL) return TALLY_E_NO_MEMORY;
     *learnt =
         (struct report_policy){.next = report->policies, .version = version, .index = index};
@@ -502,6 +501,8 @@ bool report_policy_record(const struct report *report, uint64_t version, uint64_
     return found != NULL;
 }
 
+/* ---- the row of an event ---- */
+
 /* Returns the name of a failed rule, from the policy that decided or from the built-in
  * rules. */
 static const char *failed_name(const struct report *report, uint64_t version, uint16_t id)
@@ -516,13 +517,11 @@ static const char *failed_name(const struct report *report, uint64_t version, ui
 static void put_rules(const struct report *report, const struct record_decision *decision,
                       char to[RULES_SIZE])
 {
-    size_t at = 0;
+    struct text text = text_begin(to, RULES_SIZE);
 
-    to[0] = '\0';
-    for (uint32_t i = 0; i < decision->failed_rules_count && at < RULES_SIZE; i++)
-        at += (size_t)snprintf(
-            to + at, RULES_SIZE - at, "%s%s", i == 0 ? "" : " ",
-            failed_name(report, decision->policy_version, decision->failed_rules[i]));
+    for (uint32_t i = 0; i < decision->failed_rules_count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : " ",
+                 failed_name(report, decision->policy_version, decision->failed_rules[i]));
 }
 
 json_t *report_event(const struct report *report, const struct replay_item *item)

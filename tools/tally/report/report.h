@@ -3,7 +3,8 @@
  * A kind of report receives records in order (report_pass.h), keeps the ones that it needs and
  * produces rows. It gets every record of an audit, or those that it selects from a mirror. The
  * rows are printed only if the log has no fault. Until then, the rows and the kept records are
- * in spools (spool.h). One thread. */
+ * in spools (spool.h). Times are in milliseconds since 1970. The text of an error is in
+ * report->refusal, unless a function says that it reports the error. One thread. */
 #ifndef REPORT_REPORT_H
 #define REPORT_REPORT_H
 

@@ -1,3 +1,6 @@
+/* The console's pages about a model work while its mirror is still being built, so this module
+ * uses only records that a node lists. It therefore knows fewer links than
+ * ledger/views/incidents.h, which also follows weights, inputs and environments. */
 #include "status/model_scope.h"
 
 #include <jansson.h>
@@ -5,6 +8,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/text/text.h"
 #include "output/out.h"
 
 struct reading {
@@ -14,15 +18,7 @@ struct reading {
     struct tally_diag *diag;
 };
 
-static bool is_within(const char *subject, const char *scope)
-{
-    const size_t size = strlen(scope);
-
-    return subject != NULL && strncmp(subject, scope, size) == 0 &&
-           (subject[size] == '\0' || subject[size] == '/');
-}
-
-static enum tally_err put(json_t *object, const char *key, const char *text)
+static enum tally_err set_text(json_t *object, const char *key, const char *text)
 {
     return json_object_set_new(object, key, json_string(text)) == 0 ? TALLY_OK
                                                                     : TALLY_E_NO_MEMORY;
@@ -41,7 +37,7 @@ static const char *version_within(const struct model_scope *scope,
 {
     const char *version = model_scope_version(scope, root);
 
-    return is_within(version, scope->subject) ? version : NULL;
+    return version != NULL && text_is_below(version, scope->subject) ? version : NULL;
 }
 
 /* If several versions have one artifact, the version that is the scope takes precedence. */
@@ -60,17 +56,17 @@ static enum tally_err read_roots(const struct reading *reading, const char *mode
         const struct event_artifact *artifact = event_artifact(event, "adapter");
         char hex[OUT_HEX_SIZE];
 
-        if (artifact != NULL && (is_within(event->subject, scope->subject) ||
+        if (artifact != NULL && (text_is_below(event->subject, scope->subject) ||
                                  version_within(scope, &artifact->manifest_root) == NULL))
-            err =
-                put(scope->roots, out_hex(artifact->manifest_root.bytes, hex), event->subject);
+            err = set_text(scope->roots, out_hex(artifact->manifest_root.bytes, hex),
+                           event->subject);
     }
     return err;
 }
 
 /* Applies a deployment to `live`, which maps manifest roots to versions in the scope. */
-static enum tally_err replay(const struct model_scope *scope, const struct event *event,
-                             json_t *live)
+static enum tally_err apply_deployment(const struct model_scope *scope,
+                                       const struct event *event, json_t *live)
 {
     const struct tally_hash *root = &event->deployment.manifest_root;
     char hex[OUT_HEX_SIZE];
@@ -82,7 +78,7 @@ static enum tally_err replay(const struct model_scope *scope, const struct event
     if (event->type == EVENT_DEPLOYMENT_RETIRED) return TALLY_OK;
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) root = &event->deployment.to_root;
     const char *version = version_within(scope, root);
-    return version == NULL ? TALLY_OK : put(live, out_hex(root->bytes, hex), version);
+    return version == NULL ? TALLY_OK : set_text(live, out_hex(root->bytes, hex), version);
 }
 
 /* An incident concerns the whole model if several of its versions were live at the endpoint. */
@@ -102,12 +98,12 @@ static enum tally_err add_at_endpoint(const struct reading *reading,
                                  &history, reading->diag);
     for (uint32_t i = 0;
          err == TALLY_OK && i < history.count && history.events[i].index < opened->index; i++)
-        err = replay(scope, &history.events[i].event, live);
+        err = apply_deployment(scope, &history.events[i].event, live);
     if (err == TALLY_OK && json_object_size(live) > 0)
-        err = put(scope->incidents, opened->event.subject,
-                  json_object_size(live) > 1
-                      ? scope->subject
-                      : json_string_value(json_object_iter_value(json_object_iter(live))));
+        err = set_text(scope->incidents, opened->event.subject,
+                       json_object_size(live) > 1
+                           ? scope->subject
+                           : json_string_value(json_object_iter_value(json_object_iter(live))));
     json_decref(live);
     arena_close(arena);
     return err;
@@ -126,9 +122,9 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
         const struct event *event = &history.events[i].event;
         const char *about = event->incident.about;
 
-        if (is_within(about, scope->subject) || strcmp(about, model) == 0)
-            err = put(scope->incidents, event->subject, about);
-        else if (is_within(about, "endpoint"))
+        if (text_is_below(about, scope->subject) || strcmp(about, model) == 0)
+            err = set_text(scope->incidents, event->subject, about);
+        else if (text_is_below(about, "endpoint"))
             err = add_at_endpoint(reading, &history.events[i]);
     }
     if (err == TALLY_OK)
@@ -140,7 +136,7 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
         const char *incident = out_text_in(payload, "incident");
 
         if (incident[0] != '\0' && json_object_get(scope->incidents, incident) == NULL)
-            err = put(scope->incidents, incident, event->subject);
+            err = set_text(scope->incidents, incident, event->subject);
         json_decref(payload);
     }
     return err;
@@ -165,12 +161,14 @@ enum tally_err model_scope_read(struct cluster cluster, const char *subject,
 
 const char *model_scope_find(const struct model_scope *scope, const struct event *event)
 {
-    if (is_within(event->subject, scope->subject)) return event->subject;
-    if (is_within(event->subject, "incident"))
+    if (text_is_below(event->subject, scope->subject)) return event->subject;
+    if (text_is_below(event->subject, "incident"))
         return out_text_or_null(scope->incidents, event->subject);
     if (event->type == EVENT_DEPLOYMENT_STARTED)
-        return is_within(event->deployment.version, scope->subject) ? event->deployment.version
-                                                                    : NULL;
+        return event->deployment.version != NULL &&
+                       text_is_below(event->deployment.version, scope->subject)
+                   ? event->deployment.version
+                   : NULL;
     if (event->type < EVENT_DEPLOYMENT_STARTED || event->type > EVENT_DEPLOYMENT_OBSERVED)
         return NULL;
     const char *version = version_within(scope, &event->deployment.manifest_root);

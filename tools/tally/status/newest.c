@@ -24,7 +24,7 @@ struct range {
     struct found found[PAGE];
 };
 
-static enum tally_err keep(struct range *range, const struct tally_log_result *result)
+static enum tally_err copy_records(struct range *range, const struct tally_log_result *result)
 {
     range->overflows = range->count + result->records_count > PAGE;
     for (size_t i = 0; i < result->records_count && !range->overflows; i++) {
@@ -52,7 +52,7 @@ static enum tally_err read_filter(struct range *range, struct newest_filter filt
         query.limit = PAGE - range->count + 1;
         err = range->cluster.calls->log(range->cluster.client, &query, &result, range->diag);
         if (err != TALLY_OK) break;
-        err = keep(range, result);
+        err = copy_records(range, result);
         query.from = result->next > query.from ? result->next : query.to;
         range->cluster.calls->free_result(result);
     }

@@ -67,18 +67,17 @@ json_t *serving_json(const struct tally_serving *item)
 
 void serving_print(struct output *output, const char *label, const json_t *item)
 {
-    const char *how = out_text_or_null(item, "how"), *alias = out_text_or_null(item, "alias");
-    const char *version = out_text_or_null(item, "version"),
-               *environment = out_text_or_null(item, "environment");
-    const char *replica = out_text_or_null(item, "replica");
+    const char *how = out_text_in(item, "how"), *alias = out_text_in(item, "alias");
+    const char *version = out_text_in(item, "version"),
+               *environment = out_text_in(item, "environment");
+    const char *replica = out_text_in(item, "replica");
     const bool live = strcmp(how, "live") == 0;
 
     if (alias[0] != '\0')
         out_line(output, label, "alias %s  %s  environment/%s", alias, version, environment);
     else
-        out_line(output, label, "%s  %s  environment/%s%s%s%s%s",
-                 out_text_or_null(item, "endpoint"),
-                 version[0] != '\0' ? version : out_text_or_null(item, "manifest_root"),
-                 environment, live ? "" : "  ", live ? "" : how,
-                 replica[0] == '\0' ? "" : " at replica ", replica);
+        out_line(output, label, "%s  %s  environment/%s%s%s%s%s", out_text_in(item, "endpoint"),
+                 version[0] != '\0' ? version : out_text_in(item, "manifest_root"), environment,
+                 live ? "" : "  ", live ? "" : how, replica[0] == '\0' ? "" : " at replica ",
+                 replica);
 }

@@ -1,4 +1,8 @@
-/* `tally report KIND`: produces audit reports, from a whole log or from a mirror of it. */
+/* `tally report KIND`: produces audit reports, from a whole log or from a mirror of it.
+ *
+ * All kinds share one function. It reads the options that the command's table has, passes the
+ * log to the kind (report/report_pass.h) and prints the rows. No row is printed unless the
+ * whole log has passed the audit. */
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -20,15 +24,13 @@
 #include "report/report.h"
 #include "report/report_pass.h"
 
-/* ---- options --------------------------------------------------------------------------- */
-
-/* Parses the options of `tally report` into a report. One thread. */
+/* ---- options ---- */
 
 #define REPORT_MAX_AGE "90d" /* the default of --max-age */
 
 enum { THRESHOLD_S = 300 };
 
-static enum tally_err take_time(struct cli *cli, const char *name, bool *ret_has,
+static enum tally_err read_time(struct cli *cli, const char *name, bool *ret_has,
                                 uint64_t *ret_time_ms)
 {
     struct tally_diag diag;
@@ -38,7 +40,7 @@ static enum tally_err take_time(struct cli *cli, const char *name, bool *ret_has
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-static enum tally_err take_moment(struct cli *cli, struct report *report)
+static enum tally_err read_moment(struct cli *cli, struct report *report)
 {
     struct tally_diag diag;
     const enum tally_err err = report_moment_read(
@@ -48,19 +50,19 @@ static enum tally_err take_moment(struct cli *cli, struct report *report)
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-static enum tally_err take_interval(struct cli *cli, struct report *report)
+static enum tally_err read_interval(struct cli *cli, struct report *report)
 {
     enum tally_err err;
 
-    if (!cli_has(cli, "from")) return cli_has(cli, "at") ? take_moment(cli, report) : TALLY_OK;
+    if (!cli_has(cli, "from")) return cli_has(cli, "at") ? read_moment(cli, report) : TALLY_OK;
     if (cli_has(cli, "at") && (cli_text(cli, "at") != NULL || cli_text(cli, "on") != NULL))
         return cli_text(cli, "from") == NULL && cli_text(cli, "to") == NULL
-                   ? take_moment(cli, report)
+                   ? read_moment(cli, report)
                    : cli_failf(cli, TALLY_E_INVALID,
                                "pass either a moment (--at, --on) or an interval (--from, "
                                "--to), not both");
-    err = take_time(cli, "from", &report->has_from, &report->from_ms);
-    if (err == TALLY_OK) err = take_time(cli, "to", &report->has_to, &report->to_ms);
+    err = read_time(cli, "from", &report->has_from, &report->from_ms);
+    if (err == TALLY_OK) err = read_time(cli, "to", &report->has_to, &report->to_ms);
     if (err != TALLY_OK) return err;
     if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
         return cli_failf(
@@ -69,7 +71,7 @@ static enum tally_err take_interval(struct cli *cli, struct report *report)
     return TALLY_OK;
 }
 
-static enum tally_err take_subject(struct cli *cli, struct report *report)
+static enum tally_err read_subject(struct cli *cli, struct report *report)
 {
     static const enum event_subject_kind kinds[] = {SUBJECT_BASE, SUBJECT_DATASET, SUBJECT_CODE,
                                                     SUBJECT_VERSION};
@@ -98,7 +100,7 @@ static enum tally_err take_subject(struct cli *cli, struct report *report)
     return workflow_subject(&cli->context, option, kind, text, report->subject_buffer);
 }
 
-static enum tally_err take_scopes(struct cli *cli, struct report *report)
+static enum tally_err read_scopes(struct cli *cli, struct report *report)
 {
     static const struct {
         const char *option;
@@ -117,7 +119,7 @@ static enum tally_err take_scopes(struct cli *cli, struct report *report)
     return err;
 }
 
-static enum tally_err take_age(struct cli *cli, struct report *report)
+static enum tally_err read_age(struct cli *cli, struct report *report)
 {
     const char *text = NULL;
 
@@ -130,7 +132,7 @@ static enum tally_err take_age(struct cli *cli, struct report *report)
                      text);
 }
 
-static enum tally_err take_filters(struct cli *cli, struct report *report)
+static enum tally_err read_filters(struct cli *cli, struct report *report)
 {
     static const char *const names[] = {"name", "tier", "serving", "incidents"};
     const char *owner = cli_text(cli, "owner");
@@ -155,14 +157,14 @@ static enum tally_err take_filters(struct cli *cli, struct report *report)
 }
 
 /* Reads the options of the command. Errors, reported through cli_fail: TALLY_E_INVALID. */
-static enum tally_err report_options_read(struct cli *cli, struct report *report)
+static enum tally_err read_options(struct cli *cli, struct report *report)
 {
-    enum tally_err err = take_interval(cli, report);
+    enum tally_err err = read_interval(cli, report);
 
-    if (err == TALLY_OK) err = take_subject(cli, report);
-    if (err == TALLY_OK) err = take_scopes(cli, report);
-    if (err == TALLY_OK) err = take_age(cli, report);
-    if (err == TALLY_OK && report->kind == &report_inventory) err = take_filters(cli, report);
+    if (err == TALLY_OK) err = read_subject(cli, report);
+    if (err == TALLY_OK) err = read_scopes(cli, report);
+    if (err == TALLY_OK) err = read_age(cli, report);
+    if (err == TALLY_OK && report->kind == &report_inventory) err = read_filters(cli, report);
     if (err != TALLY_OK) return err;
     report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
     report->documents.folder = cli_text(cli, "documents");
@@ -184,8 +186,8 @@ static enum tally_err report_options_read(struct cli *cli, struct report *report
 /* ---- the pass ---- */
 
 /* A log that fails the audit gets no report, because earlier records may be forged too. */
-static enum tally_err refuse(struct cli *cli, const struct report *report,
-                             const struct audit_result *result)
+static enum tally_err print_audit_fault(struct cli *cli, const struct report *report,
+                                        const struct audit_result *result)
 {
     if (cli_flag(cli, "json")) {
         json_t *object = json_pack(
@@ -224,7 +226,7 @@ static enum tally_err read_mirror(struct cli *cli, struct report *report,
     return err == TALLY_OK ? report_pass_mirror(report) : err;
 }
 
-static enum tally_err ask(struct cli *cli, struct report *report, struct source *source)
+static enum tally_err run_pass(struct cli *cli, struct report *report, struct source *source)
 {
     struct audit_result result = {.err = TALLY_OK};
     struct mirror *mirror = NULL;
@@ -240,7 +242,8 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
     mirror_close(mirror);
     if (err == TALLY_OK) return report_print(report, source, &result);
     if (result.err == TALLY_OK) return cli_fail(cli, err, &report->refusal);
-    return result.unread ? cli_fail(cli, err, &result.diag) : refuse(cli, report, &result);
+    return result.unread ? cli_fail(cli, err, &result.diag)
+                         : print_audit_fault(cli, report, &result);
 }
 
 static const struct report_kind *kind_of(const struct cli *cli)
@@ -284,13 +287,13 @@ static enum tally_err produce(struct cli *cli)
         report_close(&report);
         return cli_fail(cli, err, NULL);
     }
-    err = report_options_read(cli, &report);
+    err = read_options(cli, &report);
     if (err == TALLY_OK && report.kind->begin != NULL) err = report.kind->begin(&report);
     if (err == TALLY_OK) err = options_open_log(cli, &source);
     if (err == TALLY_OK && report.kind == &report_pack && source.found.unwitnessed)
         err = open_witnessed(cli, &source, url);
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
-    if (err == TALLY_OK) err = ask(cli, &report, &source);
+    if (err == TALLY_OK) err = run_pass(cli, &report, &source);
     source_close(&source);
     report_close(&report);
     return err;

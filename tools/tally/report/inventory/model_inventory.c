@@ -4,7 +4,6 @@
  * the same uses, so a model is selected exactly if its item says so. The models that serve
  * something which may not run come first. That order depends only on the replay's size and the
  * moment, which a cursor fixes, so pages neither skip nor repeat a model. */
-#include <ctype.h>
 #include <jansson.h>
 
 #include "base/count.h"
@@ -140,20 +139,6 @@ static bool needs_attention(struct survey *survey, struct model_uses *model)
 
 /* ---- selecting ---- */
 
-static bool contains(const char *text, const char *part)
-{
-    for (size_t i = 0; part[i] != '\0';) {
-        if (text[i] == '\0') return false;
-        if (text[i] == tolower((unsigned char)part[i])) {
-            i++;
-        } else {
-            text++;
-            i = 0;
-        }
-    }
-    return true;
-}
-
 /* Applies the conditions that need no state. */
 static bool matches_name(const struct model_filter *filter, const struct model_uses *model)
 {
@@ -162,7 +147,8 @@ static bool matches_name(const struct model_filter *filter, const struct model_u
         (model->serving_count == 0) != (filter->serving == SERVING_NO))
         return false;
     return filter->name == NULL ||
-           (model->model[0] != '\0' && contains(model->model + strlen("model/"), filter->name));
+           (model->model[0] != '\0' &&
+            strcasestr(model->model + strlen("model/"), filter->name) != NULL);
 }
 
 static bool is_registered(struct survey *survey, const char *path)
@@ -268,33 +254,24 @@ static json_t *incidents_json(struct survey *survey, struct model_uses *model)
     return list;
 }
 
-static json_t *values_of(struct survey *survey, json_t *object)
+static void add_person(struct survey *survey, json_t *item, const char *principal)
 {
-    json_t *list = json_array(), *value;
-    const char *key;
-
-    json_object_foreach(object, key, value) survey_append(survey, list, json_incref(value));
-    json_decref(object);
-    return list;
+    if (principal[0] != '\0' && model_inventory_person(item, principal) == NULL)
+        survey_append(survey, json_object_get(item, "people"), texts_person(survey, principal));
 }
 
-static json_t *people_json(struct survey *survey, const json_t *item)
+static void put_people(struct survey *survey, json_t *item)
 {
     const json_t *uses = json_object_get(item, "uses");
-    const char *owner = out_text_in(item, "owner");
-    json_t *people = json_object();
 
-    if (owner[0] != '\0') survey_set(survey, people, owner, texts_person(survey, owner));
+    survey_set(survey, item, "people", json_array());
+    add_person(survey, item, out_text_in(item, "owner"));
     for (size_t i = 0; i < json_array_size(uses); i++) {
         const json_t *approvers = json_object_get(json_array_get(uses, i), "approvers");
 
-        for (size_t k = 0; k < json_array_size(approvers); k++) {
-            const char *approver = json_string_value(json_array_get(approvers, k));
-
-            survey_set(survey, people, approver, texts_person(survey, approver));
-        }
+        for (size_t k = 0; k < json_array_size(approvers); k++)
+            add_person(survey, item, json_string_value(json_array_get(approvers, k)));
     }
-    return values_of(survey, people);
 }
 
 /* Sets the members that the model's own events state. */
@@ -352,7 +329,7 @@ static json_t *item_json(struct survey *survey, struct model_uses *model, uint32
         put_facts(survey, model, item);
         survey_set(survey, item, "purpose", texts_purpose(survey, model->model, uses_max != 0));
     }
-    survey_set(survey, item, "people", people_json(survey, item));
+    put_people(survey, item);
     return item;
 }
 

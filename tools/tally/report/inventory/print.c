@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "output/out.h"
 #include "report/csv.h"
 #include "report/inventory/model_inventory.h"
@@ -335,15 +336,14 @@ static void print_input(struct output *output, const json_t *input)
 {
     const json_t *licences = json_object_get(input, "licences");
     const char *kind = out_text_in(input, "kind"), *link = out_text_in(input, "link");
-    char line[LINE_SIZE] = "";
-    size_t at = 0;
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
 
-    for (size_t i = 0; i < json_array_size(licences) && at < sizeof line; i++) {
-        const char *text = json_string_value(json_array_get(licences, i));
+    for (size_t i = 0; i < json_array_size(licences); i++) {
+        const char *licence = json_string_value(json_array_get(licences, i));
 
-        at += (size_t)snprintf(line + at, sizeof line - at, "%s%s",
-                               i == 0 ? "; licence " : " and ",
-                               text[0] == '\0' ? "not stated" : text);
+        text_put(&text, "%s%s", i == 0 ? "; licence " : " and ",
+                 licence[0] == '\0' ? "not stated" : licence);
     }
     out_line(output, "", "%-11s %s%s%s",
              strcmp(kind, "dataset") == 0 ? "data"
