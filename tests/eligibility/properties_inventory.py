@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import commands
 import events
 from history import Question, model_of
 from properties_ledger import Trial
@@ -20,7 +21,8 @@ def compare_uses(trial: Trial, rows: list[Json]) -> None:
         root, pinned = roots.get(use["manifest_root"], "unregistered"), use["how"] == "approved"
         question = Question(root, use["environment"], "" if use["how"] == "observed" else model_of(use["version"]))
         question = question._replace(model="", version=use["version"]) if pinned else question
-        require_equal(trial, "inventory", question, {k: use[k] for k in ("may_run", "reason", "warnings", "valid_until")})
+        answer = {key: use[key] for key in ("may_run", "reason", "warnings", "valid_until")}
+        require_equal(trial, "inventory", question, answer)
     serving = {(use["endpoint"] or model_of(use["version"]), use["environment"], use["manifest_root"]) for use in uses}
     for item in items_of(trial.driver.call("status")):
         if (item.place, item.environment, item.root) not in serving:
@@ -63,6 +65,14 @@ def compare_incidents(trial: Trial, row: Json) -> None:
     changes = report(trial, f"changes --state=mirror --model={row['model']}")
     if omitted := listed - {each["index"] for each in changes}:
         raise trial.violation("the changes of a model omit an incident", f"{row['model']}: records {omitted}")
+    use = row["uses"][0] if row["uses"] else {}
+    if version := use.get("checked_version"):
+        about = {each["index"]: each["about"] for each in row["incidents"]}
+        own = {each["index"] for each in use["warnings"] if each["type"] == "incident"}
+        own = {index for index in own if not about[index].startswith("environment/")}
+        bundle = report(trial, "bundle --state=mirror --version=" + commands.short(version))
+        if omitted := own - {each["index"] for each in bundle}:
+            raise trial.violation("the bundle omits an incident", f"{version}: records {omitted}")
     trial.count("incidents")
 
 

@@ -152,7 +152,7 @@ def inventory(pages):
     check(listed("inventory", *facts, "unverified") == ["scorer", "scorer-b"], "a model is missing")
     check("1 open incident" in pages.texts("[data-model=scorer-b].flagged-warning .badge"), "an incident has no flag")
     states = pages.texts(".entry .state > .badge")
-    check(states == ["Approved", "Approved \u00b7 rolled back"], f"states: {states}")
+    check(states == ["Approved", "Approved \u00b7 rolled back", "Approved"], f"states: {states}")
     with browser.spoilt("/v1/inventory", lambda body: body.replace(b'"may_run":true', b'"may_run":false')):
         pages.open("inventory/show=serving")
         check(pages.texts(".entry tr.danger .badge") == ["Must not run"], "a no that serves does not stand out")

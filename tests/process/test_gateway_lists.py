@@ -226,6 +226,15 @@ def pages_have_each_item_once(api: Api) -> None:
         check(len({page["size"] for page in pages[path]}) == 1 and pages[path][-1]["items"], path)
 
 
+def the_inventory_begins_with_what_must_not_run(api: Api) -> None:
+    page = api.get("inventory?limit=1")
+    models = [page["items"][0]["model"]]
+    while page["next"]:
+        page = api.get(f"inventory?limit=1&cursor={page['next']}")
+        models += [each["model"] for each in page["items"]]
+    check(models == ["model/scorer", "model/assistant", "model/old", "model/risky"], f"the pages have {models}")
+
+
 def committed_records_are_seen(api: Api) -> None:
     """A record is committed before a checkpoint covers it, and a list must not miss a revocation meanwhile."""
     for path in ("models?limit=1", "inventory?limit=1", "impact?subject=dataset/loans") * 4:
@@ -258,6 +267,7 @@ def main() -> None:
         api = Api(address)
         record_history()
         items_have_their_state(api)
+        the_inventory_begins_with_what_must_not_run(api)
         answers_agree_with_check(api)
         for resource in "models", "versions", "bases", "datasets", "endpoints", "requests", "people":
             filters_select(api, resource)

@@ -1,10 +1,10 @@
 /* Answers a client's question whether an artifact may run, with or without a status proof.
  *
  * eligibility_answer() decides. This file completes the question from the state, and adds the
- * warning about a mismatch, which needs the record index. It runs beside the thread that applies
- * blocks, so every answer is read through consistent_read() and never mixes two states. For a
- * proof, the entries that a verifier needs are noted while they are read, and are then proven
- * against the state tree of a checkpoint. */
+ * warning about a mismatch, which needs the record index. It runs beside the thread that
+ * applies blocks, so every answer is read through consistent_read() and never mixes two states.
+ * For a proof, the entries that a verifier needs are noted while they are read, and are then
+ * proven against the state tree of a checkpoint. */
 #include "ledger/answers/check.h"
 
 #include "base/fail.h"

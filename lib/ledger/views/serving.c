@@ -1,8 +1,8 @@
 /* Lists what is serving, and whether it may run, a page at a time.
  *
- * A page has bounds on its keys, its items and the size of its answers, so a node's work for one
- * request does not depend on the size of the fleet. Each answer comes from a consistent state,
- * but two answers may come from different states.
+ * A page has bounds on its keys, its items and the size of its answers, so a node's work for
+ * one request does not depend on the size of the fleet. Each answer comes from a consistent
+ * state, but two answers may come from different states.
  *
  * A page ends with a position, from which the next one continues:
  *

@@ -8,7 +8,7 @@
 
 /* Event hash in hexadecimal -> the event's subject. */
 typedef MAP_OF(const char *) lineage_subjects;
-/* Returns the subject of the event that a reference names, or NULL if the map lacks it. */
+/* Returns the subject of the event that a reference names, or NULL if it is not known. */
 const char *lineage_subject_of(const lineage_subjects *subjects, const struct event_ref *ref);
 
 /* Calls `each` for every origin that a run, a data set or a version names. Errors: those of

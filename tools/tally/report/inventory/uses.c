@@ -1,8 +1,8 @@
 /* Finds where the versions of each model serve or are approved, and describes each such use.
  *
  * What serves is read once for the whole ledger, because endpoints are not stored by model. The
- * approvals of a model are read only when a filter or its item needs them. An answer is the most
- * expensive fact, so it is asked late and only once. Everything that may run is listed: an
+ * approvals of a model are read only when a filter or its item needs them. An answer is the
+ * most expensive fact, so it is asked late and only once. Everything that may run is listed: an
  * approval is left out only if its version has ended, if it serves in that environment, or if
  * it is superseded and may not run. */
 #include <jansson.h>

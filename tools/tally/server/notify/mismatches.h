@@ -24,7 +24,7 @@ struct endpoint_mismatches {
 };
 
 struct mismatches {
-    struct arena *arena; /* of the map */
+    struct arena *arena; /* holds `endpoints` */
     MAP_OF(struct endpoint_mismatches) endpoints;
 };
 
