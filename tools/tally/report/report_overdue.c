@@ -135,14 +135,18 @@ struct duty {
     const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
-/* In report->maps: a set of marked hashes, and for each series of
- * evaluations or monitoring reports of a serving artifact, the index of its newest record
- * and the time that this record is about. */
-enum { MARKS = 2, NEWEST = 3 };
 enum mark { RETRACTED = 'r', SERVING = 's', BREACH = 'b' };
 
+/* The newest record of a series, and the time that it is about. */
+struct series_end {
+    uint64_t index, time_ms;
+};
+
 struct overdue {
-    struct history newest; /* the records in NEWEST */
+    MAP_OF(bool) marks; /* by mark_key() */
+    /* For each series of evaluations or monitoring reports of a serving artifact: */
+    MAP_OF(struct series_end) ends;
+    struct history newest; /* the records in `ends` */
     uint32_t level;        /* of the ledger */
 };
 
@@ -157,18 +161,20 @@ static const char *mark_key(enum mark mark, const struct tally_hash *hash,
 static enum tally_err set_mark(struct report *report, enum mark mark,
                                const struct tally_hash *hash)
 {
+    struct overdue *overdue = report->state;
     char key[1 + OUT_HEX_SIZE];
 
-    return json_object_set_new(report->maps[MARKS], mark_key(mark, hash, key), json_true()) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    return MAP_PUT(report->arena, &overdue->marks, mark_key(mark, hash, key)) == NULL
+               ? TALLY_E_NO_MEMORY
+               : TALLY_OK;
 }
 
 static bool has_mark(const struct report *report, enum mark mark, const struct tally_hash *hash)
 {
+    const struct overdue *overdue = report->state;
     char key[1 + OUT_HEX_SIZE];
 
-    return json_object_get(report->maps[MARKS], mark_key(mark, hash, key)) != NULL;
+    return MAP_GET(&overdue->marks, mark_key(mark, hash, key)) != NULL;
 }
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
@@ -275,24 +281,22 @@ static enum tally_err note_newest(struct report *report, const struct replay_ite
 
     if (err != TALLY_OK || !series_of(report, &item->event, series)) return err;
     const uint64_t time_ms = time_about(report, &item->event, item->record.time_ms);
+    struct overdue *overdue = report->state;
+    struct series_end *end = MAP_PUT(report->arena, &overdue->ends, series);
 
-    if (time_ms <
-        report_number(json_array_get(json_object_get(report->maps[NEWEST], series), 1)))
-        return TALLY_OK;
-    return json_object_set_new(
-               report->maps[NEWEST], series,
-               json_pack("[I, I]", (json_int_t)item->record.index, (json_int_t)time_ms)) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    if (end == NULL) return TALLY_E_NO_MEMORY;
+    if (time_ms >= end->time_ms) *end = (struct series_end){item->record.index, time_ms};
+    return TALLY_OK;
 }
 
 static bool is_newest(struct report *report, const struct replay_item *item)
 {
+    const struct overdue *overdue = report->state;
     char series[SERIES_SIZE];
+    const struct series_end *end =
+        series_of(report, &item->event, series) ? MAP_GET(&overdue->ends, series) : NULL;
 
-    return series_of(report, &item->event, series) &&
-           report_number(json_array_get(json_object_get(report->maps[NEWEST], series), 0)) ==
-               item->record.index;
+    return end != NULL && end->index == item->record.index;
 }
 
 /* Each suite that has no pass, or one that is too old. A failure that the version's own results
@@ -491,10 +495,7 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
 
 static enum tally_err overdue_state(struct report *report, struct ledger_replay *replay)
 {
-    struct overdue *overdue = arena_alloc(report->arena, sizeof *overdue);
-
-    if (overdue == NULL) return TALLY_E_NO_MEMORY;
-    report->state = overdue;
+    struct overdue *overdue = report->state;
     struct governance governance = {.level = 0};
     enum tally_err err = governance_get(replay_entries(replay, &report->refusal), &governance);
 
@@ -525,6 +526,7 @@ static const char *const overdue_columns[] = {
 const struct report_kind report_overdue = {.command = "report overdue",
                                            .columns = overdue_columns,
                                            .head = 5,
+                                           .state_size = sizeof(struct overdue),
                                            .needs = overdue_needs,
                                            .record = overdue_record,
                                            .state = overdue_state,
