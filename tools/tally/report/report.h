@@ -3,7 +3,8 @@
  * A kind of report receives records in order (report_pass.h), keeps the ones that it needs and
  * produces rows. It gets every record of an audit, or those that it selects from a mirror. The
  * rows are printed only if the log has no fault. Until then, the rows and the kept records are
- * in spools (spool.h). One thread. */
+ * in spools (spool.h). Times are in milliseconds since 1970. The text of an error is in
+ * report->refusal, unless a function says that it reports the error. One thread. */
 #ifndef REPORT_REPORT_H
 #define REPORT_REPORT_H
 
@@ -104,16 +105,15 @@ struct report {
 
     uint64_t inside, last_ms;       /* records in the interval; time of the newest record */
     uint64_t clock_ms;              /* wall time when the report was opened */
-    struct json_t *maps[4];         /* objects, the kind's own */
+    struct json_t *maps[1];         /* an object, the kind's own */
     void *state;                    /* in the arena; the kind's own */
     struct spool kept;              /* leaves, numbered by their index */
     struct report_policy *policies; /* that were published, the newest first */
     struct json_t *keys;            /* key id -> owner */
     struct json_t *recoveries;      /* see log/recoveries.h */
-    struct incidents incidents;     /* of the ledger, if the rows are filtered by model */
+    struct incidents incidents;     /* of the ledger, for --model and for a bundle */
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
-    report_item_fn *visit;          /* of report_bundle_each() */
     struct report_documents documents;
     struct pack_work *work; /* of `report pack` */
 };
