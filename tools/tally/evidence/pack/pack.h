@@ -144,11 +144,6 @@ TALLY_NODISCARD enum tally_err pack_read(struct output *output, const char *dire
 TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack_folder folder);
 /* The part of it that reads the status proofs (pack_verdicts.c). */
 TALLY_NODISCARD enum tally_err pack_read_verdicts(const struct pack_folder *folder);
-/* Set the tier, the ancestors and the results of a verdict from its proof (pack_results.c).
- * Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_take_results(struct tally_status *status,
-                                                 struct arena *arena,
-                                                 struct pack_verdict *verdict);
 /* Return the highest use that a verdict makes of the result in this record. */
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
 /* Return whether an entry of the subfolders of edition 2 is one that a file manager adds. */

@@ -1,4 +1,8 @@
-/* Reads the status proofs of a pack, and keeps their answers for the page. */
+/* Reads the status proofs of a pack, and keeps their answers for the page.
+ *
+ * A file's name is its question, and its checkpoint must be that of the receipts. The proof also
+ * tells how the ledger judges the version's results, so the page does not have to infer that from
+ * the records. Only stable identifiers are kept, because the wording of an answer may change. */
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +12,11 @@
 #include "base/os/disk.h"
 #include "evidence/pack/pack.h"
 #include "formats/event/event_types.h"
+#include "formats/event/level.h"
 #include "formats/note/tlogproof.h"
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/verdict.h"
+#include "governance/proof/status_members.h"
 
 #define SUFFIX ".tlog-proof"
 
@@ -31,10 +39,110 @@ bool pack_asks(const struct pack *pack, const char *version, const char *environ
            strcmp(strchr(asked, '/') + 1, environment) == 0;
 }
 
-static const char *copy(struct arena *arena, const char *text, size_t size)
+/* ---- how the ledger judges the results --------------------------------------------------- */
+
+struct result_list {
+    struct arena *arena;
+    struct pack_result *items;
+    uint32_t count;
+    bool out_of_memory;
+};
+
+static void add_result(struct result_list *list, uint64_t index, enum pack_use use)
 {
-    return (const char *)arena_copy(arena, bytes_of(text, size)).data;
+    struct pack_result *items =
+        arena_grow(list->arena, list->items, list->count, sizeof *items);
+
+    list->out_of_memory |= items == NULL;
+    if (items == NULL) return;
+    items[list->count++] = (struct pack_result){index, use};
+    list->items = items;
 }
+
+static void add_failures(struct result_list *list, const struct provenance_item *item)
+{
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct findings *findings = &item->contents[i].findings;
+
+        for (uint32_t k = 0; k < findings->count; k++)
+            if (findings->items[k].kind == FINDING_FAILURE)
+                add_result(list, findings->items[k].index, PACK_ENDED_FAILURE);
+    }
+}
+
+static enum tally_err take_uses(const struct verdict *verdict, struct arena *arena,
+                                struct pack_verdict *to)
+{
+    struct result_list list = {.arena = arena};
+
+    for (uint32_t i = 0; verdict->stage.approved && i < verdict->terms.passes_count; i++)
+        add_result(&list, verdict->terms.passes[i].index, PACK_RELIED_ON);
+    add_failures(&list, verdict->concerns.provenance.items);
+    for (uint32_t i = 0; i < verdict->concerns.count; i++)
+        if (verdict->concerns.items[i].reason == REASON_EVALUATION_FAILED)
+            add_result(&list, verdict->concerns.items[i].finding->index, PACK_FAILURE);
+    to->results = list.items;
+    to->results_count = list.count;
+    return list.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err take_ancestors(const struct inquiry *inquiry,
+                                     const struct verdict *verdict, struct arena *arena,
+                                     struct pack_verdict *to)
+{
+    struct policy_view view = {.ancestors_count = 0};
+    enum tally_err err = ancestry_view(inquiry, &verdict->concerns.provenance, &view);
+    const char **names = arena_zalloc(arena, view.ancestors_count, sizeof *names);
+
+    if (names == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < view.ancestors_count; i++) {
+        names[i] = (const char *)arena_copy(arena, text_bytes(view.ancestors[i])).data;
+        if (names[i] == NULL) return TALLY_E_NO_MEMORY;
+    }
+    to->ancestors = names;
+    to->ancestors_count = view.ancestors_count;
+    to->ancestor_kinds = view.ancestor_kinds;
+    to->tier = verdict->stage.approved ? verdict->terms.tier : 0;
+    if (err != TALLY_OK || to->tier != 0) return err;
+    return ancestry_tier(inquiry, &verdict->concerns, &to->tier);
+}
+
+/* Sets the tier, the ancestors and the results of a verdict from its proof. */
+static enum tally_err take_results(struct tally_status *status, struct arena *arena,
+                                   struct pack_verdict *verdict)
+{
+    struct tally_diag diag;
+    const struct entries entries = status_proven_entries(status, &diag);
+    struct inquiry inquiry;
+    struct verdict found;
+
+    if (status->feature_level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    enum tally_err err = inquiry_open(&entries, status->time_ms, &inquiry);
+
+    if (err == TALLY_OK)
+        err =
+            verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
+    if (err == TALLY_OK) err = take_uses(&found, arena, verdict);
+    if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, arena, verdict);
+    /* A proof has only the entries that its answer needed. */
+    return err == TALLY_E_PROOF ? TALLY_OK : err;
+}
+
+enum pack_use pack_use_of(const struct pack *pack, uint64_t index)
+{
+    enum pack_use use = PACK_UNUSED;
+
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_verdict *verdict = &pack->verdicts[i];
+
+        for (uint32_t k = 0; k < verdict->results_count; k++)
+            if (verdict->results[k].index == index && verdict->results[k].use > use)
+                use = verdict->results[k].use;
+    }
+    return use;
+}
+
+/* ---- the answers ------------------------------------------------------------------------- */
 
 /* Fills the question from the file's name, and returns the version's root. Returns NULL if the
  * name is not that of a question about a version in the pack. */
@@ -45,7 +153,7 @@ static const uint8_t *take_name(const struct pack *pack, const char *name, struc
     char path[PACK_PATH_SIZE];
 
     if (at == NULL || end == NULL || end < at) return NULL;
-    verdict->environment = copy(arena, at + 1, (size_t)(end - at - 1));
+    verdict->environment = arena_printf(arena, "%.*s", (int)(end - at - 1), at + 1);
     if (verdict->environment == NULL || !event_segment_valid(verdict->environment)) return NULL;
     for (uint32_t i = 0; i < pack->subjects_count; i++) {
         const struct pack_subject *subject = &pack->subjects[i];
@@ -55,7 +163,7 @@ static const uint8_t *take_name(const struct pack *pack, const char *name, struc
         (void)pack_verdict_path(subject->name, verdict->environment, path);
         if (strcmp(path + sizeof PACK_STATUS, name) != 0) continue;
         verdict->version = subject->name;
-        verdict->file = copy(arena, path, strlen(path));
+        verdict->file = arena_strdup(arena, path);
         return verdict->file == NULL ? NULL : subject->root;
     }
     return NULL;
@@ -70,7 +178,7 @@ static enum tally_err take_inputs(const struct tally_answer *answer, struct aren
     to->inputs = inputs;
     for (size_t i = 0; i < answer->inputs_count; i++) {
         inputs[to->inputs_count++] = answer->inputs[i];
-        inputs[i].subject = copy(arena, inputs[i].subject, strlen(inputs[i].subject));
+        inputs[i].subject = arena_strdup(arena, inputs[i].subject);
         if (inputs[i].subject == NULL) return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
@@ -85,8 +193,8 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
         arena_zalloc(arena, answer->warnings_count + 1, sizeof *warnings);
     const char *no = answer->reason[0] == '\0' ? "unspecified" : answer->reason;
 
-    to->reason = answer->check.answer == TALLY_OK ? "" : copy(arena, no, strlen(no));
-    to->recipe = copy(arena, answer->recipe, strlen(answer->recipe));
+    to->reason = answer->check.answer == TALLY_OK ? "" : arena_strdup(arena, no);
+    to->recipe = arena_strdup(arena, answer->recipe);
     if (approvers == NULL || warnings == NULL || to->reason == NULL || to->recipe == NULL)
         return TALLY_E_NO_MEMORY;
     to->index = answer->check.index;
@@ -97,14 +205,14 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
     for (size_t i = 0; i < answer->check.approvers_count; i++) {
         const char *approver = answer->check.approvers[i];
 
-        approvers[to->approvers_count++] = copy(arena, approver, strlen(approver));
+        approvers[to->approvers_count++] = arena_strdup(arena, approver);
         if (approvers[i] == NULL) return TALLY_E_NO_MEMORY;
     }
     for (size_t i = 0; i < answer->warnings_count; i++) {
         const struct tally_warning *warning = &answer->warnings[i];
 
         warnings[to->warnings_count++] = (struct tally_warning){
-            .type = copy(arena, warning->type, strlen(warning->type)), .index = warning->index};
+            .type = arena_strdup(arena, warning->type), .index = warning->index};
         if (warnings[i].type == NULL) return TALLY_E_NO_MEMORY;
     }
     return take_inputs(answer, arena, to);
@@ -149,7 +257,7 @@ static enum tally_err read_verdict(const struct pack_folder *folder, const uint8
                                    &question, folder->pack->time_ms, &status, &diag);
     if (err == TALLY_OK) err = take_answer(status->details, folder->arena, verdict);
     if (err == TALLY_OK && folder->pack->edition >= 3)
-        err = pack_take_results(status, folder->arena, verdict);
+        err = take_results(status, folder->arena, verdict);
     tally_status_free(status);
     if (err == TALLY_OK) return TALLY_OK;
     return pack_fault(folder->faults, verdict->file, err, "%s%s%s", tally_err_text(err),

@@ -5,8 +5,8 @@
  * index entries for finding events. It also keeps the root of each page of records, which a
  * page that is read again must match. With a mirror, which has all of that on disk, it keeps
  * only the keys. It is not thread-safe. */
-#ifndef PACK_PROVER_H
-#define PACK_PROVER_H
+#ifndef WRITE_PROVER_H
+#define WRITE_PROVER_H
 
 #include <stdbool.h>
 #include <stdint.h>

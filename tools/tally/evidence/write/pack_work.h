@@ -1,10 +1,11 @@
-/* pack_work - Holds the records that `tally report pack` has selected so far. One thread. */
-#ifndef PACK_PACK_WORK_H
-#define PACK_PACK_WORK_H
+/* pack_work - Holds the records that `tally report pack` has selected so far, for report_pack.c,
+ * which selects them, and pack_write.c, which writes them. One thread. */
+#ifndef WRITE_PACK_WORK_H
+#define WRITE_PACK_WORK_H
 
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_in_use.h"
-#include "evidence/pack/prover.h"
+#include "evidence/write/prover.h"
 #include "formats/event/erasure_index.h"
 #include "formats/record/proof_extra.h"
 #include "report/report.h"
@@ -29,7 +30,7 @@ struct pack_work {
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
     struct json_t *expanded;     /* subjects whose describing records were selected */
-    uint8_t *notes;              /* for each record of the log, its state in pack_notes.c */
+    uint8_t *notes;              /* for each record of the log, its enum note */
     uint64_t notes_omitted;
     struct json_t *recoveries; /* the indexes of recoveries and their acknowledgements */
     struct json_t *changes;    /* a list of the model's latest change requests */
@@ -44,27 +45,17 @@ struct pack_work {
     struct tally_diag diag;
 };
 
-/* Add a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_choose(struct pack_work *work, uint64_t index);
-
-bool pack_is_chosen(const struct pack_work *work, uint64_t index);
-/* Add the records that describe a subject. Errors: as pack_choose and prover_record. */
-TALLY_NODISCARD enum tally_err pack_choose_subject(struct pack_work *work, const char *subject);
-
+/* Return the version or the environment that the pack is for. */
+const char *pack_subject_of(const struct report *report);
 /* Add the chain of membership changes, with which a verifier follows an older trust file.
  * Errors: those of source_read_links(). */
 TALLY_NODISCARD enum tally_err pack_add_chain(struct pack_work *work,
                                               struct proof_extra *extra);
-
-/* Add the records on which the answers of `tally check` depend: for the version in every
- * environment, or for the environment. Add the records that set the feature level, on which the
- * meaning of an override depends. Keep a status proof of each answer about a version, if the
- * ledger can give one. Errors: as pack_choose and prover_record. */
-TALLY_NODISCARD enum tally_err pack_choose_answers(struct pack_work *work,
-                                                   struct ledger_replay *replay);
-
-/* Add the records from which the page finds the version that was in use at each chosen
- * approval. Repeat it after more records are chosen. Errors: as pack_choose_subject. */
-TALLY_NODISCARD enum tally_err pack_choose_in_use(struct pack_work *work);
+/* Create the folder with the receipts and the status proofs. Errors: TALLY_E_IO and those of
+ * prover_receipt(), with a text in work->diag. */
+TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work, const char *out);
+/* Add the other files to that folder, and the rows to the report. Errors: those of pack_read()
+ * and documents_get(), with a text in report->refusal. */
+TALLY_NODISCARD enum tally_err pack_write_page(struct report *report, const char *out);
 
 #endif

@@ -4,27 +4,23 @@
  * --environment matches. It adds the records on which the answers of `tally check` depend,
  * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
  * policies that these records refer to. */
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "crypto/hash.h"
-#include "evidence/pack/pack_documents.h"
-#include "evidence/pack/pack_work.h"
+#include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
+#include "governance/state/subject.h"
 #include "output/out.h"
 #include "report/needs.h"
 #include "report/serving.h"
 
 /* ---- needs ----------------------------------------------------------------------------- */
 
-/* Selects from a mirror the records that the pass of report_pack.c must receive. The pack finds
+/* Selects from a mirror the records that the pass must receive. The pack finds
  * their supporting records later, through the prover. */
 
 /* Selects the last change requests before the version's registration, and one registration
@@ -109,7 +105,6 @@ static void need_uses(struct report *report, struct needs *needs)
     json_decref(deployed.endpoints);
 }
 
-/* The `needs` of the kind (pack_needs.c). */
 static void pack_needs(struct report *report, struct needs *needs)
 {
     static const enum event_type serving[] = {REPORT_SERVING_TYPES, 0};
@@ -125,6 +120,89 @@ static void pack_needs(struct report *report, struct needs *needs)
     report_bundle.needs(report, needs);
     need_changes(report, needs);
     need_uses(report, needs);
+}
+
+/* ---- the selection ----------------------------------------------------------------------- */
+
+static enum tally_err work_open(struct report *report)
+{
+    struct pack_work *work = calloc(1, sizeof *work);
+    enum tally_err err;
+
+    report->work = work;
+    if (work == NULL) return TALLY_E_NO_MEMORY;
+    work->report = report;
+    work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
+    work->chosen = json_object();
+    work->subjects = json_object();
+    work->expanded = json_object();
+    work->environments = json_array();
+    work->changes = json_array();
+    work->recoveries = json_array();
+    work->proven = json_object();
+    work->upgrades = json_pack("[i]", 0);
+    err = prover_open(report->source, report->reader, report->checkpoint, &work->prover);
+    if (err == TALLY_OK) err = arena_open(0, &work->item);
+    if (err == TALLY_OK) err = arena_open(0, &work->other);
+    return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
+                   work->upgrades == NULL || work->expanded == NULL || work->changes == NULL ||
+                   work->proven == NULL || work->recoveries == NULL
+               ? TALLY_E_NO_MEMORY
+               : err;
+}
+
+static void pack_close(struct report *report)
+{
+    struct pack_work *work = report->work;
+
+    if (work == NULL) return;
+    prover_close(work->prover);
+    json_decref(work->chosen);
+    json_decref(work->subjects);
+    json_decref(work->expanded);
+    free(work->notes);
+    json_decref(work->environments);
+    json_decref(work->upgrades);
+    json_decref(work->changes);
+    json_decref(work->recoveries);
+    json_decref(work->proven);
+    erasure_index_free(&work->erasures);
+    pack_in_use_free(&work->uses);
+    arena_close(work->item);
+    arena_close(work->other);
+    free(work);
+    report->work = NULL;
+}
+
+static bool pack_is_chosen(const struct pack_work *work, uint64_t index)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    return json_object_get(work->chosen, number) != NULL;
+}
+
+static enum tally_err refuse_size(struct report *report)
+{
+    return fail(&report->refusal, TALLY_E_TOO_LARGE,
+                "the pack would have more than %d records; choose a shorter interval "
+                "with --from and --to, or %s",
+                PACK_RECORDS_MAX,
+                report->subject == NULL ? "one version with --version"
+                                        : "list the records with 'tally report bundle'");
+}
+
+/* Adds a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
+{
+    char number[24];
+
+    if (pack_is_chosen(work, index)) return TALLY_OK;
+    if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    work->records[work->count++] = index;
+    return json_object_set_new(work->chosen, number, json_true()) == 0 ? TALLY_OK
+                                                                       : TALLY_E_NO_MEMORY;
 }
 
 /* ---- notes ----------------------------------------------------------------------------- */
@@ -195,330 +273,7 @@ static enum tally_err pack_choose_notes(struct pack_work *work)
     return err == TALLY_OK ? choose_class(work, NOTE_OTHER) : err;
 }
 
-/* ---- write ----------------------------------------------------------------------------- */
-
-/* Writes the files of a pack, once its records are selected. */
-
-enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
-
-static enum tally_err make_folder(const char *path, struct tally_diag *diag)
-{
-    if (mkdir(path, 0755) == 0) return TALLY_OK;
-    return fail(diag, TALLY_E_IO, "%s: %s%s", path, strerror(errno), file_remedy(errno));
-}
-
-/* The thousands of small files are not synced one by one; pack_read() reads each again. */
-static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
-{
-    FILE *file = fopen(path, "wbx");
-    bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
-
-    if (file != NULL) written &= fclose(file) == 0;
-    if (written) return TALLY_OK;
-    return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
-}
-
-static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
-                                    const struct proof_extra *extra)
-{
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
-    struct bytes file;
-    enum tally_err err;
-
-    arena_reset(work->item, 0);
-    err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
-    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
-    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
-}
-
-static enum tally_err write_receipts(struct pack_work *work, const char *out)
-{
-    struct output *output = work->report->output;
-    const uint64_t size = work->report->checkpoint->checkpoint.size;
-    struct progress progress =
-        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
-    char path[PATH_SIZE];
-    enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
-
-    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
-    if (err == TALLY_OK) err = make_folder(path, &work->diag);
-    qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
-    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
-        err = write_receipt(work, out, work->records[i], NULL);
-        progress_show(&progress, i + 1, work->count);
-    }
-    /* All receipts have the same checkpoint, so only the newest one carries the chain. */
-    if (err == TALLY_OK) err = pack_add_chain(work, &work->extra);
-    if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
-    progress_end(&progress);
-    return err;
-}
-
-static enum tally_err write_proofs(struct pack_work *work, const char *out)
-{
-    char path[PATH_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
-    enum tally_err err = work->proofs == NULL ? TALLY_OK : make_folder(path, &work->diag);
-    for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
-         proof = proof->next) {
-        (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
-        err = write_file(path, proof->file, &work->diag);
-    }
-    return err;
-}
-
-/* ---- documents --------------------------------------------------------------------------- */
-
-static enum tally_err write_document(const char *out, const struct document *document,
-                                     struct tally_diag *diag)
-{
-    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
-    enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
-    (void)snprintf(path, sizeof path, "%s/%s.salt", out,
-                   pack_document_stem(&document->id, stem));
-    if (err == TALLY_OK && document->id.salted)
-        err = document_salt_write(path, document->salt, 0644, false, diag);
-    (void)snprintf(path, sizeof path, "%s/%s%s", out, stem, pack_document_extension(document));
-    return err == TALLY_OK
-               ? write_file(path, bytes_of(document->data, (size_t)document->size), diag)
-               : err;
-}
-
-/* Copies the documents from the store. One that the store cannot supply is left out, because
- * the page then says so. */
-static enum tally_err copy_documents(struct report *report, const struct documents *store,
-                                     const struct pack *pack, const char *out)
-{
-    const bool anonymous = report->pack_without != NULL;
-    uint32_t missing = 0, personal = 0;
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < pack->documents_count; i++)
-        pack->documents[i].file->visited = false;
-    for (uint32_t i = 0; i < pack->documents_count && err == TALLY_OK; i++) {
-        struct pack_file *file = pack->documents[i].file;
-        struct document document = {0};
-        struct tally_diag diag = {""};
-
-        if (pack->documents[i].erased_by != 0 || file->visited || (anonymous && file->personal))
-            continue;
-        file->visited = true;
-        const enum tally_err found = documents_get(store, &file->id, &document, &diag);
-        if (found == TALLY_OK)
-            err = write_document(out, &document, &report->refusal);
-        else if (store->server != NULL && found != TALLY_E_NOT_FOUND &&
-                 found != TALLY_E_CORRUPT) {
-            output_note(report->output, "--without=documents writes a pack without the store");
-            report->refusal = diag;
-            err = found;
-        } else if (found != TALLY_E_NOT_FOUND)
-            output_note(report->output, "the pack omits a document: %s", diag.text);
-        missing += found == TALLY_E_NOT_FOUND;
-        personal += found == TALLY_OK && file->personal;
-        document_free(&document);
-    }
-    if (missing > 0)
-        output_note(report->output,
-                    "the store %s lacks %u of the documents, so the page lists them as absent; "
-                    "--documents=DIR selects another store",
-                    store->path, missing);
-    if (personal > 0)
-        output_note(
-            report->output,
-            "%u of the pack's documents may hold names or other personal data, which a later "
-            "erasure will not remove from it; --without=personal leaves them out",
-            personal);
-    return err;
-}
-
-static enum tally_err add_documents(struct report *report, const struct pack_folder *folder)
-{
-    const char *without = report->pack_without;
-    struct tally_diag diag = {""};
-    struct documents store;
-
-    if (folder->pack->documents_count == 0 ||
-        (without != NULL && strcmp(without, "documents") == 0))
-        return TALLY_OK;
-    enum tally_err err = documents_choose(report->documents.client, report->documents.folder,
-                                          &folder->pack->ledger_id, &store, &diag);
-    if (err != TALLY_OK && store.configured) {
-        report->refusal = diag;
-        return err;
-    }
-    if (err != TALLY_OK) {
-        output_note(report->output, "the pack has no documents: %s", diag.text);
-        return TALLY_OK;
-    }
-    err = copy_documents(report, &store, folder->pack, folder->directory);
-    return err == TALLY_OK ? pack_read_documents(folder) : err;
-}
-
-static const char *pack_subject_of(const struct report *report);
-
-/* ---- the page ---------------------------------------------------------------------------- */
-
-static void ask(const struct report *report, struct pack_question *question)
-{
-    *question = (struct pack_question){.has_from = report->has_from,
-                                       .has_to = report->has_to,
-                                       .from_ms = report->from_ms,
-                                       .to_ms = report->to_ms};
-    (void)snprintf(question->subject, sizeof question->subject, "%s", pack_subject_of(report));
-}
-
-static enum tally_err add_rows(struct report *report, const struct pack *pack)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
-        err = report_add(
-            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
-                              json_integer((json_int_t)pack->subjects[i].story.records),
-                              "proven", pack->subjects[i].complete ? "complete" : ""));
-    return err;
-}
-
-static void note_expired(const struct report *report, const struct pack *pack)
-{
-    for (uint32_t i = 0; i < pack->verdicts_count; i++)
-        if (pack->verdicts[i].expired)
-            output_note(report->output,
-                        "the verdict for %s in %s is as of the ledger's newest record, and has "
-                        "expired since then; 'tally check' gives the present answer",
-                        pack->verdicts[i].version, pack->verdicts[i].environment);
-}
-
-/* Add the documents and the page to that folder, and the rows to the report. Errors: those of
- * pack_read() and documents_get(), with a text in report->refusal.
- *
- * Generates the page from the written files, exactly as a verifier will. */
-static enum tally_err pack_write_page(struct report *report, const char *out)
-{
-    struct pack pack = {.edition = PACK_EDITION};
-    struct bytes trust = {0}, page = {0};
-    json_t *faults = json_array();
-    char path[PATH_SIZE];
-    enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
-                                         report->arena, &trust, &report->refusal);
-
-    ask(report, &pack.question);
-    if (err == TALLY_OK)
-        err = pack_read(report->output, out, trust, report->arena, &pack, faults);
-    const struct pack_folder folder = {.directory = out,
-                                       .trust = trust,
-                                       .pack = &pack,
-                                       .arena = report->arena,
-                                       .faults = faults};
-    if (err == TALLY_OK) err = pack_read_attachments(folder);
-    if (err == TALLY_OK) err = add_documents(report, &folder);
-    if (json_array_size(faults) > 0)
-        tally_diag_set(&report->refusal, "%s",
-                       out_text_or_null(json_array_get(faults, 0), "message"));
-    json_decref(faults);
-    if (err == TALLY_OK) note_expired(report, &pack);
-    if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);
-    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
-    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
-    free((void *)page.data);
-    return err == TALLY_OK ? add_rows(report, &pack) : err;
-}
-
-/* Create the folder with all files but the page. Errors: TALLY_E_IO and those of
- * prover_receipt(), with a text in work->diag. */
-static enum tally_err pack_write_files(struct pack_work *work, const char *out)
-{
-    const enum tally_err err = write_receipts(work, out);
-
-    return err == TALLY_OK ? write_proofs(work, out) : err;
-}
-
-/* ---- report pack ----------------------------------------------------------------------- */
-
-static enum tally_err work_open(struct report *report)
-{
-    struct pack_work *work = calloc(1, sizeof *work);
-    enum tally_err err;
-
-    report->work = work;
-    if (work == NULL) return TALLY_E_NO_MEMORY;
-    work->report = report;
-    work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
-    work->chosen = json_object();
-    work->subjects = json_object();
-    work->expanded = json_object();
-    work->environments = json_array();
-    work->changes = json_array();
-    work->recoveries = json_array();
-    work->proven = json_object();
-    work->upgrades = json_pack("[i]", 0);
-    err = prover_open(report->source, report->reader, report->checkpoint, &work->prover);
-    if (err == TALLY_OK) err = arena_open(0, &work->item);
-    if (err == TALLY_OK) err = arena_open(0, &work->other);
-    return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
-                   work->upgrades == NULL || work->expanded == NULL || work->changes == NULL ||
-                   work->proven == NULL || work->recoveries == NULL
-               ? TALLY_E_NO_MEMORY
-               : err;
-}
-
-static void pack_close(struct report *report)
-{
-    struct pack_work *work = report->work;
-
-    if (work == NULL) return;
-    prover_close(work->prover);
-    json_decref(work->chosen);
-    json_decref(work->subjects);
-    json_decref(work->expanded);
-    free(work->notes);
-    json_decref(work->environments);
-    json_decref(work->upgrades);
-    json_decref(work->changes);
-    json_decref(work->recoveries);
-    json_decref(work->proven);
-    erasure_index_free(&work->erasures);
-    pack_in_use_free(&work->uses);
-    arena_close(work->item);
-    arena_close(work->other);
-    free(work);
-    report->work = NULL;
-}
-
 /* ---- the requested records --------------------------------------------------------------- */
-
-bool pack_is_chosen(const struct pack_work *work, uint64_t index)
-{
-    char number[24];
-
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    return json_object_get(work->chosen, number) != NULL;
-}
-
-static enum tally_err refuse_size(struct report *report)
-{
-    return fail(&report->refusal, TALLY_E_TOO_LARGE,
-                "the pack would have more than %d records; choose a shorter interval "
-                "with --from and --to, or %s",
-                PACK_RECORDS_MAX,
-                report->subject == NULL ? "one version with --version"
-                                        : "list the records with 'tally report bundle'");
-}
-
-enum tally_err pack_choose(struct pack_work *work, uint64_t index)
-{
-    char number[24];
-
-    if (pack_is_chosen(work, index)) return TALLY_OK;
-    if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    work->records[work->count++] = index;
-    return json_object_set_new(work->chosen, number, json_true()) == 0 ? TALLY_OK
-                                                                       : TALLY_E_NO_MEMORY;
-}
 
 /* No record has to refer to the change request behind a version. A version's pack therefore
  * also has the last requests for its model before its registration. */
@@ -543,7 +298,7 @@ static int learn_change(struct pack_work *work, const struct replay_item *item)
     return json_array_append_new(work->changes, out_json_number(item->record.index));
 }
 
-static enum tally_err learn(struct pack_work *work, const struct replay_item *item)
+static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
     int status = 0;
 
@@ -590,7 +345,7 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     char hex[OUT_HEX_SIZE];
 
     if (err == TALLY_OK) err = prover_take(report->work->prover, item);
-    if (err == TALLY_OK) err = learn(report->work, item);
+    if (err == TALLY_OK) err = learn_record(report->work, item);
     if (err == TALLY_OK && report->subject == NULL) err = report_serving_learn(report, item);
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return version_record(report, item);
@@ -640,7 +395,8 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
     return err;
 }
 
-enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
+/* Adds the records that describe a subject. */
+static enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
 {
     if (json_object_get(work->expanded, subject) != NULL) return TALLY_OK;
     if (json_object_set_new(work->expanded, subject, json_true()) != 0)
@@ -733,7 +489,7 @@ static enum tally_err choose_erasures(struct pack_work *work, const struct event
     return err;
 }
 
-static enum tally_err follow(struct pack_work *work, uint64_t index)
+static enum tally_err choose_supporting(struct pack_work *work, uint64_t index)
 {
     struct replay_item *item;
     json_t *payload;
@@ -763,6 +519,187 @@ static enum tally_err follow(struct pack_work *work, uint64_t index)
     return err == TALLY_OK ? choose_authority(work, item) : err;
 }
 
+/* ---- the records on which the answers depend --------------------------------------------- */
+
+static enum tally_err choose_authorisation(struct pack_work *work,
+                                           const struct eligibility *eligibility)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < eligibility->records_count && err == TALLY_OK; i++)
+        err = pack_choose(work, eligibility->records[i]);
+    return err;
+}
+
+/* Without a proof, which a low feature level or a very large answer prevents, the page says
+ * that the status is not proven. */
+static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay *replay,
+                                   const struct eligibility_question *question,
+                                   const char *name)
+{
+    struct proof_extra extra = {0};
+    struct bytes file;
+
+    arena_reset(work->other, 0);
+    enum tally_err err =
+        replay_prove_answer(replay, question, work->other, &extra, &work->diag);
+    if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
+    if (err == TALLY_OK) err = pack_add_chain(work, &extra);
+    if (err == TALLY_OK)
+        err = prover_receipt(work->prover, replay_size(replay) - 1, &extra, work->other, &file,
+                             &work->diag);
+    if (err != TALLY_OK) return err;
+    struct pack_proof *proof = arena_alloc(work->report->arena, sizeof *proof);
+    if (proof == NULL) return TALLY_E_NO_MEMORY;
+    *proof = (struct pack_proof){.next = work->proofs,
+                                 .file = arena_copy(work->report->arena, file)};
+    (void)snprintf(proof->name, sizeof proof->name, "%s", name);
+    work->proofs = proof;
+    return proof->file.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err choose_for_version(struct pack_work *work, struct ledger_replay *replay,
+                                         const char *version, const char *environment)
+{
+    struct eligibility_question question = {.environment = text_bytes(environment),
+                                            .version = version,
+                                            .time_ms = report_now(work->report)};
+    struct eligibility eligibility;
+    struct subject_state subject_state;
+    char name[PACK_PATH_SIZE];
+    bool found = false;
+
+    if (json_object_get(work->proven, pack_verdict_path(version, environment, name)) != NULL)
+        return TALLY_OK;
+    if (json_object_set_new(work->proven, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
+    enum tally_err err = subject_state_find(replay_entries(replay, &work->diag), version,
+                                            strlen(version), &found, &subject_state);
+
+    if (err != TALLY_OK || !subject_state.registered) return err;
+    question.root = subject_state.manifest_root;
+    err = replay_eligibility(replay, &question, &eligibility, &work->diag);
+    if (err == TALLY_OK) err = choose_authorisation(work, &eligibility);
+    if (err != TALLY_OK || environment[0] == '\0') return err;
+    /* The verifier takes the version's root from its registration. */
+    err = pack_choose_subject(work, version);
+    return err == TALLY_OK ? prove_answer(work, replay, &question, name) : err;
+}
+
+static const char *asked_environment(const struct report *report)
+{
+    return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
+}
+
+/* Artifacts that started serving after the interval are excluded. */
+static enum tally_err choose_for_target(struct report *report, struct ledger_replay *replay,
+                                        const struct report_target *target)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (strcmp(target->environment, asked_environment(report)) != 0) return TALLY_OK;
+    for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
+        const struct served *item = &target->served.items[i];
+        struct eligibility eligibility;
+
+        if (report->has_to && item->time_ms >= report->to_ms) continue;
+        err = pack_choose(report->work, item->index);
+        if (err == TALLY_OK)
+            err = report_serving_answer(report, replay, target, item, &eligibility);
+        if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
+    }
+    return err;
+}
+
+/* For the versions that the chosen records approve, and for everything that is serving. */
+static enum tally_err choose_for_environment(struct pack_work *work,
+                                             struct ledger_replay *replay)
+{
+    const uint32_t asked = work->count;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < asked && err == TALLY_OK; i++) {
+        arena_reset(work->item, 0);
+        struct replay_item *item = arena_alloc(work->item, sizeof *item);
+        if (item == NULL) return TALLY_E_NO_MEMORY;
+        err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
+        if (err != TALLY_OK) break;
+        if (item->event.type == EVENT_STAGE_TRANSITIONED)
+            err = choose_for_version(work, replay, item->event.subject,
+                                     asked_environment(work->report));
+        if (item->event.type == EVENT_DEPLOYMENT_STARTED)
+            err = choose_for_version(work, replay, item->event.deployment.version,
+                                     asked_environment(work->report));
+    }
+    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_target)
+                           : err;
+}
+
+/* Adds the records on which the answers of `tally check` depend: for the version in every
+ * environment, or for the environment. Adds the records that set the feature level, on which the
+ * meaning of an override depends. Keeps a status proof of each answer about a version, if the
+ * ledger can give one. */
+static enum tally_err choose_answers(struct pack_work *work, struct ledger_replay *replay)
+{
+    const char *version = work->report->subject;
+    /* Every finding counts in an environment without an approval, such as "". */
+    enum tally_err err = version == NULL ? choose_for_environment(work, replay)
+                                         : choose_for_version(work, replay, version, "");
+    json_t *value;
+    size_t i;
+
+    json_array_foreach(work->environments, i, value)
+    {
+        if (err == TALLY_OK && version != NULL)
+            err = choose_for_version(work, replay, version, json_string_value(value));
+    }
+    json_array_foreach(work->changes, i, value)
+    {
+        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
+    }
+    json_array_foreach(work->upgrades, i, value)
+    {
+        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
+    }
+    return err;
+}
+
+/* A later record that the pack has for another reason must not seem to be still in effect. */
+static enum tally_err choose_in_use(struct pack_work *work,
+                                    const struct pack_use_record *approval)
+{
+    const struct pack_use_record *found = pack_in_use_find(&work->uses, approval);
+    const struct pack_use_record *item =
+        found != NULL && found->place != NULL ? found : work->uses.items;
+    enum tally_err err = found == NULL ? TALLY_OK : pack_choose(work, found->index);
+
+    if (err == TALLY_OK && found != NULL) err = pack_choose_subject(work, found->version);
+    for (; item < approval && err == TALLY_OK; item++)
+        if (item->ended_by != 0 && item->ended_by < approval->index &&
+            strcmp(item->environment, approval->environment) == 0 &&
+            pack_is_chosen(work, item->index))
+            err = pack_choose(work, item->ended_by);
+    return err;
+}
+
+/* Adds the records from which the page finds the version that was in use at each chosen
+ * approval. It must be repeated after more records are chosen. */
+static enum tally_err choose_versions_in_use(struct pack_work *work)
+{
+    enum tally_err err = TALLY_OK;
+    uint32_t count = 0;
+
+    for (uint32_t i = work->uses.count;
+         i-- > 0 && count < PACK_APPROVALS_MAX && err == TALLY_OK;) {
+        const struct pack_use_record *item = &work->uses.items[i];
+
+        if (!pack_in_use_is_approval(&work->uses, item) || !pack_is_chosen(work, item->index))
+            continue;
+        count++;
+        err = choose_in_use(work, item);
+    }
+    return err;
+}
+
 /* ---- completeness ------------------------------------------------------------------------ */
 
 /* Proves completeness for up to PACK_SUBJECTS_MAX subjects whose records are all selected. */
@@ -787,13 +724,6 @@ static enum tally_err prove_complete(struct pack_work *work, struct ledger_repla
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
-/* Return the version or the environment that the pack is for. */
-static const char *pack_subject_of(const struct report *report)
-{
-    return report->subject != NULL ? report->subject
-                                   : report->scopes[REPORT_ENVIRONMENT].subject;
-}
-
 static enum tally_err pack_state(struct report *report, struct ledger_replay *replay)
 {
     struct pack_work *work = report->work;
@@ -807,18 +737,18 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         return fail(&report->refusal, TALLY_E_NOT_FOUND,
                     "the subject has no records in this interval; check --from and --to");
     }
-    if (err == TALLY_OK) err = pack_choose_answers(work, replay);
+    if (err == TALLY_OK) err = choose_answers(work, replay);
     for (size_t i = 0; i < json_array_size(work->recoveries) && err == TALLY_OK; i++)
         err = pack_choose(work,
                           (uint64_t)json_integer_value(json_array_get(work->recoveries, i)));
     /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)json_object_set_new(work->subjects, pack_subject_of(report), json_integer(0));
     for (uint32_t i = 0; err == TALLY_OK; i++) {
-        if (i == work->count) err = pack_choose_in_use(work);
+        if (i == work->count) err = choose_versions_in_use(work);
         if (err == TALLY_OK && i == work->count) err = pack_choose_notes(work);
         if (err != TALLY_OK || i == work->count) break;
         err = report_continues(report);
-        if (err == TALLY_OK) err = follow(work, work->records[i]);
+        if (err == TALLY_OK) err = choose_supporting(work, work->records[i]);
     }
     if (err == TALLY_OK) err = prove_complete(work, replay);
     if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;

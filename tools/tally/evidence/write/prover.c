@@ -1,4 +1,4 @@
-#include "evidence/pack/prover.h"
+#include "evidence/write/prover.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,0 +1,270 @@
+/* Writes the files of a pack, once its records are selected.
+ *
+ * The receipts and the status proofs are written first, and are then read back and verified.
+ * The documents and the page are derived from what was read, by the verifier's own code, so a
+ * pack that was written without an error verifies. */
+#include <errno.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/fail.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "evidence/pack/pack_documents.h"
+#include "evidence/write/pack_work.h"
+#include "output/out.h"
+
+enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
+
+/* ---- receipts and status proofs ---------------------------------------------------------- */
+
+static enum tally_err make_folder(const char *path, struct tally_diag *diag)
+{
+    if (mkdir(path, 0755) == 0) return TALLY_OK;
+    return fail(diag, TALLY_E_IO, "%s: %s%s", path, strerror(errno), file_remedy(errno));
+}
+
+/* The thousands of small files are not synced one by one; pack_read() reads each again. */
+static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
+{
+    FILE *file = fopen(path, "wbx");
+    bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
+
+    if (file != NULL) written &= fclose(file) == 0;
+    if (written) return TALLY_OK;
+    return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
+}
+
+static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
+                                    const struct proof_extra *extra)
+{
+    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    struct bytes file;
+    enum tally_err err;
+
+    arena_reset(work->item, 0);
+    err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
+    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
+    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
+}
+
+enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
+{
+    struct report *report = work->report;
+    struct links links = {0};
+    enum tally_err err = TALLY_OK;
+
+    if (report->source != NULL)
+        err = source_read_links(report->source, &links, &work->diag);
+    else
+        links = mirror_links(report->reader, report->arena);
+    extra->chain_count = proof_extra_chain_fits(links.list, links.count);
+    if (links.count > 0) extra->chain = links.list + links.count - extra->chain_count;
+    return err;
+}
+
+static enum tally_err write_receipts(struct pack_work *work, const char *out)
+{
+    struct output *output = work->report->output;
+    const uint64_t size = work->report->checkpoint->checkpoint.size;
+    struct progress progress =
+        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    char path[PATH_SIZE];
+    enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
+    if (err == TALLY_OK) err = make_folder(path, &work->diag);
+    qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
+    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
+        err = write_receipt(work, out, work->records[i], NULL);
+        progress_show(&progress, i + 1, work->count);
+    }
+    /* All receipts have the same checkpoint, so only the newest one carries the chain. */
+    if (err == TALLY_OK) err = pack_add_chain(work, &work->extra);
+    if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
+    progress_end(&progress);
+    return err;
+}
+
+static enum tally_err write_proofs(struct pack_work *work, const char *out)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
+    enum tally_err err = work->proofs == NULL ? TALLY_OK : make_folder(path, &work->diag);
+    for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
+         proof = proof->next) {
+        (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
+        err = write_file(path, proof->file, &work->diag);
+    }
+    return err;
+}
+
+enum tally_err pack_write_files(struct pack_work *work, const char *out)
+{
+    const enum tally_err err = write_receipts(work, out);
+
+    return err == TALLY_OK ? write_proofs(work, out) : err;
+}
+
+/* ---- documents --------------------------------------------------------------------------- */
+
+static enum tally_err write_document(const char *out, const struct document *document,
+                                     struct tally_diag *diag)
+{
+    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
+    enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
+    (void)snprintf(path, sizeof path, "%s/%s.salt", out,
+                   pack_document_stem(&document->id, stem));
+    if (err == TALLY_OK && document->id.salted)
+        err = document_salt_write(path, document->salt, 0644, false, diag);
+    (void)snprintf(path, sizeof path, "%s/%s%s", out, stem, pack_document_extension(document));
+    return err == TALLY_OK
+               ? write_file(path, bytes_of(document->data, (size_t)document->size), diag)
+               : err;
+}
+
+/* Copies the documents from the store. One that the store cannot supply is left out, because
+ * the page then says so. */
+static enum tally_err copy_documents(struct report *report, const struct documents *store,
+                                     const struct pack *pack, const char *out)
+{
+    const bool anonymous = report->pack_without != NULL;
+    uint32_t missing = 0, personal = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->documents_count; i++)
+        pack->documents[i].file->visited = false;
+    for (uint32_t i = 0; i < pack->documents_count && err == TALLY_OK; i++) {
+        struct pack_file *file = pack->documents[i].file;
+        struct document document = {0};
+        struct tally_diag diag = {""};
+
+        if (pack->documents[i].erased_by != 0 || file->visited || (anonymous && file->personal))
+            continue;
+        file->visited = true;
+        const enum tally_err found = documents_get(store, &file->id, &document, &diag);
+        if (found == TALLY_OK)
+            err = write_document(out, &document, &report->refusal);
+        else if (store->server != NULL && found != TALLY_E_NOT_FOUND &&
+                 found != TALLY_E_CORRUPT) {
+            output_note(report->output, "--without=documents writes a pack without the store");
+            report->refusal = diag;
+            err = found;
+        } else if (found != TALLY_E_NOT_FOUND)
+            output_note(report->output, "the pack omits a document: %s", diag.text);
+        missing += found == TALLY_E_NOT_FOUND;
+        personal += found == TALLY_OK && file->personal;
+        document_free(&document);
+    }
+    if (missing > 0)
+        output_note(report->output,
+                    "the store %s lacks %u of the documents, so the page lists them as absent; "
+                    "--documents=DIR selects another store",
+                    store->path, missing);
+    if (personal > 0)
+        output_note(
+            report->output,
+            "%u of the pack's documents may hold names or other personal data, which a later "
+            "erasure will not remove from it; --without=personal leaves them out",
+            personal);
+    return err;
+}
+
+static enum tally_err add_documents(struct report *report, const struct pack_folder *folder)
+{
+    const char *without = report->pack_without;
+    struct tally_diag diag = {""};
+    struct documents store;
+
+    if (folder->pack->documents_count == 0 ||
+        (without != NULL && strcmp(without, "documents") == 0))
+        return TALLY_OK;
+    enum tally_err err = documents_choose(report->documents.client, report->documents.folder,
+                                          &folder->pack->ledger_id, &store, &diag);
+    if (err != TALLY_OK && store.configured) {
+        report->refusal = diag;
+        return err;
+    }
+    if (err != TALLY_OK) {
+        output_note(report->output, "the pack has no documents: %s", diag.text);
+        return TALLY_OK;
+    }
+    err = copy_documents(report, &store, folder->pack, folder->directory);
+    return err == TALLY_OK ? pack_read_documents(folder) : err;
+}
+
+/* ---- the page ---------------------------------------------------------------------------- */
+
+const char *pack_subject_of(const struct report *report)
+{
+    return report->subject != NULL ? report->subject
+                                   : report->scopes[REPORT_ENVIRONMENT].subject;
+}
+
+static void set_question(const struct report *report, struct pack_question *question)
+{
+    *question = (struct pack_question){.has_from = report->has_from,
+                                       .has_to = report->has_to,
+                                       .from_ms = report->from_ms,
+                                       .to_ms = report->to_ms};
+    (void)snprintf(question->subject, sizeof question->subject, "%s", pack_subject_of(report));
+}
+
+static enum tally_err add_rows(struct report *report, const struct pack *pack)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
+        err = report_add(
+            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
+                              json_integer((json_int_t)pack->subjects[i].story.records),
+                              "proven", pack->subjects[i].complete ? "complete" : ""));
+    return err;
+}
+
+static void note_expired(const struct report *report, const struct pack *pack)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        if (pack->verdicts[i].expired)
+            output_note(report->output,
+                        "the verdict for %s in %s is as of the ledger's newest record, and has "
+                        "expired since then; 'tally check' gives the present answer",
+                        pack->verdicts[i].version, pack->verdicts[i].environment);
+}
+
+enum tally_err pack_write_page(struct report *report, const char *out)
+{
+    struct pack pack = {.edition = PACK_EDITION};
+    struct bytes trust = {0}, page = {0};
+    json_t *faults = json_array();
+    char path[PATH_SIZE];
+    enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
+                                         report->arena, &trust, &report->refusal);
+
+    set_question(report, &pack.question);
+    if (err == TALLY_OK)
+        err = pack_read(report->output, out, trust, report->arena, &pack, faults);
+    const struct pack_folder folder = {.directory = out,
+                                       .trust = trust,
+                                       .pack = &pack,
+                                       .arena = report->arena,
+                                       .faults = faults};
+    if (err == TALLY_OK) err = pack_read_attachments(folder);
+    if (err == TALLY_OK) err = add_documents(report, &folder);
+    if (json_array_size(faults) > 0)
+        tally_diag_set(&report->refusal, "%s",
+                       out_text_or_null(json_array_get(faults, 0), "message"));
+    json_decref(faults);
+    if (err == TALLY_OK) note_expired(report, &pack);
+    if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);
+    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
+    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
+    free((void *)page.data);
+    return err == TALLY_OK ? add_rows(report, &pack) : err;
+}
