@@ -15,7 +15,6 @@
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
-#include "evidence/page/page_edition.h"
 #include "formats/event/event_types.h"
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
@@ -28,6 +27,15 @@ const char *pack_path(uint64_t index, char to[PACK_PATH_SIZE])
 {
     (void)snprintf(to, PACK_PATH_SIZE, PACK_RECEIPTS "/%llu.tlog-proof",
                    (unsigned long long)index);
+    return to;
+}
+
+const char *pack_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const size_t name = strlen("model/");
+
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s",
+                   (int)(name + strcspn(subject + name, "/")), subject);
     return to;
 }
 
@@ -53,25 +61,6 @@ uint32_t pack_count_complete(const struct pack *pack)
 
     for (uint32_t i = 0; i < pack->subjects_count; i++) count += pack->subjects[i].complete;
     return count;
-}
-
-const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
-{
-    const struct page_texts *texts = &page_edition(pack->edition)->texts;
-    const char *asked = pack->question.subject;
-    bool complete = false;
-
-    for (uint32_t i = 0; i < pack->subjects_count; i++)
-        complete |= pack->subjects[i].complete && strcmp(pack->subjects[i].name, asked) == 0;
-    /* An environment's events are about its endpoints, and the pack may lack other
-     * endpoints. */
-    if (event_subject_kind(asked, NULL) == SUBJECT_VERSION)
-        (void)snprintf(to, PACK_TEXT_SIZE, "%s",
-                       complete ? texts->version_complete : texts->version_incomplete);
-    else
-        (void)snprintf(to, PACK_TEXT_SIZE, "%s %u of %u %s", texts->partly_before,
-                       pack_count_complete(pack), pack->subjects_count, texts->partly_after);
-    return to;
 }
 
 bool pack_is(const char *path)

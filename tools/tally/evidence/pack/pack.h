@@ -117,6 +117,8 @@ const char *pack_verdict_path(const char *version, const char *environment,
                               char to[PACK_PATH_SIZE]);
 /* Return whether the pack's verdict covers this version in the environment with this name. */
 bool pack_asks(const struct pack *pack, const char *version, const char *environment);
+/* model/m of model/m/version/1. Returns `to`. */
+const char *pack_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Compare two uint64_t for qsort(). */
 int pack_compare_numbers(const void *a, const void *b);
 /* Return whether completeness can be proven for this subject. It cannot for principals,
@@ -155,8 +157,7 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
                           const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Generate the page (page.c); the caller frees its data. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_page(struct output *output, const struct pack *pack,
-                                         struct bytes *ret_page);
+TALLY_NODISCARD enum tally_err pack_page(const struct pack *pack, struct bytes *ret_page);
 
 /* Return whether the folder has a page or receipts, so that `tally verify` treats it as a
  * pack. */

@@ -5,29 +5,24 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "evidence/pack/pack.h"
 #include "output/out.h"
-#include "report/report.h"
 
 static bool is_of_model(const struct pack_in_use *uses, const char *subject)
 {
     char model[LIMIT_SUBJECT_SIZE + 1], other[LIMIT_SUBJECT_SIZE + 1];
 
-    return strcmp(report_model_of(uses->version, model), report_model_of(subject, other)) == 0;
+    return strcmp(pack_model_of(uses->version, model), pack_model_of(subject, other)) == 0;
 }
 
-static const char *keep(struct pack_in_use *uses, const char *text)
-{
-    return (const char *)arena_copy(uses->arena, text_bytes(text)).data;
-}
-
-static enum tally_err add(struct pack_in_use *uses, struct pack_use_record item)
+static enum tally_err add_use(struct pack_in_use *uses, struct pack_use_record item)
 {
     const bool serves = item.place != NULL;
 
     if (item.version[0] == '\0' || item.environment[0] == '\0') return TALLY_OK;
-    item.version = keep(uses, item.version);
-    item.environment = keep(uses, item.environment);
-    if (serves) item.place = keep(uses, item.place);
+    item.version = arena_strdup(uses->arena, item.version);
+    item.environment = arena_strdup(uses->arena, item.environment);
+    if (serves) item.place = arena_strdup(uses->arena, item.place);
     struct pack_use_record *items =
         arena_grow(uses->arena, uses->items, uses->count, sizeof *items);
 
@@ -40,8 +35,8 @@ static enum tally_err add(struct pack_in_use *uses, struct pack_use_record item)
 }
 
 /* Ends the serving of this artifact at a place, or of every one if `root` is NULL. */
-static void end(struct pack_in_use *uses, struct pack_use_record at,
-                const struct tally_hash *root)
+static void end_serving(struct pack_in_use *uses, struct pack_use_record at,
+                        const struct tally_hash *root)
 {
     for (uint32_t i = 0; i < uses->count; i++) {
         struct pack_use_record *item = &uses->items[i];
@@ -66,9 +61,10 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
                                                      : deployment->to_root};
     char hex[OUT_HEX_SIZE];
 
-    end(uses, item, activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
+    end_serving(uses, item,
+                activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
     item.version = out_text_in(uses->known, out_hex(item.root.bytes, hex));
-    return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add(uses, item);
+    return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
 static enum tally_err learn_alias(struct pack_in_use *uses, uint64_t index,
@@ -80,9 +76,9 @@ static enum tally_err learn_alias(struct pack_in_use *uses, uint64_t index,
 
     if (event->environment == NULL) return TALLY_OK;
     (void)snprintf(place, sizeof place, "%s@%s", event->subject, event->alias.alias);
-    end(uses, item, NULL);
+    end_serving(uses, item, NULL);
     item.version = event->alias.version;
-    return event->type == EVENT_ALIAS_SET ? add(uses, item) : TALLY_OK;
+    return event->type == EVENT_ALIAS_SET ? add_use(uses, item) : TALLY_OK;
 }
 
 static enum tally_err learn_name(struct pack_in_use *uses, const char *key, const char *name)
@@ -113,9 +109,9 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
                           event->subject);
     if (event->type != EVENT_STAGE_TRANSITIONED || !is_of_model(uses, event->subject))
         return TALLY_OK;
-    return add(uses, (struct pack_use_record){.index = index,
-                                              .version = event->subject,
-                                              .environment = event->environment});
+    return add_use(uses, (struct pack_use_record){.index = index,
+                                                  .version = event->subject,
+                                                  .environment = event->environment});
 }
 
 void pack_in_use_free(struct pack_in_use *uses)

@@ -225,7 +225,7 @@ static enum tally_err compare_page(struct check *check)
     char says[EXCERPT_SIZE], should[EXCERPT_SIZE];
     struct bytes page = {0};
     size_t at = 0, line = 1;
-    const enum tally_err err = pack_page(check->output, &check->pack, &page);
+    const enum tally_err err = pack_page(&check->pack, &page);
 
     if (err != TALLY_OK) return pack_fault(check->faults, PACK_PAGE, err, "%s", "");
     while (at < page.size && at < check->page.size && page.data[at] == check->page.data[at])

@@ -1,11 +1,23 @@
+/* Generates the page: indexes the records, lists them, and calls the other sections in order.
+ *
+ * The page is a stored format. It is a function of the pack's files, of the code in this folder
+ * and in pack/, and of formats that are themselves frozen: the encodings of events and policies,
+ * the names of rules, the judgement of thresholds, the classes of files behind a weight digest,
+ * and compare/. It must not call a report, the review or the live diff, whose wording is free to
+ * change; tools/dev/layers.py enforces that, and tests/released verifies stored pages.
+ *
+ * Each record is decoded once, into an arena that lives as long as the page. */
 #include "evidence/page/page.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "crypto/hash.h"
+#include "crypto/pubkey.h"
 #include "evidence/page/html.h"
+#include "governance/rule_table/rules.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 {
@@ -16,15 +28,6 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 }
 
 /* ---- indexing the records ---------------------------------------------------------------- */
-
-enum tally_err page_item(struct page *page, uint32_t position, struct replay_item *ret_item)
-{
-    const struct pack_record *record = &page->pack->records[position];
-    struct tally_diag diag;
-
-    arena_reset(page->scratch, 0);
-    return replay_decode(record->leaf, record->index, page->scratch, ret_item, &diag);
-}
 
 uint32_t page_find(const struct page *page, const struct tally_hash *event)
 {
@@ -44,7 +47,73 @@ uint32_t page_position(const struct page *page, uint64_t index)
     return record == NULL ? UINT32_MAX : (uint32_t)(record - pack->records);
 }
 
-/* Index the hashes by which other records refer to this one. */
+const struct page_event *page_policy(const struct page *page, uint64_t version)
+{
+    for (uint32_t i = page->pack->count; i-- > 0;)
+        if (page->events[i].policy != NULL && page->events[i].policy_version == version)
+            return &page->events[i];
+    return NULL;
+}
+
+static enum tally_err learn_policy(struct page *page, struct page_event *to)
+{
+    const struct event *event = &to->item.event;
+    const bool founds = event->type == EVENT_LEDGER_GENESIS && event->genesis.policy.size > 0;
+    struct tally_hash digest;
+    char hex[OUT_HEX_SIZE];
+
+    if (!to->allowed || (!founds && event->type != EVENT_POLICY_PUBLISHED)) return TALLY_OK;
+    const struct bytes encoded =
+        founds ? event->genesis.policy : event->policy_published.policy;
+    struct policy *policy = arena_alloc(page->arena, sizeof *policy);
+
+    to->policy = policy;
+    to->policy_version = founds ? 1 : event->policy_published.version;
+    to->publishes = !founds || page->pack->edition >= 2;
+    hash_sha256(encoded.data, encoded.size, &digest);
+    if (policy == NULL ||
+        (to->publishes && json_object_set_new(page->policies, out_hex(digest.bytes, hex),
+                                              out_json_number(to->index)) != 0))
+        return TALLY_E_NO_MEMORY;
+    return policy_decode(encoded, page->arena, policy, NULL);
+}
+
+/* This function and the next two return 0, or -1 without memory. */
+static int learn_key(struct page *page, const char *owner, struct bytes key)
+{
+    char hex[OUT_HEX_SIZE];
+    struct tally_hash id;
+
+    pubkey_id(key, &id);
+    return json_object_set_new(page->keys, out_hex(id.bytes, hex), json_string(owner));
+}
+
+static int learn_keys(struct page *page, const struct event *event)
+{
+    const struct event_genesis *genesis = &event->genesis;
+    int status = 0;
+
+    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
+        return learn_key(page, event->subject, event->key_enrolled.public_key);
+    for (uint32_t i = 0;
+         event->type == EVENT_ROOT_ROTATED && i < event->root_rotated.keys_count; i++)
+        status |=
+            learn_key(page, "root", bytes_of(event->root_rotated.keys[i], EVENT_KEY_BYTES));
+    if (event->type != EVENT_LEDGER_GENESIS) return status;
+    for (uint32_t i = 0; i < genesis->root_keys_count; i++)
+        status |= learn_key(page, "root", bytes_of(genesis->root_keys[i], EVENT_KEY_BYTES));
+    for (uint32_t i = 0; i < genesis->principals_count; i++) {
+        const struct event_principal *principal = &genesis->principals[i];
+        const char *owner = arena_printf(page->arena, "principal/%s", principal->id);
+
+        for (uint32_t k = 0; k < principal->keys_count; k++)
+            status |=
+                learn_key(page, owner, bytes_of(principal->public_keys[k], EVENT_KEY_BYTES));
+    }
+    return status;
+}
+
+/* Indexes the hashes by which other records refer to this one. */
 static int learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -55,7 +124,7 @@ static int learn_hashes(struct page *page, uint32_t position, const struct repla
     int status = json_object_set_new(page->hashes, out_hex(event->hash.bytes, hex),
                                      json_integer(position));
 
-    if (!report_allowed(item)) return status;
+    if (!item->record.event.decision.allowed) return status;
     if (artifact != NULL)
         status |= json_object_set_new(page->roots, out_hex(artifact->manifest_root.bytes, hex),
                                       json_string(event->subject));
@@ -63,85 +132,63 @@ static int learn_hashes(struct page *page, uint32_t position, const struct repla
         status |= json_object_set_new(page->compromised,
                                       out_hex(event->key_revoked.key_id.bytes, hex),
                                       json_integer(position));
-    const bool founds = page->pack->edition >= 2 && event->type == EVENT_LEDGER_GENESIS &&
-                        event->genesis.policy.size > 0;
-
-    if (event->type == EVENT_POLICY_PUBLISHED || founds) {
-        const struct bytes policy =
-            founds ? event->genesis.policy : event->policy_published.policy;
-        struct tally_hash digest;
-
-        page->events[position].publishes = true;
-        hash_sha256(policy.data, policy.size, &digest);
-        status |= json_object_set_new(page->policies, out_hex(digest.bytes, hex),
-                                      json_integer((json_int_t)item->record.index));
-    }
-    return status;
+    return status | learn_keys(page, event);
 }
 
-static enum tally_err learn(struct page *page, uint32_t position)
+static enum tally_err learn_record(struct page *page, uint32_t position)
 {
-    struct page_event *event = &page->events[position];
-    struct arena *arena = page->names.arena;
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : page_item(page, position, item);
+    const struct pack_record *record = &page->pack->records[position];
+    struct page_event *to = &page->events[position];
+    const struct event *event = &to->item.event;
+    enum tally_err err =
+        replay_decode(record->leaf, record->index, page->arena, &to->item, NULL);
 
-    if (err == TALLY_OK) err = report_learn(&page->names, item);
-    if (err == TALLY_OK) {
-        const char *subject = item->event.subject;
-
-        *event = (struct page_event){
-            .index = item->record.index,
-            .time_ms = item->record.time_ms,
-            .type = item->event.type,
-            .group = page_group_of(page, &item->event),
-            .allowed = item->record.event.decision.allowed,
-            .compromised_since = item->event.type == EVENT_KEY_REVOKED
-                                     ? item->event.key_revoked.compromised_since
-                                     : 0,
-            .subject = arena_strdup(arena, subject),
-
-        };
-        if (event->subject == NULL || learn_hashes(page, position, item) != 0)
-            err = TALLY_E_NO_MEMORY;
-    }
-    if (err == TALLY_OK && page->pack->edition >= 2)
-        err = page_learn_meaning(page, &item->event, event);
-    free(item);
-    return err;
+    if (err != TALLY_OK) return err;
+    to->index = record->index;
+    to->time_ms = to->item.record.time_ms;
+    to->type = event->type;
+    to->group = page_group_of(page, event);
+    to->allowed = to->item.record.event.decision.allowed;
+    to->subject = event->subject;
+    err = learn_hashes(page, position, &to->item) == 0 ? learn_policy(page, to)
+                                                       : TALLY_E_NO_MEMORY;
+    return err == TALLY_OK && page->pack->edition >= 2 ? page_learn_meaning(page, event, to)
+                                                       : err;
 }
 
 static void page_close(struct page *page)
 {
+    json_decref(page->keys);
     json_decref(page->hashes);
     json_decref(page->roots);
     json_decref(page->policies);
     json_decref(page->compromised);
     json_decref(page->people);
     arena_close(page->scratch);
-    report_close(&page->names);
+    arena_close(page->arena);
 }
 
-static enum tally_err page_open(struct output *output, const struct pack *pack, FILE *to,
-                                struct page *page)
+static enum tally_err page_open(const struct pack *pack, FILE *to, struct page *page)
 {
     *page = (struct page){.to = to,
                           .pack = pack,
                           .edition = page_edition(pack->edition),
+                          .keys = json_object(),
                           .hashes = json_object(),
                           .roots = json_object(),
                           .policies = json_object(),
                           .people = json_object(),
                           .compromised = json_object()};
-    enum tally_err err = report_open(output, NULL, &page->names);
+    enum tally_err err = arena_open(0, &page->arena);
 
     if (err == TALLY_OK) err = arena_open(0, &page->scratch);
     if (err != TALLY_OK) return err;
-    page->events = arena_zalloc(page->names.arena, pack->count + 1, sizeof *page->events);
-    if (page->events == NULL || page->hashes == NULL || page->roots == NULL ||
-        page->policies == NULL || page->compromised == NULL || page->people == NULL)
+    page->events = arena_zalloc(page->arena, pack->count + 1, sizeof *page->events);
+    if (page->events == NULL || page->keys == NULL || page->hashes == NULL ||
+        page->roots == NULL || page->policies == NULL || page->compromised == NULL ||
+        page->people == NULL)
         return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) err = learn(page, i);
+    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) err = learn_record(page, i);
     return err == TALLY_OK ? page_learn_names(page) : err;
 }
 
@@ -159,9 +206,21 @@ void page_mark(struct page *page, uint64_t index)
                   (unsigned long long)index, (unsigned long long)index);
 }
 
-void page_rules(struct page *page, const json_t *row)
+void page_rules(struct page *page, const struct record_decision *decision)
 {
-    for (const char *c = out_text_or_null(row, "failed_rules"); *c != '\0'; c++)
+    const struct page_event *published = page_policy(page, decision->policy_version);
+    char names[2048];
+    struct text text = text_begin(names, sizeof names);
+
+    for (uint32_t i = 0; i < decision->failed_rules_count; i++) {
+        const uint16_t id = decision->failed_rules[i];
+        const struct policy_rule *rule = published != NULL && id > RULES_OF_POLICY
+                                             ? policy_rule_of(published->policy, id)
+                                             : NULL;
+
+        text_put(&text, "%s%s", i == 0 ? "" : " ", rule == NULL ? rule_name(id) : rule->name);
+    }
+    for (const char *c = names; *c != '\0'; c++)
         (void)fputs(*c == ' ' ? ", " : (const char[]){*c, '\0'}, page->to);
 }
 
@@ -174,7 +233,9 @@ static const struct page_event *compromise_of(const struct page *page,
 
     if (position == NULL) return NULL;
     const struct page_event *event = &page->events[json_integer_value(position)];
-    return index < event->compromised_since || index >= event->index ? NULL : event;
+    return index < event->item.event.key_revoked.compromised_since || index >= event->index
+               ? NULL
+               : event;
 }
 
 bool page_is_compromised(const struct page *page, const struct record *record)
@@ -205,8 +266,7 @@ static void put_signers(struct page *page, const struct replay_item *item)
     (void)fputs("<p class=signed>Signed by ", page->to);
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *signer = &record->event.signers[i];
-        const char *whose =
-            out_text_or_null(page->names.keys, out_hex(signer->key_id.bytes, hex));
+        const char *whose = out_text_or_null(page->keys, out_hex(signer->key_id.bytes, hex));
 
         if (i > 0) (void)fputs(", ", page->to);
         page_actor(page, whose == NULL ? hex : whose);
@@ -234,14 +294,13 @@ static void put_signers(struct page *page, const struct replay_item *item)
     (void)fputs("</p>\n", page->to);
 }
 
-static enum tally_err put_record(struct page *page, uint32_t position, struct replay_item *item)
+static enum tally_err put_record(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
+    const struct replay_item *item = &event->item;
     char time[OUT_TIME_SIZE];
-    const enum tally_err err = page_item(page, position, item);
-    json_t *row = err == TALLY_OK ? report_event(&page->names, item) : NULL;
 
-    if (row == NULL) return err == TALLY_OK ? TALLY_E_NO_MEMORY : err;
+    arena_reset(page->scratch, 0);
     (void)fprintf(page->to,
                   "<li id=r%llu%s><a class=number href=\"" PACK_RECEIPTS
                   "/%llu.tlog-proof\">%llu</a><time>%s</time>\n<div><p>",
@@ -252,23 +311,22 @@ static enum tally_err put_record(struct page *page, uint32_t position, struct re
     (void)fputs("</p>\n", page->to);
     if (!event->allowed) {
         (void)fprintf(page->to, "<p class=denied>%s ", page->edition->texts.denied_by);
-        page_rules(page, row);
+        page_rules(page, &item->record.event.decision);
         (void)fputs("</p>\n", page->to);
     }
-    page_details(page, item, json_object_get(row, "details"));
+    const enum tally_err err = page_details(page, item);
+
     page_quotes(page, position);
     put_signers(page, item);
     (void)fputs("</div></li>\n", page->to);
-    json_decref(row);
-    return TALLY_OK;
+    return err;
 }
 
 /* The records of these groups, with a line for each day. */
 static enum tally_err put_records(struct page *page, bool people)
 {
-    struct replay_item *item = malloc(sizeof *item);
     char day[OUT_TIME_SIZE] = "", time[OUT_TIME_SIZE];
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         const struct page_event *event = &page->events[i];
@@ -279,14 +337,32 @@ static enum tally_err put_records(struct page *page, bool people)
             (void)fprintf(page->to, "%s<h3>%s</h3>\n<ol class=records>\n",
                           day[0] == '\0' ? "" : "</ol>\n", time);
         memcpy(day, time, sizeof day);
-        err = put_record(page, i, item);
+        err = put_record(page, i);
     }
     (void)fputs(day[0] == '\0' ? "<p>None.</p>\n" : "</ol>\n", page->to);
-    free(item);
     return err;
 }
 
 /* ---- completeness and the checkpoint ----------------------------------------------------- */
+
+const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
+{
+    const struct page_texts *texts = &page_edition(pack->edition)->texts;
+    const char *asked = pack->question.subject;
+    bool complete = false;
+
+    for (uint32_t i = 0; i < pack->subjects_count; i++)
+        complete |= pack->subjects[i].complete && strcmp(pack->subjects[i].name, asked) == 0;
+    /* An environment's events are about its endpoints, and the pack may lack other
+     * endpoints. */
+    if (event_subject_kind(asked, NULL) == SUBJECT_VERSION)
+        (void)snprintf(to, PACK_TEXT_SIZE, "%s",
+                       complete ? texts->version_complete : texts->version_incomplete);
+    else
+        (void)snprintf(to, PACK_TEXT_SIZE, "%s %u of %u %s", texts->partly_before,
+                       pack_count_complete(pack), pack->subjects_count, texts->partly_after);
+    return to;
+}
 
 static void put_complete(struct page *page)
 {
@@ -340,12 +416,11 @@ static enum tally_err put_checkpoint(struct page *page)
 
 static enum tally_err write_page(struct page *page)
 {
-    enum tally_err err;
+    enum tally_err err = page_opening(page);
 
-    err = page_opening(page);
-    if (err == TALLY_OK) err = page_decisions(page);
-    if (err == TALLY_OK) err = page_lineage(page);
     if (err != TALLY_OK) return err;
+    page_decisions(page);
+    page_lineage(page);
     page_timeline(page);
     page_documents(page);
     (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.records,
@@ -362,7 +437,7 @@ static enum tally_err write_page(struct page *page)
     return err;
 }
 
-enum tally_err pack_page(struct output *output, const struct pack *pack, struct bytes *ret_page)
+enum tally_err pack_page(const struct pack *pack, struct bytes *ret_page)
 {
     struct page page;
     char *text = NULL;
@@ -370,7 +445,7 @@ enum tally_err pack_page(struct output *output, const struct pack *pack, struct 
     FILE *to = open_memstream(&text, &size);
 
     if (to == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = page_open(output, pack, to, &page);
+    enum tally_err err = page_open(pack, to, &page);
     if (err == TALLY_OK) err = write_page(&page);
     page_close(&page);
     if (fclose(to) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;

@@ -1,31 +1,189 @@
-/* page - Generates the HTML page of an evidence pack; internal to the page*.c files.
+/* page - Generates the HTML page of an evidence pack; private to this folder.
  *
- * The output depends only on struct pack, including its edition (page_edition.h). All text that
- * comes from the ledger is escaped with html.h. One thread. */
+ * A verifier generates a page again and compares it byte for byte, so the output depends only on
+ * struct pack, including its edition. A string that is written directly in a .c file is shared
+ * by all editions and must not change; to reword one, move it into struct page_texts. The
+ * strings of an edition are HTML. All text that comes from the ledger is escaped with html.h.
+ * One thread. */
 #ifndef PAGE_PAGE_H
 #define PAGE_PAGE_H
 
 #include "base/text/out_values.h"
 #include "evidence/pack/pack.h"
-#include "evidence/page/page_edition.h"
 #include "formats/event/event.h"
 #include "formats/event/event_values.h"
-#include "report/report.h"
+#include "governance/policy/policy.h"
+#include "ledger/replay/replay.h"
+
+/* ---- the wording of an edition ----------------------------------------------------------- */
+
+enum {
+    PAGE_COLUMNS = 4,   /* of the lineage diagram: inputs, runs, versions, endpoints */
+    PAGE_TABLES = 3,    /* one for each law or standard */
+    PAGE_TYPES_MAX = 6, /* event types for one requirement */
+};
+
+/* The category of a record. Each one before PAGE_PEOPLE is a lane of the timeline. */
+enum page_group {
+    PAGE_MADE,    /* inputs, runs, versions */
+    PAGE_JUDGED,  /* tests, assessments, attestations */
+    PAGE_DECIDED, /* requests, approvals, stages */
+    PAGE_USED,    /* deployments, observations, monitoring */
+    PAGE_TROUBLE, /* incidents, emergencies, quarantines, corrections */
+    PAGE_PEOPLE,  /* principals, keys, roles, policies */
+    PAGE_GROUPS,
+};
+
+/* The sentence template for an event type. `did` is the verb for an allowed event, and `wanted`
+ * is its infinitive, for a denied one. In `what`, {name} is a field of the payload, "subject"
+ * or "named"; a part in [] is omitted when its field is absent. */
+struct page_words {
+    enum event_type type;
+    enum page_group group;
+    const char *did, *wanted, *what;
+};
+
+/* What a document is, according to the record that names it. The page quotes the first
+ * three. */
+enum page_document {
+    PAGE_REASON,
+    PAGE_COMMENT,
+    PAGE_RATIONALE,
+    PAGE_NAME,
+    PAGE_MODEL_CARD,
+    PAGE_DATA_SHEET,
+    PAGE_ANNEX_IV,
+    PAGE_IMPACT,
+    PAGE_CONFORMITY,
+    PAGE_CONFIGURATION,
+    PAGE_TEST_REPORT,
+    PAGE_RISK_REPORT,
+    PAGE_MONITORING_REPORT,
+    PAGE_OTHER_DOCUMENT,
+};
+
+/* The documents that are evidence for the requirement with this `where`. */
+struct page_documented {
+    const char *where;
+    uint32_t kinds; /* a set of 1 << enum page_document */
+    /* Replaces that of the requirement if the pack has such a document; NULL: it does not. */
+    const char *lacks;
+};
+
+struct page_requirement {
+    const char *where;                     /* the article or section */
+    const char *asks;                      /* a summary of the requirement */
+    const char *here;                      /* the evidence that records provide */
+    const char *lacks;                     /* the evidence that they cannot provide */
+    enum event_type types[PAGE_TYPES_MAX]; /* of those records; unused elements are 0 */
+};
+
+struct page_table {
+    const char *title;
+    const struct page_requirement *rows;
+    size_t count;
+};
+
+/* Headings, labels and paragraphs. */
+struct page_texts {
+    /* The summary at the top. */
+    const char *lead;
+    const char *period;
+    const char *period_note;
+    const char *size;
+    const char *contents;
+    const char *including;
+    const char *completeness;
+    const char *completeness_link;
+    const char *verify_hint;
+
+    /* pack_tell_complete(); the last two surround "3 of 5". */
+    const char *version_complete;
+    const char *version_incomplete;
+    const char *partly_before;
+    const char *partly_after;
+
+    /* The decisions. */
+    const char *decisions;
+    const char *request;
+    const char *evidence;
+    const char *approvals;
+    const char *no_decisions;
+    const char *rules_hint;
+    const char *denied_by;
+
+    /* The lineage diagram and the timeline. */
+    const char *lineage;
+    const char *columns[PAGE_COLUMNS];
+    const char *timeline;
+    const char *hollow;
+    const char *single_columns;
+    const char *span_columns;
+    const char *lanes[PAGE_PEOPLE];
+
+    /* The records. */
+    const char *records;
+    const char *times;
+    const char *governance;
+    const char *compromised;
+    const char *decided;
+    const char *attempted;
+    const char *same_policy;
+    const char *same_artifact;
+    const char *founders;
+
+    /* The requirements. */
+    const char *requirements;
+    const char *requirements_note;
+    const char *table_head;
+    const char *no_such_record;
+
+    /* Completeness and the checkpoint. */
+    const char *complete;
+    const char *none_complete;
+    const char *listed_complete;
+    const char *proves;
+    const char *findings; /* NULL if the edition has no such paragraph */
+    const char *selection;
+    const char *checkpoint;
+    const char *checkpoint_note;
+};
+
+struct page_edition {
+    const struct page_words *sentences;
+    size_t sentences_count;
+    struct page_table tables[PAGE_TABLES];
+    const struct page_documented *documented;
+    size_t documented_count;
+    struct page_texts texts;
+};
+
+extern const struct page_edition page_edition_1, page_edition_2;
+
+/* Return the wording of an edition, from 1 to PACK_EDITION. Later editions share the tables of
+ * edition 2, and add sections that test pack->edition. */
+static inline const struct page_edition *page_edition(uint32_t number)
+{
+    return number == 1 ? &page_edition_1 : &page_edition_2;
+}
+
+/* ---- the records ------------------------------------------------------------------------- */
 
 struct page_event {
+    struct replay_item item;
     uint64_t index, time_ms;
     enum event_type type; /* 0: it was cut */
     enum page_group group;
     bool allowed;
     const char *subject;
-    uint64_t compromised_since; /* of a key.revoked: the first compromised record */
+    const struct policy *policy; /* that it publishes; or NULL */
+    uint64_t policy_version;
 
     /* From edition 2 on; zeros before. */
     const struct page_words *words;        /* NULL: the sentence of its type */
     const char *named;                     /* the value of {named} in `words` */
     const char *environment;               /* of a request or a stage.transitioned */
     const struct event_artifact *artifact; /* of a version.registered that was allowed */
-    const char *model;                     /* of a change.requested */
     const char *recipe;             /* of an automatic stage.transitioned: recipe/<name> */
     uint32_t kind;                  /* AttestationKind, or EnvironmentKind */
     const struct event *delegation; /* of a delegation.granted that was allowed */
@@ -42,9 +200,10 @@ struct page {
     FILE *to;
     const struct pack *pack;
     const struct page_edition *edition;
-    struct report names;       /* the owners of keys and the names of rules */
+    struct arena *arena;       /* for the whole page */
     struct arena *scratch;     /* for one record */
     struct page_event *events; /* pack->count */
+    struct json_t *keys;       /* key id -> its owner */
     struct json_t *hashes;     /* event hash -> position in `events` */
     struct json_t *roots;      /* manifest root -> its version, base model or data set */
     struct json_t *policies;   /* digest -> record that published it */
@@ -67,9 +226,11 @@ bool page_has_field(struct page *page, const struct replay_item *item, const cha
 /* Write a hash, or the record or subject on this page that it identifies. The manifest root
  * of the subject `about` is written in full. */
 void page_hash(struct page *page, const char *hex, const char *about);
-/* Write the fields that the sentence omits as a paragraph, if there are any. */
-void page_details(struct page *page, const struct replay_item *item,
-                  const struct json_t *details);
+/* Write the fields that the sentence omits as a paragraph, if there are any. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err page_details(struct page *page, const struct replay_item *item);
+/* Return an event's payload as JSON; json_decref() it. NULL: there is none. */
+struct json_t *page_payload(struct page *page, const struct event *event);
 
 /* ---- page_fields.c ---- */
 
@@ -119,25 +280,24 @@ uint32_t page_position(const struct page *page, uint64_t index);
 void page_number(struct page *page, uint64_t index);
 /* Write that link as a reference after a sentence. */
 void page_mark(struct page *page, uint64_t index);
-/* Write the names of the rules that denied a record; `row` comes from report_event(). */
-void page_rules(struct page *page, const struct json_t *row);
-/* Decode a record into page->scratch, which is emptied first. */
-TALLY_NODISCARD enum tally_err page_item(struct page *page, uint32_t position,
-                                         struct replay_item *ret_item);
+/* Write the names of the rules that denied a record. */
+void page_rules(struct page *page, const struct record_decision *decision);
+/* Return the record that published this version of the policy, or NULL. */
+const struct page_event *page_policy(const struct page *page, uint64_t version);
 /* "2026-12-19 22:44:16" */
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 /* ---- the parts of the page ---- */
 
-TALLY_NODISCARD enum tally_err page_opening(struct page *page);   /* page_opening.c */
-void page_recoveries(struct page *page);                          /* page_opening.c */
-TALLY_NODISCARD enum tally_err page_changes(struct page *page);   /* page_changes.c */
-void page_documents(struct page *page);                           /* page_documents.c */
-TALLY_NODISCARD enum tally_err page_results(struct page *page);   /* page_results.c */
-void page_style(const struct page *page);                         /* page_style.c */
-TALLY_NODISCARD enum tally_err page_decisions(struct page *page); /* page_decisions.c */
-TALLY_NODISCARD enum tally_err page_lineage(struct page *page);   /* page_lineage.c */
-void page_timeline(struct page *page);                            /* page_timeline.c */
-void page_requirements(struct page *page);                        /* page_requirements.c */
+TALLY_NODISCARD enum tally_err page_opening(struct page *page); /* page_opening.c */
+void page_recoveries(struct page *page);                        /* page_opening.c */
+TALLY_NODISCARD enum tally_err page_changes(struct page *page); /* page_changes.c */
+void page_documents(struct page *page);                         /* page_documents.c */
+TALLY_NODISCARD enum tally_err page_results(struct page *page); /* page_results.c */
+void page_style(const struct page *page);                       /* page_style.c */
+void page_decisions(struct page *page);                         /* page_decisions.c */
+void page_lineage(struct page *page);                           /* page_lineage.c */
+void page_timeline(struct page *page);                          /* page_timeline.c */
+void page_requirements(struct page *page);                      /* page_requirements.c */
 
 #endif

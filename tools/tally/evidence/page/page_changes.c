@@ -473,20 +473,16 @@ static enum tally_err put_approvals(struct page *page, const struct pack_in_use 
 enum tally_err page_changes(struct page *page)
 {
     const struct pack *pack = page->pack;
-    struct pack_in_use uses = {.version = pack->question.subject, .arena = page->names.arena};
+    struct pack_in_use uses = {.version = pack->question.subject, .arena = page->arena};
 
     if (pack->edition < 3 || event_subject_kind(uses.version, NULL) != SUBJECT_VERSION)
         return TALLY_OK;
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
-        if (!page->events[i].allowed) continue;
-        err = page_item(page, i, item);
-        if (err == TALLY_OK) err = pack_in_use_learn(&uses, item->record.index, &item->event);
-    }
+    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++)
+        if (page->events[i].allowed)
+            err = pack_in_use_learn(&uses, page->events[i].index, &page->events[i].item.event);
     if (err == TALLY_OK) err = put_approvals(page, &uses);
     pack_in_use_free(&uses);
-    free(item);
     return err;
 }

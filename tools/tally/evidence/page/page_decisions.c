@@ -1,7 +1,5 @@
 /* Lists the decisions that changed eligibility, each with the records that it refers to. */
-#include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -36,12 +34,10 @@ static int compare_positions(const void *a, const void *b)
 
 /* Writes the label `word`, followed by those of the events that the pack contains, in record
  * order. */
-static enum tally_err put_authorisation(struct page *page, const char *word,
-                                        const struct tally_hash *events, uint32_t events_count,
-                                        struct replay_item *item)
+static void put_events(struct page *page, const char *word, const struct tally_hash *events,
+                       uint32_t events_count)
 {
     uint32_t positions[LIMIT_REPEATED], count = 0;
-    enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < events_count && count < LIMIT_REPEATED; i++) {
         positions[count] = page_find(page, &events[i]);
@@ -49,122 +45,80 @@ static enum tally_err put_authorisation(struct page *page, const char *word,
     }
     qsort(positions, count, sizeof *positions, compare_positions);
     if (count > 0) (void)fprintf(page->to, "<dt>%s</dt>\n", word);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        err = page_item(page, positions[i], item);
-        if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < count; i++) {
         (void)fputs("<dd>", page->to);
-        page_sentence(page, item);
+        page_sentence(page, &page->events[positions[i]].item);
         page_mark(page, page->events[positions[i]].index);
         page_quotes(page, positions[i]);
         (void)fputs("</dd>\n", page->to);
     }
-    return err;
-}
-
-/* Copies the transition's approvals, so that they outlive the scratch arena. */
-static enum tally_err copy(const struct event_transition *from, struct tally_hash **ret_events)
-{
-    *ret_events = malloc((from->named_count + 1) * sizeof **ret_events);
-    if (*ret_events == NULL) return TALLY_E_NO_MEMORY;
-    if (from->named_count > 0)
-        memcpy(*ret_events, from->named, from->named_count * sizeof **ret_events);
-    return TALLY_OK;
 }
 
 /* Writes a transition's request, the evidence that the request cited, and the approvals. */
-static enum tally_err put_transition(struct page *page, struct replay_item *item)
+static void put_transition(struct page *page, const struct event_transition *transition)
 {
-    const struct event_transition transition = item->event.transition;
-    const uint32_t request = page_find(page, &transition.request);
-    struct tally_hash *approvals = NULL, *evidence = NULL;
-    uint32_t evidence_count = 0;
-    enum tally_err err = copy(&transition, &approvals);
+    const struct page_texts *texts = &page->edition->texts;
+    const uint32_t position = page_find(page, &transition->request);
 
-    if (err == TALLY_OK && request != UINT32_MAX) {
-        err = page_item(page, request, item);
-        if (err == TALLY_OK && item->event.type == EVENT_APPROVAL_REQUESTED) {
-            evidence_count = item->event.transition.named_count;
-            err = copy(&item->event.transition, &evidence);
-        }
+    put_events(page, texts->request, &transition->request, 1);
+    if (position != UINT32_MAX && page->events[position].type == EVENT_APPROVAL_REQUESTED) {
+        const struct event_transition *request = &page->events[position].item.event.transition;
+
+        put_events(page, texts->evidence, request->named, request->named_count);
     }
-    if (err == TALLY_OK)
-        err =
-            put_authorisation(page, page->edition->texts.request, &transition.request, 1, item);
-    if (err == TALLY_OK)
-        err = put_authorisation(page, page->edition->texts.evidence, evidence, evidence_count,
-                                item);
-    if (err == TALLY_OK)
-        err = put_authorisation(page, page->edition->texts.approvals, approvals,
-                                transition.named_count, item);
-    free(approvals);
-    free(evidence);
-    return err;
+    put_events(page, texts->approvals, transition->named, transition->named_count);
 }
 
-/* The record that an override, a retraction or a withdrawal is about. */
-static enum tally_err put_ended(struct page *page, struct replay_item *item)
+/* Writes the record that an override, a retraction or a withdrawal is about. */
+static void put_ended(struct page *page, const struct event *event)
 {
-    const struct event_ref *ref = event_ref(&item->event, REL_CORRECTS);
-    const bool withdraws = item->event.type == EVENT_APPROVAL_WITHDRAWN;
+    const struct event_ref *ref = event_ref(event, REL_CORRECTS);
 
-    if (!withdraws && ref == NULL) return TALLY_OK;
-    const struct tally_hash ended =
-        withdraws ? item->event.transition.request : ref->event_hash;
-    return put_authorisation(page, "Refers to", &ended, 1, item);
+    if (event->type == EVENT_APPROVAL_WITHDRAWN)
+        put_events(page, "Refers to", &event->transition.request, 1);
+    else if (ref != NULL)
+        put_events(page, "Refers to", &ref->event_hash, 1);
 }
 
-static enum tally_err put_denial(struct page *page, const struct replay_item *item)
-{
-    json_t *row = report_event(&page->names, item);
-
-    if (row == NULL) return TALLY_E_NO_MEMORY;
-    (void)fprintf(page->to, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
-    page_rules(page, row);
-    (void)fputs("</dd>\n", page->to);
-    json_decref(row);
-    return TALLY_OK;
-}
-
-static enum tally_err put_decision(struct page *page, uint32_t position,
-                                   struct replay_item *item)
+static void put_decision(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
     char time[OUT_TIME_SIZE];
-    enum tally_err err = page_item(page, position, item);
 
-    if (err != TALLY_OK) return err;
+    arena_reset(page->scratch, 0);
     (void)fprintf(page->to, "<li><time>%s</time>\n<p>", page_time(event->time_ms, time));
-    page_sentence(page, item);
+    page_sentence(page, &event->item);
     page_mark(page, event->index);
     (void)fputs("</p>\n", page->to);
     page_quotes(page, position);
     (void)fputs("<dl>\n", page->to);
-    if (!event->allowed) err = put_denial(page, item);
+    if (!event->allowed) {
+        (void)fprintf(page->to, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
+        page_rules(page, &event->item.record.event.decision);
+        (void)fputs("</dd>\n", page->to);
+    }
     if (page_shares_weights(page, event->subject)) {
         (void)fputs("<dt>Weights</dt><dd>", page->to);
         html_word(page->to, page->pack->question.subject);
         (void)fputs(" contains weights of this version.</dd>\n", page->to);
     }
-    if (err == TALLY_OK && event->type == EVENT_STAGE_TRANSITIONED)
-        err = put_transition(page, item);
-    else if (err == TALLY_OK && event->decides)
-        err = put_ended(page, item);
+    if (event->type == EVENT_STAGE_TRANSITIONED)
+        put_transition(page, &event->item.event.transition);
+    else if (event->decides)
+        put_ended(page, &event->item.event);
     (void)fputs("</dl></li>\n", page->to);
-    return err;
 }
 
-enum tally_err page_decisions(struct page *page)
+void page_decisions(struct page *page)
 {
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     uint32_t count = 0;
 
     (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<ol class=decisions>\n",
                   page->edition->texts.decisions);
-    for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < page->pack->count; i++) {
         if (!decides(page->events[i].type) && !page->events[i].decides) continue;
         count++;
-        err = put_decision(page, i, item);
+        put_decision(page, i);
     }
     if (count == 0)
         (void)fprintf(page->to, "<li><p>%s</p></li>\n", page->edition->texts.no_decisions);
@@ -172,6 +126,4 @@ enum tally_err page_decisions(struct page *page)
     if (count > 0)
         (void)fprintf(page->to, "<p class=hint>%s</p>\n", page->edition->texts.rules_hint);
     (void)fputs("</section>\n", page->to);
-    free(item);
-    return err;
 }

@@ -1,7 +1,6 @@
 /* Shows the documents of a pack, and takes the names of principals from them. A document is
  * always shown as plain text, whatever its format is. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/build/register/contents.h"
@@ -13,7 +12,7 @@
 
 enum { QUOTE_MAX = 1000, OPEN_MAX = 2048 }; /* bytes: of a quotation; of an unfolded text */
 
-/* ---- kinds ---- */
+/* ---- kinds ------------------------------------------------------------------------------- */
 
 static enum page_document kind_of_attestation(uint32_t kind)
 {
@@ -95,42 +94,31 @@ static void put_title(struct page *page, const struct pack_document *document)
         page_word(page->to, strcmp(role, "digest") == 0 ? "document" : role);
 }
 
-/* ---- names ---- */
+/* ---- names ------------------------------------------------------------------------------- */
 
 _Static_assert((int)NAMES_SIZE_MAX <= (int)PACK_EXCERPT_MIN, "an excerpt holds a whole name");
 
-static json_t *name_of(const char *principal, const struct pack_file *file)
-{
-    return file->text != NULL && names_fault(principal, text_bytes(file->text)) == NULL
-               ? json_string(file->text)
-               : NULL;
-}
-
 enum tally_err page_learn_names(struct page *page)
 {
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
     /* Backwards, so that the first commitment of the kind `name` in a record counts. */
-    for (uint32_t i = page->pack->documents_count; i-- > 0 && err == TALLY_OK;) {
+    for (uint32_t i = page->pack->documents_count; i-- > 0;) {
         const struct pack_document *document = &page->pack->documents[i];
-        const char *principal = page->events[document->position].subject;
+        const struct page_event *event = &page->events[document->position];
+        const char *name = document->file->text;
 
         if (page_document_kind(page, document) != PAGE_NAME) continue;
-        (void)json_object_del(page->people, principal);
-        err = page_item(page, document->position, item);
-        if (err != TALLY_OK || !pack_document_present(document) ||
-            page_is_compromised(page, &item->record))
+        (void)json_object_del(page->people, event->subject);
+        if (!pack_document_present(document) ||
+            page_is_compromised(page, &event->item.record) || name == NULL ||
+            names_fault(event->subject, text_bytes(name)) != NULL)
             continue;
-        json_t *name = name_of(principal, document->file);
-        if (name != NULL && json_object_set_new(page->people, principal, name) != 0)
-            err = TALLY_E_NO_MEMORY;
+        if (json_object_set_new(page->people, event->subject, json_string(name)) != 0)
+            return TALLY_E_NO_MEMORY;
     }
-    free(item);
-    return err;
+    return TALLY_OK;
 }
 
-/* ---- beside a record ---- */
+/* ---- beside a record --------------------------------------------------------------------- */
 
 static void put_absence(struct page *page, const struct pack_document *document)
 {
@@ -189,8 +177,9 @@ static bool is_for_diff(const struct page *page, const struct pack_document *doc
 
     return page->pack->edition >= 3 &&
            (type == EVENT_VERSION_REGISTERED || type == EVENT_BASE_MODEL_REGISTERED) &&
-           workflow_word_in(MODEL_CARD_FILES " " CONTENTS_TEXTS " " CONTENTS_TENSORS,
-                            document->role);
+           (strcmp(document->role, MODEL_CARD_FILES) == 0 ||
+            strcmp(document->role, CONTENTS_TEXTS) == 0 ||
+            strcmp(document->role, CONTENTS_TENSORS) == 0);
 }
 
 void page_quotes(struct page *page, uint32_t position)
@@ -202,7 +191,7 @@ void page_quotes(struct page *page, uint32_t position)
             put_quote(page, &pack->documents[i]);
 }
 
-/* ---- the section ---- */
+/* ---- the section ------------------------------------------------------------------------- */
 
 static void put_text(struct page *page, const struct pack_document *document)
 {

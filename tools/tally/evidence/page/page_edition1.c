@@ -1,8 +1,7 @@
 /* The wording of edition 1 of the evidence page. It is released: do not change any string in
  * this file, or existing packs will fail verification. */
 #include "base/count.h"
-#include "evidence/pack/pack.h"
-#include "evidence/page/page_edition.h"
+#include "evidence/page/page.h"
 
 static const struct page_words sentences[] = {
     {EVENT_BASE_MODEL_REGISTERED, PAGE_MADE, "registered", "register",

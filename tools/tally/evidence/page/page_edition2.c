@@ -1,8 +1,7 @@
-/* The wording of edition 2 of the evidence page. The sentences that depend on earlier records
- * are in page_meaning.c. */
+/* The wording of the evidence page from edition 2 on. It is released, so no string may change.
+ * The sentences that depend on earlier records are in page_meaning.c. */
 #include "base/count.h"
-#include "evidence/pack/pack.h"
-#include "evidence/page/page_edition.h"
+#include "evidence/page/page.h"
 
 static const struct page_words sentences[] = {
     {EVENT_BASE_MODEL_REGISTERED, PAGE_MADE, "registered", "register",

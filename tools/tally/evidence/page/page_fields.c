@@ -3,18 +3,19 @@
  * field needs no code here. */
 #include <ctype.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
 #include "base/text/out_values.h"
-#include "client/build/workflow.h"
+#include "base/text/text.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_fields.h"
 
 enum { WORD_SIZE = 64, DIGITS_SIZE = 48, PLAIN_DIGITS_MAX = 15 };
 
-/* ---- words ---- */
+/* ---- words ------------------------------------------------------------------------------- */
 
 void page_word(FILE *to, const char *word)
 {
@@ -64,7 +65,7 @@ static void put_label(FILE *to, const char *name)
     size_t size = strlen(name);
 
     for (size_t i = 0; i < COUNT(suffixes); i++) {
-        if (!workflow_ends(name, suffixes[i][0])) continue;
+        if (!text_ends(name, suffixes[i][0])) continue;
         (void)fputs(suffixes[i][1], to);
         size -= strlen(suffixes[i][0]);
     }
@@ -72,7 +73,7 @@ static void put_label(FILE *to, const char *name)
     (void)fputs(": ", to);
 }
 
-/* ---- numbers ---- */
+/* ---- numbers ----------------------------------------------------------------------------- */
 
 void page_count(FILE *to, uint64_t number)
 {
@@ -140,8 +141,8 @@ static void put_duration(FILE *to, uint64_t time_ms)
 /* A number of milliseconds is a time if its name says when, and otherwise a duration. */
 static bool is_time(const struct event_field *row)
 {
-    return row->form == FORM_TIME || workflow_ends(row->name, "expires_ms") ||
-           workflow_ends(row->name, "until_ms") || workflow_ends(row->name, "before_ms");
+    return row->form == FORM_TIME || text_ends(row->name, "expires_ms") ||
+           text_ends(row->name, "until_ms") || text_ends(row->name, "before_ms");
 }
 
 static void put_number(FILE *to, const struct event_field *row, uint64_t number)
@@ -153,20 +154,20 @@ static void put_number(FILE *to, const struct event_field *row, uint64_t number)
         (void)fputs("after the year 9999", to);
     } else if (is_time(row)) {
         (void)fprintf(to, "%s UTC", page_time(number, time));
-    } else if (workflow_ends(row->name, "_ms")) {
+    } else if (text_ends(row->name, "_ms")) {
         put_duration(to, number);
-    } else if (workflow_ends(row->name, "_ppm") && number <= INT64_MAX) {
+    } else if (text_ends(row->name, "_ppm") && number <= INT64_MAX) {
         page_decimal(to, (int64_t)number, -4);
         (void)fputc('%', to);
     } else if (strcmp(row->name, "seed") == 0) {
         (void)fprintf(to, "<code>%llu</code>", (unsigned long long)number);
     } else {
         page_count(to, number);
-        if (workflow_ends(row->name, "_wh")) (void)fputs(" watt-hours", to);
+        if (text_ends(row->name, "_wh")) (void)fputs(" watt-hours", to);
     }
 }
 
-/* ---- values ---- */
+/* ---- values ------------------------------------------------------------------------------ */
 
 static const struct event_field *row_of(const struct event_message *message, const char *name)
 {
@@ -212,8 +213,7 @@ static void put_part(struct page *page, const struct event_field *row, const jso
 
     if (row->part == &event_part_decimal) {
         put_decimal(page->to, object);
-        if (workflow_ends(row->name, "_flop"))
-            (void)fputs(" floating-point operations", page->to);
+        if (text_ends(row->name, "_flop")) (void)fputs(" floating-point operations", page->to);
         return;
     }
     if (row->part == &event_part_metric) {
@@ -267,7 +267,10 @@ static void put_value(struct page *page, const struct event_message *message,
         return;
     case FORM_NUMBER:
     case FORM_TIME:
-        put_number(page->to, row, report_number(value));
+        /* A number above 2^63 - 1 is a string. */
+        put_number(page->to, row,
+                   json_is_string(value) ? strtoull(text, NULL, 10)
+                                         : (uint64_t)json_integer_value(value));
         return;
     case FORM_FLAG:
         (void)fputs(json_is_true(value) ? "yes" : "no", page->to);

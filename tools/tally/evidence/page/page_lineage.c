@@ -1,6 +1,5 @@
 /* Draws the lineage diagram: the inputs of each version and the endpoints that served it. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/out_values.h"
@@ -32,8 +31,8 @@ struct picture {
         const struct node *from, *to;
     } edges[EDGES_MAX];
     uint32_t edges_count;
-    json_t *known;   /* subject -> its node, or -1 if it did not fit */
-    json_t *brought; /* endpoint and deployment -> version */
+    json_t *known;    /* subject -> its node, or -1 if it did not fit */
+    json_t *deployed; /* endpoint and deployment -> version */
     struct page *page;
 };
 
@@ -62,7 +61,7 @@ static const struct node *node_of(struct picture *picture, const char *subject, 
     if (known == NULL && picture->rows[column] < ROWS_MAX) {
         number = picture->nodes_count++;
         picture->nodes[number] =
-            (struct node){.subject = arena_strdup(picture->page->names.arena, subject),
+            (struct node){.subject = arena_strdup(picture->page->arena, subject),
                           .column = column,
                           .row = picture->rows[column]++};
     } else if (known == NULL) {
@@ -75,7 +74,7 @@ static const struct node *node_of(struct picture *picture, const char *subject, 
                                                                 : &picture->nodes[number];
 }
 
-static void lead(struct picture *picture, const char *from, const char *to)
+static void add_edge(struct picture *picture, const char *from, const char *to)
 {
     const uint32_t column = column_of(to);
     const struct node *end = node_of(picture, to, column);
@@ -98,7 +97,7 @@ static void add_origins(struct picture *picture, const struct event *event)
 
         if (position != UINT32_MAX && (rel == REL_BASE || rel == REL_TRAINED_ON ||
                                        rel == REL_PRODUCED_BY || rel == REL_MERGES))
-            lead(picture, picture->page->events[position].subject, event->subject);
+            add_edge(picture, picture->page->events[position].subject, event->subject);
     }
 }
 
@@ -110,15 +109,15 @@ static void add_version(struct picture *picture, const struct event *event)
 
     (void)node_of(picture, event->subject, column_of(event->subject));
     for (uint32_t i = 0; i < event->version_registered.merged_count; i++)
-        lead(picture, event->version_registered.merged[i].version, event->subject);
+        add_edge(picture, event->version_registered.merged[i].version, event->subject);
     if (run[0] == '\0') {
-        lead(picture, event->version_registered.base, event->subject);
+        add_edge(picture, event->version_registered.base, event->subject);
         add_origins(picture, event);
         return;
     }
     (void)snprintf(subject, sizeof subject, "%.*s/run/%s", (int)(end - event->subject),
                    event->subject, run);
-    lead(picture, subject, event->subject);
+    add_edge(picture, subject, event->subject);
 }
 
 static void add_deployment(struct picture *picture, const struct event *event)
@@ -128,17 +127,17 @@ static void add_deployment(struct picture *picture, const struct event *event)
 
     (void)snprintf(key, sizeof key, "%s %s", event->subject, event->deployment.deployment);
     if (event->type == EVENT_DEPLOYMENT_STARTED)
-        (void)json_object_set_new(picture->brought, key,
+        (void)json_object_set_new(picture->deployed, key,
                                   json_string(event->deployment.version));
-    version = out_text_or_null(picture->brought, key);
+    version = out_text_or_null(picture->deployed, key);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
         version = out_text_or_null(picture->page->roots,
                                    out_hex(event->deployment.to_root.bytes, hex));
     if (event->type != EVENT_DEPLOYMENT_STARTED && version != NULL)
-        lead(picture, version, event->subject);
+        add_edge(picture, version, event->subject);
 }
 
-static void add(struct picture *picture, const struct event *event)
+static void add_event(struct picture *picture, const struct event *event)
 {
     switch (event->type) {
     case EVENT_RUN_STARTED:
@@ -265,32 +264,17 @@ static void put_picture(struct picture *picture)
     (void)fputs("</svg>\n", to);
 }
 
-enum tally_err page_lineage(struct page *page)
+void page_lineage(struct page *page)
 {
-    struct picture *picture = calloc(1, sizeof *picture);
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = picture == NULL || item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct picture picture = {.known = json_object(), .deployed = json_object(), .page = page};
 
-    if (err == TALLY_OK) {
-        picture->page = page;
-        picture->known = json_object();
-        picture->brought = json_object();
-    }
-    for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
-        if (!page->events[i].allowed) continue;
-        err = page_item(page, i, item);
-        if (err == TALLY_OK) add(picture, &item->event);
-    }
-    if (err == TALLY_OK && picture->nodes_count > 0) {
+    for (uint32_t i = 0; i < page->pack->count; i++)
+        if (page->events[i].allowed) add_event(&picture, &page->events[i].item.event);
+    if (picture.nodes_count > 0) {
         (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n", page->edition->texts.lineage);
-        put_picture(picture);
+        put_picture(&picture);
         (void)fputs("</section>\n", page->to);
     }
-    if (picture != NULL) {
-        json_decref(picture->known);
-        json_decref(picture->brought);
-    }
-    free(picture);
-    free(item);
-    return err;
+    json_decref(picture.known);
+    json_decref(picture.deployed);
 }

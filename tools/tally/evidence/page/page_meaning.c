@@ -201,36 +201,6 @@ static enum tally_err learn_level(struct page *page, const struct event *event)
     return err;
 }
 
-/* Keep the artifact of a version's registration. */
-static enum tally_err learn_artifact(struct page *page, const struct event *event,
-                                     struct page_event *to)
-{
-    const struct event_artifact *from =
-        event_artifact(event, event_type_info(event->type)->artifact);
-    struct event_artifact *artifact = arena_alloc(page->names.arena, sizeof *artifact);
-    struct tally_hash *digests =
-        arena_zalloc(page->names.arena, from->digests_count, sizeof *digests);
-
-    if (artifact == NULL || digests == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < from->digests_count; i++) digests[i] = from->digests[i];
-    *artifact = *from;
-    artifact->role = "";
-    artifact->digests = digests;
-    to->artifact = artifact;
-    return TALLY_OK;
-}
-
-/* Decodes the record again, so that it outlives the scratch arena. */
-static enum tally_err learn_delegation(struct page *page, struct page_event *to)
-{
-    const struct pack_record *record = &page->pack->records[to - page->events];
-    struct replay_item *item = arena_alloc(page->names.arena, sizeof *item);
-
-    if (item == NULL) return TALLY_E_NO_MEMORY;
-    to->delegation = &item->event;
-    return replay_decode(record->leaf, record->index, page->names.arena, item, NULL);
-}
-
 const struct page_event *page_delegation_of(const struct page *page,
                                             const struct replay_item *item)
 {
@@ -255,23 +225,11 @@ const struct page_event *page_delegation_of(const struct page *page,
 enum tally_err page_learn_meaning(struct page *page, const struct event *event,
                                   struct page_event *to)
 {
-    if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_REQUESTED) {
-        to->environment =
-            (const char *)arena_copy(page->names.arena, text_bytes(event->environment)).data;
-        if (to->environment == NULL) return TALLY_E_NO_MEMORY;
-    }
+    if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_REQUESTED)
+        to->environment = event->environment;
     if (event_recipe(event) != NULL) {
-        char recipe[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
-        to->recipe = (const char *)arena_copy(page->names.arena, text_bytes(recipe)).data;
+        to->recipe = arena_printf(page->arena, RECIPE_PREFIX "%s", event_recipe(event));
         if (to->recipe == NULL) return TALLY_E_NO_MEMORY;
-    }
-    if (event->type == EVENT_CHANGE_REQUESTED) {
-        to->model = (const char *)arena_copy(page->names.arena,
-                                             text_bytes(event->change_requested.model))
-                        .data;
-        if (to->model == NULL) return TALLY_E_NO_MEMORY;
     }
     const enum meaning meaning = meaning_of(page, event, to);
 
@@ -287,7 +245,7 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
     }
     if (event->type == EVENT_ENVIRONMENT_REGISTERED)
         to->kind = event->environment_registered.kind;
-    if (event->type == EVENT_DELEGATION_GRANTED) return learn_delegation(page, to);
+    if (event->type == EVENT_DELEGATION_GRANTED) to->delegation = event;
     if (event->type == EVENT_DELEGATION_REVOKED) {
         struct page_event *granted = event_of(page, &event->delegation_revoked.delegation);
 
@@ -296,8 +254,9 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
     struct page_event *corrected = referred(page, event, REL_CORRECTS);
     if (corrected != NULL && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         corrected->retracted = true;
-    return event->type == EVENT_VERSION_REGISTERED ? learn_artifact(page, event, to)
-                                                   : learn_level(page, event);
+    if (event->type == EVENT_VERSION_REGISTERED)
+        to->artifact = event_artifact(event, "adapter");
+    return learn_level(page, event);
 }
 
 static const struct event_artifact *artifact_of(const struct page *page, const char *version)

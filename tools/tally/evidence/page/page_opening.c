@@ -1,7 +1,8 @@
 /* Writes the top of the page: its head, its title and the facts about the pack. From edition 2
- * on, the verdict, the summary and the results come before those facts. */
-#include <jansson.h>
-#include <stdlib.h>
+ * on, the verdict, the summary and the results come before those facts.
+ *
+ * The verdict comes only from the status proofs, never from the records, which are a selection.
+ * The summary sorts the records into rows by how they relate to the pack's version. */
 #include <string.h>
 
 #include "base/count.h"
@@ -245,7 +246,6 @@ enum part {
 
 struct summary {
     struct page *page;
-    struct replay_item *item;
     uint8_t *parts; /* enum part, by position */
     char model[LIMIT_SUBJECT_SIZE + 1], run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
 };
@@ -296,41 +296,35 @@ static void mark_proven_inputs(struct summary *summary)
 }
 
 /* A pack can also have deployments of other artifacts. */
-static enum tally_err find_deployments(struct summary *summary, const struct tally_hash *root)
+static void find_deployments(struct summary *summary, const struct tally_hash *root)
 {
-    struct page *page = summary->page;
-    const struct event_deployment *deployment = &summary->item->event.deployment;
+    const struct page *page = summary->page;
 
     for (uint32_t i = 0; i < page->pack->count; i++) {
-        const enum event_type type = page->events[i].type;
+        const struct event *event = &page->events[i].item.event;
 
-        if (type != EVENT_DEPLOYMENT_ACTIVATED && type != EVENT_DEPLOYMENT_ROLLED_BACK &&
-            type != EVENT_DEPLOYMENT_RETIRED)
+        if (event->type != EVENT_DEPLOYMENT_ACTIVATED &&
+            event->type != EVENT_DEPLOYMENT_ROLLED_BACK &&
+            event->type != EVENT_DEPLOYMENT_RETIRED)
             continue;
-        const enum tally_err err = page_item(page, i, summary->item);
-        if (err != TALLY_OK) return err;
-        if (hash_equal(&deployment->manifest_root, root) ||
-            hash_equal(&deployment->to_root, root))
+        if (hash_equal(&event->deployment.manifest_root, root) ||
+            hash_equal(&event->deployment.to_root, root))
             summary->parts[i] = PART_DEPLOYS;
     }
-    return TALLY_OK;
 }
 
 /* Reads backwards, because the version's registration names the run, which is older. */
-static enum tally_err find_parts(struct summary *summary)
+static void find_parts(struct summary *summary)
 {
-    struct page *page = summary->page;
-    const struct event *event = &summary->item->event;
+    const struct page *page = summary->page;
     const struct event_artifact *artifact = NULL;
 
     for (uint32_t i = page->pack->count; i-- > 0;) {
-        const bool own = strcmp(page->events[i].subject, page->pack->question.subject) == 0;
+        const struct event *event = &page->events[i].item.event;
+        const bool own = strcmp(event->subject, page->pack->question.subject) == 0;
 
-        if (!page->events[i].allowed ||
-            (!own && strcmp(page->events[i].subject, summary->run) != 0))
+        if (!page->events[i].allowed || (!own && strcmp(event->subject, summary->run) != 0))
             continue;
-        const enum tally_err err = page_item(page, i, summary->item);
-        if (err != TALLY_OK) return err;
         summary->parts[i] = own ? PART_OWN : PART_RUN;
         mark_references(summary, event);
         if (event->type != EVENT_VERSION_REGISTERED) continue;
@@ -339,10 +333,10 @@ static enum tally_err find_parts(struct summary *summary)
                        event->version_registered.run);
     }
     mark_proven_inputs(summary);
-    return artifact == NULL ? TALLY_OK : find_deployments(summary, &artifact->manifest_root);
+    if (artifact != NULL) find_deployments(summary, &artifact->manifest_root);
 }
 
-/* ---- the rows of a version ---- */
+/* ---- the rows of a version --------------------------------------------------------------- */
 
 enum row {
     ROW_NONE,
@@ -408,7 +402,9 @@ static enum row row_of(const struct summary *summary, uint32_t position)
         return strcmp(event->subject, summary->model) == 0 ? ROW_MODEL : ROW_NONE;
     case EVENT_CHANGE_REQUESTED:
         if (part == PART_CHANGE) return ROW_CHANGE;
-        return strcmp(event->model, summary->model) == 0 ? ROW_OTHER_CHANGE : ROW_NONE;
+        return strcmp(event->item.event.change_requested.model, summary->model) == 0
+                   ? ROW_OTHER_CHANGE
+                   : ROW_NONE;
     case EVENT_VERSION_REGISTERED:
     case EVENT_RUN_STARTED:
         return part == PART_NONE ? ROW_NONE : ROW_VERSION;
@@ -436,83 +432,67 @@ static enum row row_of(const struct summary *summary, uint32_t position)
     }
 }
 
-static enum tally_err put_corrections(struct summary *summary, uint32_t registration)
+static void put_corrections(struct page *page, uint32_t registration)
 {
-    struct page *page = summary->page;
-
     for (uint32_t i = registration + 1; i < page->pack->count; i++) {
         if (!page->events[i].corrects_licence ||
             strcmp(page->events[i].subject, page->events[registration].subject) != 0)
             continue;
-        const enum tally_err err = page_item(page, i, summary->item);
-
-        if (err != TALLY_OK) return err;
-        page_phrase(page, summary->item, "; the licence was corrected to {licence}");
+        page_phrase(page, &page->events[i].item, "; the licence was corrected to {licence}");
         page_mark(page, page->events[i].index);
     }
-    return TALLY_OK;
 }
 
-static enum tally_err put_entry(struct summary *summary, enum row row, uint32_t position)
+static void put_entry(struct page *page, enum row row, uint32_t position)
 {
-    struct page *page = summary->page;
-    enum tally_err err = page_item(page, position, summary->item);
+    const struct replay_item *item = &page->events[position].item;
 
-    if (err != TALLY_OK) return err;
     (void)fputs("<dd>", page->to);
     if (row != ROW_INPUT && row != ROW_TEST_DATA) {
-        page_sentence(page, summary->item);
-    } else if (page->events[position].type == EVENT_VERSION_REGISTERED) {
-        page_phrase(page, summary->item, "{subject}");
+        page_sentence(page, item);
+    } else if (item->event.type == EVENT_VERSION_REGISTERED) {
+        page_phrase(page, item, "{subject}");
     } else {
-        page_phrase(page, summary->item, "{subject}[, with the declared licence {licence}]");
-        if (!page_has_field(page, summary->item, "licence"))
+        page_phrase(page, item, "{subject}[, with the declared licence {licence}]");
+        if (!page_has_field(page, item, "licence"))
             (void)fputs(", with no declared licence", page->to);
     }
     page_mark(page, page->events[position].index);
-    if (row == ROW_INPUT || row == ROW_TEST_DATA) err = put_corrections(summary, position);
+    if (row == ROW_INPUT || row == ROW_TEST_DATA) put_corrections(page, position);
     page_quotes(page, position);
     (void)fputs("</dd>\n", page->to);
-    return err;
 }
 
-static enum tally_err put_row(struct summary *summary, enum row row)
+static void put_row(const struct summary *summary, enum row row)
 {
     struct page *page = summary->page;
-    enum tally_err err = TALLY_OK;
     uint32_t left = 0;
 
     for (uint32_t i = 0; i < page->pack->count; i++) left += row_of(summary, i) == row;
-    if (left == 0 && rows[row].none == NULL) return TALLY_OK;
+    if (left == 0 && rows[row].none == NULL) return;
     (void)fprintf(page->to, "<dt>%s</dt>\n", rows[row].label);
     if (left == 0) (void)fprintf(page->to, "<dd class=hint>%s</dd>\n", rows[row].none);
     if (rows[row].newest && left > ENTRIES_MAX)
         (void)fprintf(page->to, "<dd class=hint>The newest %d of %u records:</dd>\n",
                       ENTRIES_MAX, left);
-    for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < page->pack->count; i++)
         if (row_of(summary, i) == row && (left-- <= ENTRIES_MAX || !rows[row].newest))
-            err = put_entry(summary, row, i);
-    return err;
+            put_entry(page, row, i);
 }
 
 static enum tally_err put_version(struct page *page)
 {
     struct summary summary = {.page = page,
-                              .item = malloc(sizeof *summary.item),
-                              .parts = calloc(page->pack->count + 1, 1)};
-    enum tally_err err =
-        summary.item == NULL || summary.parts == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+                              .parts = arena_zalloc(page->arena, page->pack->count, 1)};
 
-    (void)report_model_of(page->pack->question.subject, summary.model);
-    if (err == TALLY_OK) err = find_parts(&summary);
-    for (enum row row = ROW_MODEL; row < ROWS && err == TALLY_OK; row++)
-        err = put_row(&summary, row);
-    free(summary.item);
-    free(summary.parts);
-    return err;
+    if (summary.parts == NULL) return TALLY_E_NO_MEMORY;
+    (void)pack_model_of(page->pack->question.subject, summary.model);
+    find_parts(&summary);
+    for (enum row row = ROW_MODEL; row < ROWS; row++) put_row(&summary, row);
+    return TALLY_OK;
 }
 
-/* ---- the rows of an environment ---- */
+/* ---- the rows of an environment ---------------------------------------------------------- */
 
 static void put_environment(struct page *page)
 {
@@ -560,7 +540,7 @@ static enum tally_err page_summary(struct page *page)
     return err;
 }
 
-/* ---- page opening ---------------------------------------------------------------------- */
+/* ---- the head and the facts about the pack ----------------------------------------------- */
 
 static void put_limit(FILE *to, bool has, uint64_t time_ms)
 {
@@ -655,17 +635,17 @@ static void put_about(struct page *page)
 
 void page_recoveries(struct page *page)
 {
-    const json_t *recoveries = page->names.recoveries;
+    char time[OUT_TIME_SIZE];
 
-    for (size_t i = 0; page->pack->edition >= 3 && i < json_array_size(recoveries); i++) {
-        const json_t *recovery = json_array_get(recoveries, i);
-        const char *time = out_text_in(recovery, "time"); /* 2026-12-19T22:44:16.000Z */
+    for (uint32_t i = 0; page->pack->edition >= 3 && i < page->pack->count; i++) {
+        const struct event *event = &page->events[i].item.event;
 
+        if (event->type != EVENT_LEDGER_RECOVERED || !page->events[i].allowed) continue;
         (void)fprintf(page->to,
                       "<p class=denied>Records may have been lost: the ledger was recovered "
-                      "from a snapshot on %.10s %.8s UTC, in record ",
-                      time, time + strlen("2026-12-19T"));
-        page_number(page, (uint64_t)out_number_in(recovery, "record"));
+                      "from a snapshot on %s UTC, in record ",
+                      page_time(event->recovered.time_ms, time));
+        page_number(page, event->recovered.size);
         (void)fputs(". Records that were made between the snapshot and that time are in "
                     "neither the ledger nor this pack, and no proof covers them.</p>\n",
                     page->to);

@@ -1,7 +1,6 @@
 /* Writes the evaluations of the pack's version, with each metric beside its thresholds. The
  * thresholds come from the policy or the recipe of the newest request or approval in each
  * environment. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "crypto/hash.h"
@@ -25,7 +24,6 @@ struct gate {
 
 struct results {
     struct page *page;
-    struct replay_item *item;
     struct gate *first, **end;
     uint32_t model_tier, assessed_tier, kind; /* as of the record that is being read */
 };
@@ -36,12 +34,12 @@ static bool is_level_5(const struct page *page)
     return page->pack->edition >= 3 && page->level >= LEVEL_EVIDENCE;
 }
 
-/* ---- the thresholds ---- */
+/* ---- the thresholds ---------------------------------------------------------------------- */
 
 static enum tally_err add_gate(struct results *results, struct gate gate)
 {
     if (gate.thresholds.count == 0) return TALLY_OK;
-    struct gate *copy = arena_alloc(results->page->names.arena, sizeof *copy);
+    struct gate *copy = arena_alloc(results->page->arena, sizeof *copy);
 
     if (copy == NULL) return TALLY_E_NO_MEMORY;
     *copy = gate;
@@ -97,8 +95,9 @@ static enum tally_err add_policy(struct results *results, const struct page_even
 {
     const struct policy_person somebody = {.kind = event->recipe != NULL ? POLICY_ACTOR_SERVICE
                                                                          : POLICY_ACTOR_HUMAN};
-    const struct policy *policy = report_policy_of(
-        &results->page->names, results->item->record.event.decision.policy_version);
+    const struct page_event *published =
+        page_policy(results->page, event->item.record.event.decision.policy_version);
+    const struct policy *policy = published == NULL ? NULL : published->policy;
     const uint32_t tier = results->model_tier > results->assessed_tier ? results->model_tier
                                                                        : results->assessed_tier;
     const bool known_kind = results->kind <= POLICY_KIND_QUANTISED;
@@ -132,17 +131,16 @@ static enum tally_err add_policy(struct results *results, const struct page_even
     return err;
 }
 
-/* Decodes the proposal again, so that its thresholds outlive the scratch arena. */
 static enum tally_err add_recipe(struct results *results, const struct page_event *event)
 {
     struct page *page = results->page;
     const struct page_event *proposed =
         registration_of(page, EVENT_RECIPE_PROPOSED, event->recipe + strlen(RECIPE_PREFIX));
-    const struct recipe *recipe = &results->item->event.recipe;
+    enum tally_err err = TALLY_OK;
 
     if (proposed == NULL) return TALLY_OK;
-    enum tally_err err = replay_decode(page->pack->records[proposed - page->events].leaf,
-                                       proposed->index, page->names.arena, results->item, NULL);
+    const struct recipe *recipe = &proposed->item.event.recipe;
+
     for (uint32_t i = 0; err == TALLY_OK && i < recipe->suites_count; i++)
         err = add_gate(results,
                        (struct gate){.event = event,
@@ -173,20 +171,18 @@ static bool is_newest_step(const struct page *page, const struct page_event *eve
 static enum tally_err find_gates(struct results *results)
 {
     struct page *page = results->page;
-    const struct event *event = &results->item->event;
     const char *version = page->pack->question.subject;
     char model[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = TALLY_OK;
 
-    (void)report_model_of(version, model);
+    (void)pack_model_of(version, model);
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         const struct page_event *known = &page->events[i];
+        const struct event *event = &known->item.event;
 
         if (!known->allowed ||
             (strcmp(known->subject, version) != 0 && strcmp(known->subject, model) != 0))
             continue;
-        err = page_item(page, i, results->item);
-        if (err != TALLY_OK) break;
         if ((event->type == EVENT_MODEL_CREATED || event->type == EVENT_MODEL_UPDATED) &&
             event->model.tier != 0)
             results->model_tier = event->model.tier;
@@ -201,7 +197,7 @@ static enum tally_err find_gates(struct results *results)
     return err;
 }
 
-/* ---- the tables ---- */
+/* ---- the tables -------------------------------------------------------------------------- */
 
 static bool applies(const struct gate *gate, const struct event *event)
 {
@@ -340,11 +336,11 @@ static void put_run(FILE *to, const struct event *event)
 static void put_result(struct results *results, uint32_t position)
 {
     struct page *page = results->page;
-    const struct event *event = &results->item->event;
+    const struct event *event = &page->events[position].item.event;
     bool has_rows = event->metrics.count > 0;
 
     (void)fputs("<p>", page->to);
-    page_sentence(page, results->item);
+    page_sentence(page, &page->events[position].item);
     page_mark(page, page->events[position].index);
     put_run(page->to, event);
     if (page->events[position].retracted)
@@ -374,8 +370,8 @@ enum tally_err page_results(struct page *page)
     uint32_t count = 0;
 
     if (event_subject_kind(version, NULL) != SUBJECT_VERSION) return TALLY_OK;
-    results.item = malloc(sizeof *results.item);
-    enum tally_err err = results.item == NULL ? TALLY_E_NO_MEMORY : find_gates(&results);
+    const enum tally_err err = find_gates(&results);
+
     (void)fputs("<section id=results>\n<h2>Evaluations</h2>\n", page->to);
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         const struct page_event *event = &page->events[i];
@@ -385,8 +381,7 @@ enum tally_err page_results(struct page *page)
              pack_use_of(page->pack, event->index) == PACK_UNUSED))
             continue;
         count++;
-        err = page_item(page, i, results.item);
-        if (err == TALLY_OK) put_result(&results, i);
+        put_result(&results, i);
     }
     if (count == 0)
         (void)fputs("<p>This pack has no evaluation of this version.</p>\n", page->to);
@@ -398,6 +393,5 @@ enum tally_err page_results(struct page *page)
             "threshold fails that rule, even if it was recorded as passed.</p>\n",
             page->to);
     (void)fputs("</section>\n", page->to);
-    free(results.item);
     return err;
 }

@@ -1,11 +1,19 @@
-/* Describes a record in one sentence, followed by its remaining fields. */
+/* Describes a record in one sentence, followed by its remaining fields.
+ *
+ * The sentence is a template of the edition (struct page_words), filled from the payload. Every
+ * field that the template does not name follows it, so a new field appears without a change
+ * here. Edition 1 writes those fields from their JSON, and later ones use page_fields.c. */
 #include <ctype.h>
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "crypto/x509/authority.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_values.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 
@@ -46,7 +54,7 @@ enum page_group page_group_of(const struct page *page, const struct event *event
     return event->type == 0 ? PAGE_TROUBLE : PAGE_PEOPLE;
 }
 
-/* ---- the sentence ---- */
+/* ---- the sentence ------------------------------------------------------------------------ */
 
 struct values {
     struct event_value items[VALUES_MAX];
@@ -73,8 +81,8 @@ static void put_word(FILE *to, const char *text)
     html_text(to, plain);
 }
 
-static const struct event_value *find(const struct values *values, const char *name,
-                                      size_t size)
+static const struct event_value *find_value(const struct values *values, const char *name,
+                                            size_t size)
 {
     for (uint32_t i = 0; i < values->count; i++)
         if (strlen(values->items[i].name) == size &&
@@ -87,7 +95,7 @@ static void put_value(struct page *page, const struct values *values, const char
                       size_t size)
 {
     FILE *to = page->to;
-    const struct event_value *value = find(values, name, size);
+    const struct event_value *value = find_value(values, name, size);
 
     if (size == strlen("subject") && strncmp(name, "subject", size) == 0) {
         (void)fputs("<b>", to);
@@ -111,7 +119,7 @@ static bool has_part(const struct values *values, const char *part)
 {
     const char *name = strchr(part, '{') + 1;
 
-    return find(values, name, strcspn(name, "}")) != NULL;
+    return find_value(values, name, strcspn(name, "}")) != NULL;
 }
 
 static void put_what(struct page *page, const struct values *values, const char *what)
@@ -155,7 +163,7 @@ bool page_has_field(struct page *page, const struct replay_item *item, const cha
     struct values values;
 
     read_values(page, &item->event, &values);
-    return find(&values, name, strlen(name)) != NULL;
+    return find_value(&values, name, strlen(name)) != NULL;
 }
 
 void page_actor(struct page *page, const char *actor)
@@ -202,7 +210,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
     (void)fputc('.', page->to);
 }
 
-/* ---- the remaining fields ---- */
+/* ---- the remaining fields ---------------------------------------------------------------- */
 
 /* Return whether the sentence already contains the field. */
 static bool is_told(const struct page_words *words, const char *name)
@@ -387,10 +395,68 @@ static bool is_listed(const struct replay_item *item, const char *key)
 {
     for (uint32_t i = 0; i < item->event.commitments_count; i++)
         if (item->event.commitments[i].erase_not_before_ms != 0) return false;
-    return strcmp(key, "commitments") == 0 && report_allowed(item);
+    return strcmp(key, "commitments") == 0 && item->record.event.decision.allowed;
 }
 
-void page_details(struct page *page, const struct replay_item *item, const json_t *details)
+static json_t *event_json(struct page *page, const struct event *event)
+{
+    struct bytes text = {0};
+
+    return event_json_encode(event->bytes, false, page->scratch, &text, NULL) == TALLY_OK
+               ? json_loadb((const char *)text.data, text.size, 0, NULL)
+               : NULL;
+}
+
+struct json_t *page_payload(struct page *page, const struct event *event)
+{
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    json_t *json = event_json(page, event);
+    json_t *payload = json_incref(json_object_get(json, event_payload_name(event->type, name)));
+
+    json_decref(json);
+    return payload;
+}
+
+/* Replaces the bytes of certificates and of serial numbers with lists. */
+static void list_readers(const struct event *event, json_t *fields)
+{
+    const bool changes = event->type == EVENT_READING_CHANGED;
+    const struct bytes serials = event->reading.revoked;
+    json_t *labels = json_array(), *numbers = json_array();
+    char label[AUTHORITY_LABEL_SIZE];
+
+    for (size_t n = 0; changes && authority_label(event->reading.authorities, n, label); n++)
+        (void)json_array_append_new(labels, json_string(label));
+    for (size_t at = 0; at + sizeof(uint64_t) <= serials.size; at += sizeof(uint64_t))
+        (void)json_array_append_new(numbers, out_json_hex(serials.data + at, sizeof(uint64_t)));
+    if (json_array_size(labels) > 0) (void)json_object_set(fields, "authorities", labels);
+    if (serials.size > 0)
+        (void)json_object_set(fields, changes ? "revoked" : "serials", numbers);
+    json_decref(labels);
+    json_decref(numbers);
+}
+
+/* Returns the fields of the payload, and some of the envelope; NULL without memory. */
+static json_t *fields_of(struct page *page, const struct replay_item *item)
+{
+    static const char *const envelope[] = {"artifacts", "refs", "commitments", "reason"};
+    const struct event *event = &item->event;
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+
+    if (item->record.event.cut) return json_pack("{s:b}", "cut", true);
+    json_t *json = event_json(page, event), *fields = json == NULL ? NULL : json_object();
+
+    (void)json_object_update(fields,
+                             json_object_get(json, event_payload_name(event->type, name)));
+    if (event->type == EVENT_READING_CHANGED || event->type == EVENT_READER_REVOKED)
+        list_readers(event, fields);
+    for (size_t i = 0; i < COUNT(envelope); i++)
+        (void)json_object_set(fields, envelope[i], json_object_get(json, envelope[i]));
+    json_decref(json);
+    return fields;
+}
+
+enum tally_err page_details(struct page *page, const struct replay_item *item)
 {
     const struct page_words *words = words_for(page, &item->event);
     struct values values;
@@ -400,14 +466,17 @@ void page_details(struct page *page, const struct replay_item *item, const json_
 
     if (item->event.type == EVENT_LEDGER_GENESIS) {
         put_founders(page, &item->event.genesis);
-        return;
+        return TALLY_OK;
     }
-    read_values(page, &item->event, &values);
-    json_object_foreach((json_t *)details, key, value)
-    {
-        const struct event_value *plain = find(&values, key, strlen(key));
+    json_t *fields = fields_of(page, item);
 
-        if (is_told(words, key) || strcmp(key, "expected_head") == 0) continue;
+    if (fields == NULL) return TALLY_E_NO_MEMORY;
+    read_values(page, &item->event, &values);
+    json_object_foreach(fields, key, value)
+    {
+        const struct event_value *plain = find_value(&values, key, strlen(key));
+
+        if (is_told(words, key)) continue;
         if (!is_first_edition(page) && is_listed(item, key)) continue;
         (void)fputs(first ? "<p class=details>" : " \xc2\xb7 ", page->to);
         first = false;
@@ -425,4 +494,6 @@ void page_details(struct page *page, const struct replay_item *item, const json_
         }
     }
     if (!first) (void)fputs("</p>\n", page->to);
+    json_decref(fields);
+    return TALLY_OK;
 }

@@ -262,7 +262,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
                        out_text_or_null(json_array_get(faults, 0), "message"));
     json_decref(faults);
     if (err == TALLY_OK) note_expired(report, &pack);
-    if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);
+    if (err == TALLY_OK) err = pack_page(&pack, &page);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
     free((void *)page.data);
