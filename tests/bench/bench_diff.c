@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/assert.h"
-#include "diff/diff_text.h"
+#include "diff/diff.h"
 
 enum { SIZE = 256 * 1024 };
 
@@ -44,7 +44,8 @@ static void measure(int width, unsigned kinds, bool json)
     const struct bytes from = fill(texts[0], width, kinds, json);
     const struct bytes to = fill(texts[1], width, kinds, json);
     const double start = now_ms();
-    json_t *hunks = diff_lines(from, to), *keys = json ? diff_json(from, to, diff_lines) : NULL;
+    json_t *hunks = diff_lines.hunks(NULL, from, to),
+           *keys = json ? compare_json(from, to, diff_lines) : NULL;
 
     printf("%s, lines of %2d characters, %5u kinds: %6.1f ms, %zu hunks\n",
            json ? "JSON" : "text", width, kinds, now_ms() - start, json_array_size(hunks));

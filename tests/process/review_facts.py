@@ -1,6 +1,7 @@
 """The tests of a review's inputs, training, history and model card, and of the diff in an evidence
 pack. test_review.py runs them in its sandbox."""
 
+import hashlib
 import html
 import json
 import re
@@ -201,6 +202,32 @@ def changes_in_pack(version: str, *options: str) -> str:
     return html.unescape(re.sub("<[^>]*>", "", section.replace("</i>", " ")))
 
 
+def forged_diffs() -> None:
+    """No change to the diff file verifies, even if the page is changed to match it."""
+    file, page = Path("pack/diff.json"), Path("pack/evidence.html")
+    honest, shown = file.read_text(), page.read_text()
+    [(key, hunks)] = json.loads(honest).items()
+    forgeries = (
+        honest.replace("Goodbye.", "Farewell"),
+        json.dumps({key: hunks[:1]}),  # it hides the second change
+        json.dumps({key: hunks, key[::-1]: hunks}),
+        "{}",
+    )
+    for forged in forgeries:
+        digests = [hashlib.sha256(text.encode()).hexdigest() for text in (honest, forged)]
+        file.write_text(forged)
+        for text in shown, shown.replace(*digests).replace("Goodbye.", "Farewell"):
+            page.write_text(text)
+            result = run(Path(BIN, "tally"), "verify", "pack")
+            check(result.status != 0 and "diff.json: the file was changed" in result.text, forged)
+    page.write_text(shown)
+    file.write_text(honest + "\n")
+    check(run(Path(BIN, "tally"), "verify", "pack").status != 0, "the page does not bind the file")
+    file.unlink()
+    has(run(Path(BIN, "tally"), "verify", "pack").text, "diff.json: the file is missing")
+    file.write_text(honest)
+
+
 def packs(erase: Callable[[str, str], None]) -> None:
     release("1")
     release("3", live=False)
@@ -211,6 +238,7 @@ def packs(erase: Callable[[str, str], None]) -> None:
     has(text, "the artifact of model/facts/version/1 was live at endpoint/facts",
         "1 - Never refund.", "1 + Always <b>[U+202E]refund.", "22 + Goodbye.", "lr: 1e-4 → 2e-4")  # fmt: skip
     check("line 10" not in text, text)
+    forged_diffs()
     for path in Path("pack/documents").glob("*.txt"):
         if "Never refund." in path.read_text():
             path.write_text(path.read_text().replace("Never", "Often"))
@@ -220,6 +248,7 @@ def packs(erase: Callable[[str, str], None]) -> None:
     has(changes_in_pack("1"), "everything is listed as new", "1 + Never refund.")
     text = changes_in_pack("2", "--without=personal")
     check("is not in this pack" in text and "refund" not in text, text)
+    check(not Path("pack/diff.json").exists(), "the diff file has texts that the pack omits")
     erase("model/facts/version/1", compare("1", "2")[0]["from"]["event"])
     text = changes_in_pack("2")
     check("version/1 was erased" in text and "Never" not in text, text)

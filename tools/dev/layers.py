@@ -28,7 +28,7 @@ HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
 TOOL = LIB | tally("output submit/pending")
 LOG = tally("log log/source log/audit log/export log/mirror")
-ANSWERS = tally("explain cluster status diff review")
+ANSWERS = tally("explain cluster status compare diff review")
 SERVER = HTTP | below("tools/tally/server", "runtime delivery signatures")
 
 # Layer -> the layers that it may include, all of which come before it. A file belongs to the longest layer that is its
@@ -79,14 +79,17 @@ MAY = {
     "tools/tally/log/audit": TOOL | tally("log log/source"),
     "tools/tally/log/export": TOOL | tally("log log/source"),
     "tools/tally/log/mirror": TOOL | LOG,
+    "tools/tally/compare": LIB,
     "tools/tally/explain": TOOL | LOG,
     "tools/tally/cluster": TOOL | tally("log"),
     "tools/tally/status": TOOL | tally("log explain"),
-    "tools/tally/diff": TOOL | tally("log review"),
-    "tools/tally/review": TOOL | tally("log status diff"),
+    "tools/tally/diff": TOOL | tally("log review compare"),
+    "tools/tally/review": TOOL | tally("log status diff compare"),
     "tools/tally/submit": TOOL | LOG | ANSWERS,
     "tools/tally/report": TOOL | LOG | ANSWERS,
-    "tools/tally/evidence": TOOL | LOG | ANSWERS | tally("report"),
+    # A pack's page is a stored format, so it and the verifier use nothing whose wording or decisions may change.
+    "tools/tally/evidence": TOOL | tally("log compare"),
+    "tools/tally/evidence/write": TOOL | LOG | ANSWERS | tally("report evidence"),
     "tools/tally/server/supervisor": set(),
     "tools/tally/server/runtime": HTTP | tally("output"),
     "tools/tally/server/delivery": TOOL | tally("server/runtime"),

@@ -6,7 +6,7 @@
 
 #include "base/count.h"
 #include "base/text/visible.h"
-#include "diff/diff_text.h"
+#include "diff/diff.h"
 #include "support/check_main.h"
 
 static struct bytes text(const char *string)
@@ -43,8 +43,7 @@ static const char *const line_cases[][3] = {
 
 START_TEST(by_line)
 {
-    must_be(diff_lines(text(line_cases[_i][0]), text(line_cases[_i][1])), line_cases[_i][2]);
-    must_be(diff_lines_portable(text(line_cases[_i][0]), text(line_cases[_i][1])),
+    must_be(diff_lines.hunks(NULL, text(line_cases[_i][0]), text(line_cases[_i][1])),
             line_cases[_i][2]);
 }
 END_TEST
@@ -56,13 +55,47 @@ START_TEST(too_many_lines_are_replaced)
     memset(from, '\n', sizeof from - 1);
     memset(to, '\n', sizeof to - 1);
     to[0] = to[sizeof to - 2] = 'x';
-    json_t *hunks = diff_lines(text(from), text(to));
+    json_t *hunks = diff_lines.hunks(NULL, text(from), text(to));
     const json_t *runs = json_object_get(json_array_get(hunks, 0), "runs");
 
     ck_assert(json_is_true(json_object_get(json_array_get(hunks, 0), "coarse")));
     ck_assert_str_eq(json_string_value(json_object_get(json_array_get(runs, 0), "text")), from);
     ck_assert_str_eq(json_string_value(json_object_get(json_array_get(runs, 1), "text")), to);
     json_decref(hunks);
+}
+END_TEST
+
+/* Each is about the texts "a\nb\nc" and "a\nx\nc", and only the first two are true. */
+#define HUNK(from, to, runs) "[{'from_line':" #from ",'to_line':" #to ",'runs':[" runs "]}]"
+#define RUN(op, text)        "{'op':'" op "','text':'" text "'}"
+static const char *const stated_hunks[] = {
+    HUNK(2, 2, RUN("-", "b\\n") "," RUN("+", "x\\n")),
+    HUNK(1, 1, RUN("-", "a\\nb\\nc") "," RUN("+", "a\\nx\\nc")),
+    "[]",
+    "{}",
+    HUNK(2, 2, RUN("-", "b\\n")),
+    HUNK(2, 2, RUN("-", "b\\n") "," RUN("+", "y\\n")),
+    HUNK(2, 3, RUN("-", "b\\n") "," RUN("+", "x\\n")),
+    HUNK(0, 0, RUN("-", "a\\nb\\n") "," RUN("+", "a\\nx\\n")),
+    HUNK(9, 9, RUN("-", "b\\n") "," RUN("+", "x\\n")),
+    HUNK(2, 2, RUN("-", "b") "," RUN("+", "x")),
+    HUNK(2, 2, RUN("-", "b\\n") "," RUN("+", "x\\n") "," RUN("?", "c")),
+    HUNK(2, 2, RUN("-", "b\\n") "," RUN("+", "x\\n") "," RUN("+", "")),
+    HUNK(2, 2, RUN("-", "b\\n") "," RUN("+", "x\\n") "," RUN(" ", "c\\n")),
+    HUNK(2, 2, RUN("-", "b\\n") ",{'op':'+','text':'x\\n','note':'approved'}"),
+};
+
+START_TEST(only_true_hunks_apply)
+{
+    char *json = strdup(stated_hunks[_i]);
+
+    for (char *at = json; (at = strchr(at, '\'')) != NULL;) *at = '"';
+    json_t *hunks = json_loads(json, 0, NULL);
+
+    ck_assert_ptr_nonnull(hunks);
+    ck_assert_int_eq(compare_hunks_apply(hunks, text("a\nb\nc"), text("a\nx\nc")), _i < 2);
+    json_decref(hunks);
+    free(json);
 }
 END_TEST
 
@@ -95,7 +128,7 @@ static const char *const key_cases[][3] = {
 
 START_TEST(by_key)
 {
-    must_be(diff_json(text(key_cases[_i][0]), text(key_cases[_i][1]), diff_lines),
+    must_be(compare_json(text(key_cases[_i][0]), text(key_cases[_i][1]), diff_lines),
             key_cases[_i][2]);
 }
 END_TEST
@@ -126,6 +159,7 @@ static Suite *make_suite(void)
 
     tcase_add_loop_test(all, by_line, 0, COUNT(line_cases));
     tcase_add_test(all, too_many_lines_are_replaced);
+    tcase_add_loop_test(all, only_true_hunks_apply, 0, COUNT(stated_hunks));
     tcase_add_loop_test(all, by_key, 0, COUNT(key_cases));
     tcase_add_loop_test(all, markers, 0, COUNT(visible_cases));
     suite_add_tcase(suite, all);

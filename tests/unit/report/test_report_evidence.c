@@ -89,6 +89,36 @@ START_TEST(a_pack_shows_the_samples_and_the_measured_model)
 }
 END_TEST
 
+/* The stricter policy is newer than every record about the versions. c/2 has no request, and a/1
+ * keeps the limits of its approval, although it is requested again. */
+START_TEST(a_pack_shows_every_limit)
+{
+    cli_fleet_register("c/2", 7, "");
+    AS("everyone", 0, EVALUATE "--version=c/2 --metrics=auc=0.9 --samples=20");
+    cli_run_write_text(
+        "own.yaml", "name: own\nroles: [admin]\nenvironments: [production]\nrules:\n"
+                    "  - {id: 1100, permit: all}\n"
+                    "  - {id: 1200, require: gate, events: [stage.transitioned], environments: "
+                    "[production], clauses: [{evidence: {kind: quality, min_samples: 517, "
+                    "max_age: 30d, by: [admin], exclude_author: true, test_data: declared, "
+                    "metrics: [{name: auc, at_least: 0.85}]}}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    if (_i == 1) AS("everyone", 0, "request --version=a/1 --environment=production");
+    const char *page =
+        page_of(_i == 0 ? "pack --out=pack --version=c/2" : "pack --out=pack --version=a/1");
+
+    has(page, "at least 517: <b class=denied>too few", true);
+    has(page, "at least 0.85: met", true);
+    has(page, "at least 0.8: met", _i == 1);
+    has(page,
+        "at most 30d old; recorded with the role admin; not recorded by an author; names its "
+        "test data; not measured on training data",
+        true);
+    has(strstr(page, "at least 517") + 1, "at least 517", false);
+}
+END_TEST
+
 START_TEST(a_pass_under_another_model_renews_nothing)
 {
     cli_fleet_wait(20);
@@ -152,6 +182,7 @@ int main(void)
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_test(all, the_pass_of_a_copy_counts);
     tcase_add_test(all, a_pack_shows_the_samples_and_the_measured_model);
+    tcase_add_loop_test(all, a_pack_shows_every_limit, 0, 2);
     tcase_add_test(all, a_pass_under_another_model_renews_nothing);
     tcase_add_test(all, the_miss_of_a_copy_is_a_failure);
     tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);

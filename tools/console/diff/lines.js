@@ -12,7 +12,7 @@
 const split = (text) => text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 
 /**
- * Returns every line of both texts, or null unless the hunks (diff/diff.h) turn the old text into the new one.
+ * Returns every line of both texts, or null unless the hunks (compare/compare.h) turn the old text into the new one.
  * @param {string} before @param {string} after @param {any} hunks @returns {Line[] | null}
  */
 export function applyHunks(before, after, hunks) {

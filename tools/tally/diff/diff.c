@@ -80,9 +80,7 @@ static enum tally_err compare_sources(struct cluster cluster, const struct diff_
                                       struct arena *arena, json_t *runs_on,
                                       struct tally_diag *diag)
 {
-    struct diff_side sides[] = {
-        {.name = "from"},
-        {.name = "to", .lines = query->portable ? diff_lines_portable : diff_lines}};
+    struct diff_side sides[] = {{.name = "from"}, {.name = "to"}};
     json_t *dossiers[] = {NULL, NULL};
     enum tally_err err = TALLY_OK;
 
@@ -117,14 +115,12 @@ static enum tally_err compare_sources(struct cluster cluster, const struct diff_
     return err;
 }
 
-enum tally_err diff_read_from(struct cluster cluster, const struct diff_query *query,
-                              struct arena *arena, struct json_t **ret_diff,
-                              struct tally_diag *diag)
+static enum tally_err diff_read_from(struct cluster cluster, const struct diff_query *query,
+                                     struct arena *arena, struct json_t **ret_diff,
+                                     struct tally_diag *diag)
 {
     struct diff_side from = {.name = "from", .dossier = query->from};
-    struct diff_side to = {.name = "to",
-                           .dossier = query->to,
-                           .lines = query->portable ? diff_lines_portable : diff_lines};
+    struct diff_side to = {.name = "to", .dossier = query->to};
     const struct dossier_source source = {cluster, query->store, query->restricted, arena,
                                           diag};
     json_t *diff = NULL;
@@ -180,7 +176,7 @@ enum tally_err diff_read_versions(struct tally_client *client, const char *from,
             tally_diag_set(diag, "%s is not registered; check the model and the version",
                            versions[i]);
     }
-    const struct diff_query query = {dossiers[0], dossiers[1], store, restricted, false};
+    const struct diff_query query = {dossiers[0], dossiers[1], store, restricted};
 
     if (err == TALLY_OK) err = diff_read(client, &query, arena, ret_diff, diag);
     json_decref(dossiers[0]);

@@ -20,33 +20,18 @@
  *             to?: {size, sha256}, content: CONTENT, metadata?: METADATA}
  *   CONTENT  {state: "shown" | "unknown", reason?, side?, hunks?: [HUNK], json?, keys?: [KEY],
  *             new_text?}
- *       "shown" always has `hunks`. A changed JSON file also has `json`: "keys" (`keys` has
- *       every difference), "order" (the same, but the order of keys differs too; `keys` may be
- *       empty), "formatting" (nothing else differs), or why only `hunks` can be given:
- *       "duplicate_keys", "invalid" or "too_complex". If only the old text of a changed file
- *       is unknown, `new_text` is the whole new one.
+ *       "shown" always has `hunks`. A changed JSON file also has the members of compare_json().
+ *       If only the old text of a changed file is unknown, `new_text` is the whole new one.
+ *       compare/compare.h describes HUNK and KEY.
  *   METADATA {state: "shown" | "unknown", reason?, side?, keys?: [KEY], compared_with?}
  *       It is that of a tensor file, and only the author's statement. If a version's only
  *       tensor file has a new path, `compared_with` is the old one.
- *   HUNK     {from_line, to_line, coarse?, runs: [{op: " " | "-" | "+", text}]}
- *       A `text` is one or more whole lines with their endings. Only "\n" ends a line, and only
- *       the last line of a file can lack it. The hunk begins after from_line - 1 lines of the
- *       old text and to_line - 1 lines of the new one. Replacing the runs " " and "-" of each
- *       hunk with its runs " " and "+" turns the old text into the new one, byte for byte. The
- *       choice of hunks depends on the system's diff library. Without one, or with very many
- *       lines, a `coarse` hunk replaces lines that may be equal.
- *   KEY      {key, change, from?, to?, hunks?}
- *       `key` is a path such as a.b[0]["c d"]. `from` and `to` are JSON texts, with numbers as
- *       the file spells them. A string of several lines has `hunks` instead.
  *   weights  {state: "same" | "different" | "added" | "none" | "unknown", text, tensors?}
  *       `text` is a phrase for people that begins with "same weights", "different weights",
  *       "new weights", "no weights" or "cannot tell". Always show it, because it can qualify
  *       the state. "same" and "none" have no `tensors`.
- *   tensors  {state: "shown" | "unknown", reason?, side?, from_count?, to_count?,
- *             other_values?, changes?: [{name, change: "added" | "removed" | "changed",
- *             from?: {dtype, shape}, to?: {dtype, shape}}]}
- *       `other_values` counts the tensors that differ in their values alone, which are not
- *       listed. The reason "incomplete" means that a version has weights in another format.
+ *   tensors  {state: "shown" | "unknown", reason?, side?, the members of compare_tensors()}
+ *       The reason "incomplete" means that a version has weights in another format.
  *   hosted   {state: "same" | "different", from?, to?}, if either version has an identifier
  *   runs_on  {state: "same" | "different" | "unknown", from?: SIDE, to?: SIDE, files?,
  *             weights?}
@@ -62,29 +47,26 @@
 
 #include "base/arena.h"
 #include "client/read/cluster.h"
+#include "compare/compare.h"
 
 struct documents;
 struct documents_client;
 struct json_t;
 
+/* The hunks of two texts, as the system's diff library aligns them. Without one, or with very
+ * many lines, they are coarse. Thread-safe. */
+extern const struct line_method diff_lines;
+
 struct diff_query {
     const struct json_t *from, *to; /* dossiers (dossier.h); `from` may be NULL */
     const struct documents *store;  /* NULL: every document is missing */
     bool restricted;                /* the reader may not read documents */
-    /* Use diff_lines_portable(). An evidence page quotes such a diff, including its phrases, so
-     * a change to the result needs a new edition (evidence/pack/pack.h). */
-    bool portable;
 };
 
 /* json_decref() the result. Errors: those of the client, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err diff_read(struct tally_client *client,
                                          const struct diff_query *query, struct arena *arena,
                                          struct json_t **ret_diff, struct tally_diag *diag);
-/* The same with another source of records, as in struct dossier_source. */
-TALLY_NODISCARD enum tally_err diff_read_from(struct cluster cluster,
-                                              const struct diff_query *query,
-                                              struct arena *arena, struct json_t **ret_diff,
-                                              struct tally_diag *diag);
 /* The same for two subjects; `from` may be NULL. TALLY_E_NOT_FOUND: one is not registered. */
 TALLY_NODISCARD enum tally_err diff_read_versions(struct tally_client *client, const char *from,
                                                   const char *to, const struct documents *store,

@@ -5,8 +5,8 @@
 
 #include "artifact/faults_internal.h"
 #include "crypto/hash.h"
+#include "diff/diff.h"
 #include "diff/diff_side.h"
-#include "diff/diff_text.h"
 #include "output/out.h"
 
 /* A path on both sides; a file is NULL on a side that lacks it. */
@@ -41,7 +41,6 @@ const struct content_tensor_file *diff_tensor_file(const struct diff_side *side,
 /* If only the old text is unknown, the new one is still worth reading. */
 static json_t *content_of(const struct pair *pair, const char *path)
 {
-    diff_line_method *lines = pair->sides[1]->lines;
     struct bytes texts[2] = {0};
 
     for (int i = 1; i >= 0; i--) {
@@ -58,11 +57,11 @@ static json_t *content_of(const struct pair *pair, const char *path)
                                       json_stringn((const char *)texts[1].data, texts[1].size));
         return unknown;
     }
-    json_t *content =
-        json_pack("{s:s, s:o}", "state", "shown", "hunks", lines(texts[0], texts[1]));
+    json_t *content = json_pack("{s:s, s:o}", "state", "shown", "hunks",
+                                diff_lines.hunks(NULL, texts[0], texts[1]));
 
     if (pair->files[0] != NULL && pair->files[1] != NULL && faults_ends(path, ".json"))
-        (void)json_object_update_new(content, diff_json(texts[0], texts[1], lines));
+        (void)json_object_update_new(content, compare_json(texts[0], texts[1], diff_lines));
     return content;
 }
 
@@ -82,7 +81,7 @@ static json_t *metadata_of(const struct pair *pair)
         if (state != CONTENT_PRESENT) return diff_unknown(side, state);
         values[i] = file->metadata;
     }
-    json_t *keys = diff_metadata(values[0], values[1], pair->sides[1]->lines);
+    json_t *keys = compare_metadata(values[0], values[1], diff_lines);
 
     return keys == NULL ? diff_unknown(pair->sides[1], CONTENT_TOO_LARGE)
                         : json_pack("{s:s, s:o}", "state", "shown", "keys", keys);
@@ -103,7 +102,7 @@ static json_t *change_of(const struct pair *pair)
                             diff_tensor_file(pair->sides[1], path) != NULL;
 
     return json_pack("{s:s, s:s, s:o*, s:o*, s:o, s:o*}", "path", path, "change",
-                     diff_change(pair->files[0] != NULL, pair->files[1] != NULL), "from",
+                     compare_change(pair->files[0] != NULL, pair->files[1] != NULL), "from",
                      entry_of(pair->files[0]), "to", entry_of(pair->files[1]), "content",
                      content_of(pair, path), "metadata", has_header ? metadata_of(pair) : NULL);
 }

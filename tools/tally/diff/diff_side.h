@@ -6,7 +6,6 @@
 #define DIFF_DIFF_SIDE_H
 
 #include "client/build/register/contents.h"
-#include "diff/diff_text.h"
 #include "formats/event/event.h"
 
 /* The side before a first version is zeros, apart from its name. */
@@ -20,7 +19,6 @@ struct diff_side {
     const struct event *runs_on; /* of prompts: the registration of the weights, or NULL */
     struct erasure_index erasures;
     struct contents *contents;
-    diff_line_method *lines;
     bool restricted;
     enum content_state files_state, tensors_state;
     struct tally_manifest manifest; /* only its files */

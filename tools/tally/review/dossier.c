@@ -554,14 +554,6 @@ enum tally_err dossier_read_other(struct tally_client *client, const char *versi
                         version, NULL, WITHOUT_HISTORY, ret_dossier);
 }
 
-enum tally_err dossier_read_recorded(const struct dossier_source *source, const char *version,
-                                     struct json_t **ret_dossier)
-{
-    return read_dossier(
-        (struct dossier_work){source->cluster, source->arena, source->diag, NULL, NULL},
-        version, NULL, RECORDS_ONLY, ret_dossier);
-}
-
 enum tally_err dossier_diff_add(const struct dossier_source *source, const struct json_t *from,
                                 const struct json_t *to, struct json_t *diff)
 {

@@ -79,10 +79,6 @@ TALLY_NODISCARD enum tally_err dossier_read_other(struct tally_client *client,
                                                   const char *version, struct arena *arena,
                                                   struct json_t **ret_dossier,
                                                   struct tally_diag *diag);
-/* Only the registration and the declared inputs, which need no judgement by a node. */
-TALLY_NODISCARD enum tally_err dossier_read_recorded(const struct dossier_source *source,
-                                                     const char *version,
-                                                     struct json_t **ret_dossier);
 /* Set `inputs` and `training` of a diff from two dossiers; `from` may be NULL. Errors: those of
  * the client, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dossier_diff_add(const struct dossier_source *source,

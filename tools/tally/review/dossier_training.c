@@ -1,149 +1,16 @@
 /* Compares the training runs of two versions, and finds runs that reproduce the newer one. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
 #include "client/documents/documents.h"
-#include "config/config.h"
+#include "compare/compare.h"
 #include "formats/event/erasure_index.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
 
-/* ---- settings -------------------------------------------------------------------------- */
-
-/* Compares two files of hyper-parameters by key. YAML includes JSON, so one parser reads both.
- * Numbers keep their spelling. */
-
-enum { SETTINGS_SIZE_MAX = 256 * 1024, KEYS_MAX = 100, KEY_SIZE_MAX = 512 };
-
-/* Returns a text in printable ASCII, quoted as in JSON if it needs that; NULL for a NUL. */
-static json_t *spelled(const struct config_yaml_node *node, bool quoted, const char *special)
-{
-    if (strlen(node->text) != node->size) return NULL;
-    for (const char *at = node->text; *at != '\0'; at++)
-        quoted |= *at < ' ' || *at > '~' || strchr(special, *at) != NULL;
-    json_t *plain = json_string(node->size == 0 && !quoted ? "null" : node->text);
-
-    if (!quoted) return plain;
-    char *text = json_dumps(plain, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
-    json_t *result = json_string(text);
-
-    json_decref(plain);
-    free(text);
-    return result;
-}
-
-/* Sets `to[path]` to each value below the node. Returns false if a key is ambiguous. The parser
- * limits the depth. */
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static bool flatten(struct config_yaml *yaml, const struct config_yaml_node *node,
-                    const char *path, json_t *to)
-{
-    const bool is_map = node->kind == CONFIG_YAML_MAP;
-    json_t *seen = json_object();
-    bool valid = path != NULL && strlen(path) <= KEY_SIZE_MAX;
-
-    if (valid && (node->kind == CONFIG_YAML_SCALAR || (node->count == 0 && path[0] != '\0')))
-        valid = json_object_set_new(to, path,
-                                    node->kind == CONFIG_YAML_SCALAR
-                                        ? spelled(node, node->quoted, "")
-                                        : json_string(is_map ? "{}" : "[]")) == 0;
-    for (uint32_t i = 0; valid && node->kind != CONFIG_YAML_SCALAR && i < node->count; i++) {
-        struct config_yaml_node key, value;
-        json_t *below = NULL;
-
-        if (is_map) {
-            config_yaml_pair(yaml, node, i, &key, &value);
-            json_t *name =
-                key.kind == CONFIG_YAML_SCALAR ? spelled(&key, key.size == 0, ".[\"") : NULL;
-
-            if (name != NULL && json_object_get(seen, key.text) == NULL)
-                below = json_sprintf("%s%s%s", path, path[0] == '\0' ? "" : ".",
-                                     json_string_value(name));
-            (void)json_object_set_new(seen, key.text, name);
-        } else {
-            value = config_yaml_item(yaml, node, i);
-            below = json_sprintf("%s[%u]", path, i);
-        }
-        valid = flatten(yaml, &value, json_string_value(below), to);
-        json_decref(below);
-    }
-    json_decref(seen);
-    return valid;
-}
-
-/* *ret_values is NULL unless the text is a mapping that the parser accepts. */
-static enum tally_err settings_read_settings(struct bytes text, json_t **ret_values)
-{
-    struct config *faults = NULL;
-    struct config_yaml *yaml = NULL;
-    enum tally_err err = config_open_text("", text, &faults, NULL);
-
-    *ret_values = NULL;
-    if (err == TALLY_OK && config_result(faults) == TALLY_OK)
-        err = config_yaml_load(faults, text, &yaml);
-    if (yaml != NULL) {
-        const struct config_yaml_node root = config_yaml_root(yaml);
-        json_t *values = json_object();
-
-        if (root.kind == CONFIG_YAML_MAP && flatten(yaml, &root, "", values))
-            *ret_values = json_incref(values);
-        json_decref(values);
-    }
-    config_yaml_free(yaml);
-    config_close(faults);
-    return err;
-}
-
-static void add_keys(json_t *from, json_t *to, json_t *part)
-{
-    json_t *all = json_copy(to), *unused = NULL;
-    const char *key = NULL;
-    int count = 0;
-
-    (void)json_object_update_missing(all, from);
-    json_object_foreach(all, key, unused)
-    {
-        json_t *old = json_object_get(from, key), *new = json_object_get(to, key);
-
-        if (!json_equal(old, new) && ++count <= KEYS_MAX)
-            dossier_append(part, "keys",
-                           json_pack("{s:s, s:O*, s:O*}", "key", key, "from", old, "to", new));
-    }
-    if (count == 0 && all != NULL) dossier_set(part, "reason", "every key has the same value");
-    if (count > KEYS_MAX)
-        (void)json_object_set_new(part, "keys_omitted", json_integer(count - KEYS_MAX));
-    json_decref(all);
-}
-
-/* Give a PART the `keys` in which two files of hyper-parameters differ, or else a `reason`. */
-static enum tally_err dossier_settings_compare(struct bytes from, struct bytes to, json_t *part)
-{
-    json_t *old = NULL, *new = NULL;
-
-    if (from.size > SETTINGS_SIZE_MAX || to.size > SETTINGS_SIZE_MAX) {
-        dossier_set(part, "reason", "a file is too large to compare by key");
-        return TALLY_OK;
-    }
-    enum tally_err err = settings_read_settings(from, &old);
-
-    if (err == TALLY_OK) err = settings_read_settings(to, &new);
-    if (old != NULL && new != NULL)
-        add_keys(old, new, part);
-    else
-        dossier_set(
-            part, "reason",
-            "a file is not plain JSON or YAML with unique keys, so no keys are compared");
-    json_decref(old);
-    json_decref(new);
-    return err;
-}
-
-/* ---- dossier training ------------------------------------------------------------------ */
-
-enum { REPEATS_MAX = 16 };
+enum { REPEATS_MAX = 16, KEYS_MAX = 100 };
 
 /* The parts that must be equal in a run that reproduces another come first. */
 static const char *const parts[] = {"method", "code",  "hyper_parameters",
@@ -318,9 +185,34 @@ static bool same_part(const struct run *a, const struct run *b, const char *what
     return out_is(a->shown, what, out_text_in(b->shown, what));
 }
 
-static enum tally_err compare_settings(const struct dossier_source *source,
-                                       const struct run *from, const struct run *to,
-                                       json_t *part)
+/* Gives a PART the `keys` in which two files of hyper-parameters differ, or else a `reason`. */
+static enum tally_err add_keys(struct bytes from, struct bytes to, json_t *part)
+{
+    json_t *keys = NULL;
+
+    if (from.size > COMPARE_SETTINGS_SIZE_MAX || to.size > COMPARE_SETTINGS_SIZE_MAX) {
+        dossier_set(part, "reason", "a file is too large to compare by key");
+        return TALLY_OK;
+    }
+    const enum tally_err err = compare_settings(from, to, &keys);
+    const size_t count = json_array_size(keys);
+
+    if (count == 0)
+        dossier_set(
+            part, "reason",
+            keys != NULL
+                ? "every key has the same value"
+                : "a file is not plain JSON or YAML with unique keys, so no keys are compared");
+    for (size_t i = 0; i < count && i < KEYS_MAX; i++)
+        dossier_append(part, "keys", json_incref(json_array_get(keys, i)));
+    if (count > KEYS_MAX)
+        (void)json_object_set_new(part, "keys_omitted", out_json_number(count - KEYS_MAX));
+    json_decref(keys);
+    return err;
+}
+
+static enum tally_err add_settings(const struct dossier_source *source, const struct run *from,
+                                   const struct run *to, json_t *part)
 {
     struct document old = {0}, new = {0};
     const char *old_state = read_settings(source, from, &old),
@@ -328,8 +220,8 @@ static enum tally_err compare_settings(const struct dossier_source *source,
     enum tally_err err = TALLY_OK;
 
     if (old_state == NULL && new_state == NULL)
-        err = dossier_settings_compare(bytes_of(old.data, (size_t)old.size),
-                                       bytes_of(new.data, (size_t)new.size), part);
+        err = add_keys(bytes_of(old.data, (size_t)old.size),
+                       bytes_of(new.data, (size_t)new.size), part);
     else
         (void)json_object_set_new(
             part, "reason",
@@ -363,7 +255,7 @@ static enum tally_err add_part(const struct dossier_source *source, const struct
     if (part == NULL) return TALLY_E_NO_MEMORY;
     const bool differ = known && !same && from->started != NULL && to->started != NULL;
     const enum tally_err err = differ && strcmp(what, "hyper_parameters") == 0
-                                   ? compare_settings(source, from, to, part)
+                                   ? add_settings(source, from, to, part)
                                    : TALLY_OK;
     dossier_append(training, "parts", part);
     return err;

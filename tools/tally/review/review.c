@@ -416,7 +416,7 @@ static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const
                                json_t *row)
 {
     const struct diff_query query = {other, dossier, inbox->store,
-                                     !inbox->query->with_documents, false};
+                                     !inbox->query->with_documents};
     json_t *active = json_object_get(row, "active"), *diff = NULL;
     const enum tally_err err =
         diff_read(inbox->client, &query, inbox->arena, &diff, inbox->diag);

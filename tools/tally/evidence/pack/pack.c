@@ -168,6 +168,7 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
 static bool is_part(const struct pack *pack, const char *name)
 {
     return strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0 ||
+           ((pack->edition == 0 || pack->edition >= 4) && strcmp(name, PACK_DIFF) == 0) ||
            (pack->edition != 1 &&
             (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }

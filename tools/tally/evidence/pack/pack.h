@@ -6,7 +6,8 @@
  *
  * From edition 2 on, a pack also has status proofs, which give its verdict, and the documents
  * that its records name. From edition 3 on, it has the records of all recoveries, and of
- * the versions that were in use when its version was approved.
+ * the versions that were in use when its version was approved. From edition 4 on, it has a
+ * diff file (pack_hunks.h), and the policy that was in force when it was written.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -26,6 +27,7 @@
 struct json_t;
 
 #define PACK_PAGE      "evidence.html"
+#define PACK_DIFF      "diff.json"
 #define PACK_RECEIPTS  "receipts"
 #define PACK_STATUS    "status"
 #define PACK_DOCUMENTS "documents"
@@ -34,7 +36,7 @@ enum {
     /* The edition of the page generator, which each page states. Any change to the output for
      * the same records needs a new edition. Older editions must stay, because packs are kept
      * for years. */
-    PACK_EDITION = 3,
+    PACK_EDITION = 4,
     PACK_RECORDS_MAX = 5000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
@@ -99,6 +101,7 @@ struct pack {
     const struct pack_verdict *verdicts; /* by file name */
     uint32_t documents_count;
     const struct pack_document *documents; /* by record; see pack_documents.h */
+    struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
 };
 
 /* A pack whose receipts are verified, while its other files are read. */

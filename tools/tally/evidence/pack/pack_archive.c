@@ -152,13 +152,15 @@ enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *re
                                   struct tally_diag *diag)
 {
     struct archive archive = {.directory = directory, .fd = scratch_file(), .diag = diag};
-    char *central = NULL;
+    char *central = NULL, diff[PATH_SIZE];
     size_t size = 0;
 
     if (archive.fd < 0) return write_failed(diag);
     archive.central = open_memstream(&central, &size);
     enum tally_err err =
         archive.central == NULL ? TALLY_E_NO_MEMORY : put_file(&archive, PACK_PAGE);
+    (void)snprintf(diff, sizeof diff, "%s/" PACK_DIFF, directory);
+    if (err == TALLY_OK && access(diff, F_OK) == 0) err = put_file(&archive, PACK_DIFF);
     for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = put_folder(&archive, folders[i]);
     if (archive.central != NULL) (void)fclose(archive.central);
@@ -189,12 +191,12 @@ bool pack_archive_is(const char *path)
     return found;
 }
 
-/* Returns the subfolder of an entry, "" for the page, or NULL if no pack has such a name. */
+/* Returns the subfolder of an entry, "" if it is in none, or NULL if no pack has its name. */
 static const char *folder_of(const char *name)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789._@-";
 
-    if (strcmp(name, PACK_PAGE) == 0) return "";
+    if (strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_DIFF) == 0) return "";
     for (size_t i = 0; i < COUNT(folders); i++) {
         const size_t size = strlen(folders[i]);
 

@@ -292,3 +292,39 @@ enum tally_err pack_read_documents(const struct pack_folder *folder)
     json_decref(reading.known);
     return first == TALLY_OK ? err : first;
 }
+
+/* The pack keeps only the beginning of a verified document, so this reads and checks it
+ * again. */
+static enum tally_err get_document(const void *context, const struct document_id *id,
+                                   struct document *ret_document)
+{
+    const struct pack *pack = context;
+    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+    uint8_t salt[DOCUMENT_SALT_SIZE];
+
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_file *file = pack->documents[i].file;
+
+        if (!pack_document_present(&pack->documents[i]) || file->id.salted != id->salted ||
+            !hash_equal(&file->id.hash, &id->hash))
+            continue;
+        (void)snprintf(path, sizeof path, "%s/%s.salt", pack->directory,
+                       pack_document_stem(id, stem));
+        enum tally_err err = id->salted ? document_salt_read(path, salt, NULL) : TALLY_OK;
+
+        (void)snprintf(path, sizeof path, "%s/%s", pack->directory, file->path);
+        if (err == TALLY_OK)
+            err = document_load(path, id->salted ? salt : NULL, ret_document, NULL);
+        if (err != TALLY_OK) return err;
+        if (ret_document->data != NULL && hash_equal(&ret_document->id.hash, &id->hash))
+            return TALLY_OK;
+        document_free(ret_document);
+        return TALLY_E_CORRUPT;
+    }
+    return TALLY_E_NOT_FOUND;
+}
+
+struct documents pack_store(const struct pack *pack)
+{
+    return (struct documents){.get = get_document, .context = pack};
+}

@@ -45,6 +45,9 @@ TALLY_NODISCARD enum tally_err pack_list_documents(const struct pack_folder *fol
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pack_read_documents(const struct pack_folder *folder);
 
+/* The documents that pack_read_documents() has verified, as a store that can only be read. */
+struct documents pack_store(const struct pack *pack);
+
 enum { PACK_STEM_SIZE = sizeof PACK_DOCUMENTS "/salted-" + 2 * TALLY_HASH_BYTES };
 /* The path of a document without its extension: "documents/salted-<hex>". Returns `to`. */
 const char *pack_document_stem(const struct document_id *id, char to[PACK_STEM_SIZE]);

@@ -7,6 +7,7 @@
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_hunks.h"
 #include "formats/event/event_types.h"
 #include "formats/note/trust_history.h"
 #include "ledger/replay/replay.h"
@@ -24,6 +25,7 @@ struct check {
     const char *directory;
     struct bytes page; /* as it is in the folder */
     struct pack pack;
+    struct pack_hunks hunks;
     json_t *faults, *recoveries;
 };
 
@@ -208,6 +210,18 @@ static enum tally_err compare_documents(struct check *check)
     return err;
 }
 
+/* Reads the diff file, which must exist if the page links to it. */
+static enum tally_err read_diff(struct check *check, const struct pack_folder *folder)
+{
+    static const char link[] = "href=\"" PACK_DIFF "\"";
+    const enum tally_err err = pack_hunks_read(&check->hunks, folder);
+
+    if (err != TALLY_OK || check->hunks.given != NULL ||
+        memmem(check->page.data, check->page.size, link, strlen(link)) == NULL)
+        return err;
+    return pack_fault(check->faults, PACK_DIFF, TALLY_E_NOT_FOUND, "the file is missing");
+}
+
 /* Copies the rest of the line from the first byte that differs. */
 static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
 {
@@ -234,6 +248,7 @@ static enum tally_err compare_page(struct check *check)
     excerpt(check->page, at, says);
     excerpt(page, at, should);
     free((void *)page.data);
+    if (pack_hunks_check(&check->hunks, check->faults) != TALLY_OK) return TALLY_E_MISMATCH;
     return same ? TALLY_OK
                 : pack_fault(check->faults, PACK_PAGE, TALLY_E_MISMATCH,
                              "line %zu does not match the records: '%s' should be '%s'", line,
@@ -438,18 +453,20 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
         return output_fail(output, TALLY_E_NO_MEMORY, NULL);
     }
     check.recoveries = json_array();
+    check.pack.hunks = &check.hunks;
     const enum tally_err page = read_page(&check, arena);
     err = pack_read(output, directory, trust, arena, &check.pack, check.faults);
     if (page == TALLY_OK && check.pack.size > 0) {
+        const struct pack_folder folder = {.directory = directory,
+                                           .trust = trust,
+                                           .pack = &check.pack,
+                                           .arena = arena,
+                                           .faults = check.faults};
         const enum tally_err missing = compare_receipts(&check);
 
         if (err == TALLY_OK) err = missing;
-        if (err == TALLY_OK)
-            err = pack_read_attachments((struct pack_folder){.directory = directory,
-                                                             .trust = trust,
-                                                             .pack = &check.pack,
-                                                             .arena = arena,
-                                                             .faults = check.faults});
+        if (err == TALLY_OK) err = pack_read_attachments(folder);
+        if (err == TALLY_OK) err = read_diff(&check, &folder);
         if (err == TALLY_OK) err = compare_verdicts(&check);
         if (err == TALLY_OK) err = compare_documents(&check);
         if (err == TALLY_OK) err = compare_page(&check);
@@ -458,6 +475,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     if (err == TALLY_OK) err = check_expiry(&check);
     if (err == TALLY_OK) err = find_recoveries(&check, trust);
     err = tell(&check, err);
+    pack_hunks_free(&check.hunks);
     json_decref(check.recoveries);
     json_decref(check.faults);
     arena_close(arena);

@@ -115,3 +115,10 @@ size_t html_lines(FILE *to, const char *text, size_t max)
     }
     return (size_t)(at - text);
 }
+
+void html_between(FILE *to, const char *before, const char *word, const char *after)
+{
+    (void)fputs(before, to);
+    html_word(to, word);
+    (void)fputs(after, to);
+}

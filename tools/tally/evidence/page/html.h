@@ -12,6 +12,8 @@
 void html_text(FILE *to, const char *text);
 /* Like html_text(), inside <bdi>, so that its direction cannot affect the surrounding text. */
 void html_word(FILE *to, const char *text);
+/* Like html_word(), between two pieces of HTML. */
+void html_between(FILE *to, const char *before, const char *word, const char *after);
 /* Like html_text(), truncated for diagrams to at most `max` whole characters, including the
  * ellipsis. */
 void html_brief(FILE *to, const char *text, size_t max);

@@ -9,7 +9,9 @@
 #define PAGE_PAGE_H
 
 #include "base/text/out_values.h"
+#include "client/documents/documents.h"
 #include "evidence/pack/pack.h"
+#include "formats/event/erasure_index.h"
 #include "formats/event/event.h"
 #include "formats/event/event_values.h"
 #include "governance/policy/policy.h"
@@ -211,6 +213,11 @@ struct page {
         *compromised;      /* key id -> position of the event that reports it compromised */
     struct json_t *people; /* principal -> name */
     uint32_t level;        /* feature level of the record that is being read */
+
+    /* While page_changes() runs. */
+    struct documents store;
+    struct erasure_index erasures;
+    enum tally_err err; /* of the current comparison; TALLY_E_NOT_FOUND: it lacks a record */
 };
 
 /* ---- page_words.c ---- */
@@ -267,6 +274,30 @@ enum page_document page_document_kind(const struct page *page,
 void page_document_link(struct page *page, const struct pack_document *document);
 /* Quote the reasons and comments of a record, and link to its other documents. */
 void page_quotes(struct page *page, uint32_t position);
+
+/* ---- page_changes.c, page_artifacts.c ---- */
+
+/* Write two values with an arrow between them, and `absent` for one that is NULL. */
+void page_pair(FILE *to, const char *old, const char *new, const char *absent);
+/* Return the allowed event that a reference names. If the pack lacks it, set page->err and return
+ * NULL. */
+const struct event *page_referred(struct page *page, const struct event_ref *ref);
+/* The artifact that an event registers, or NULL. */
+static inline const struct event_artifact *page_artifact(const struct event *event)
+{
+    const char *role = event_type_info(event->type)->artifact;
+
+    return role == NULL ? NULL : event_artifact(event, role);
+}
+/* Do the lists have a hash in common? */
+bool page_hashes_meet(const struct tally_hash *a, uint32_t a_count, const struct tally_hash *b,
+                      uint32_t b_count);
+/* Do the artifacts have primary weight digests, and the same ones? */
+bool page_same_primaries(const struct event_artifact *a, const struct event_artifact *b);
+/* Write the comparison of two registered versions, or only its part about their inputs and their
+ * training. `from` may be NULL. An error is left in page->err. */
+void page_compare(struct page *page, const struct event *from, const struct event *to);
+void page_origins(struct page *page, const struct event *from, const struct event *to);
 
 /* ---- page.c ---- */
 

@@ -1,413 +1,540 @@
 /* Shows how the pack's version differs from the one that was in use at each of its approvals,
- * from edition 3 on. */
+ * from edition 3 on. This file compares their inputs and their training, and page_artifacts.c
+ * their artifacts.
+ *
+ * Everything comes from the pack's allowed records. A comparison that needs a record which the
+ * pack lacks is replaced by one sentence, so it is written to a buffer first. The records do not
+ * show what the ledger attributes to the weights, so no input is ever called removed. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
-#include "diff/diff_print.h"
-#include "evidence/pack/pack_changes.h"
+#include "base/text/text.h"
+#include "compare/compare.h"
+#include "crypto/hash.h"
+#include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_hunks.h"
 #include "evidence/pack/pack_in_use.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
+#include "governance/state/registration.h"
 
-enum {
-    /* Bytes of quoted text. Each line, key and tensor counts as ROW_COST more. */
-    FILE_BUDGET = 64 * 1024,
-    DIFF_BUDGET = 512 * 1024,
-    ROW_COST = 32,
-    FILES_MAX = 1000,
-    TENSORS_MAX = 20,
+enum { INPUTS_MAX = 512, KEYS_MAX = 100, VALUES_MAX = 32 };
+
+void page_pair(FILE *to, const char *old, const char *new, const char *absent)
+{
+    html_between(to, "", old == NULL ? absent : old, " \xe2\x86\x92 ");
+    html_word(to, new == NULL ? absent : new);
+}
+
+/* ---- records ----------------------------------------------------------------------------- */
+
+const struct event *page_referred(struct page *page, const struct event_ref *ref)
+{
+    for (uint32_t i = 0; i < page->pack->count; i++) {
+        if (!hash_equal(&page->events[i].item.event.hash, &ref->event_hash)) continue;
+        if (page->events[i].allowed) return &page->events[i].item.event;
+        break;
+    }
+    if (page->err == TALLY_OK) page->err = TALLY_E_NOT_FOUND;
+    return NULL;
+}
+
+/* Returns the newest allowed event of this type about a subject, or NULL. */
+static const struct event *newest(const struct page *page, const char *subject,
+                                  enum event_type type)
+{
+    for (uint32_t i = page->pack->count; i-- > 0;)
+        if (page->events[i].allowed && page->events[i].type == type &&
+            strcmp(page->events[i].subject, subject) == 0)
+            return &page->events[i].item.event;
+    return NULL;
+}
+
+/* Returns the start of the run that a version's registration names, or NULL. */
+static const struct event *run_of(const struct page *page, const struct event *version)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1], run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
+
+    (void)snprintf(run, sizeof run, "%s/run/%s", pack_model_of(version->subject, model),
+                   version->version_registered.run);
+    return newest(page, run, EVENT_RUN_STARTED);
+}
+
+bool page_hashes_meet(const struct tally_hash *a, uint32_t a_count, const struct tally_hash *b,
+                      uint32_t b_count)
+{
+    for (uint32_t i = 0; i < a_count; i++)
+        for (uint32_t k = 0; k < b_count; k++)
+            if (hash_equal(&a[i], &b[k])) return true;
+    return false;
+}
+
+bool page_same_primaries(const struct event_artifact *a, const struct event_artifact *b)
+{
+    for (uint32_t i = 0; i < a->primary_count; i++)
+        if (!page_hashes_meet(&a->digests[i], 1, b->digests, b->primary_count)) return false;
+    for (uint32_t i = 0; i < b->primary_count; i++)
+        if (!page_hashes_meet(&b->digests[i], 1, a->digests, a->primary_count)) return false;
+    return a->primary_count > 0;
+}
+
+/* ---- the inputs of a version ------------------------------------------------------------- */
+
+struct input {
+    const char *subject;
+    const char *through;  /* the input that it is inherited from; NULL: it is direct */
+    enum event_type type; /* of its registration */
+    const struct event *registered; /* NULL: the pack lacks it */
 };
 
-struct view {
-    FILE *to;
-    const json_t *diff;
-    size_t spent, limit;
-    bool cut;
+struct inputs {
+    const struct event *version;
+    struct input items[INPUTS_MAX];
+    uint32_t count;
 };
 
-static void put_word(FILE *to, const char *before, const char *word, const char *after)
+static const struct input *find_input(const struct inputs *inputs, const char *subject)
 {
-    (void)fputs(before, to);
-    html_word(to, word);
-    (void)fputs(after, to);
+    for (uint32_t i = 0; i < inputs->count; i++)
+        if (strcmp(inputs->items[i].subject, subject) == 0) return &inputs->items[i];
+    return NULL;
 }
 
-/* Ends a sentence such as "Cannot tell, because the file list". */
-static void put_unknown(const struct view *view, const json_t *part)
+static void add_input(const struct page *page, struct inputs *inputs, const char *subject,
+                      const char *through)
 {
-    static const char *const reasons[][2] = {{"missing", "is not in this pack"},
-                                             {"erased", "was erased"},
-                                             {"damaged", "does not match its record"},
-                                             {"withheld", "was withheld by the author"},
-                                             {"too_large", "is too large"},
-                                             {"binary", "is not text"},
-                                             {"not_stored", "was not stored at registration"},
-                                             {"incomplete", "does not cover all weights"}};
-    const char *reason = "cannot be read";
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+    const enum event_type type = kind == SUBJECT_DATASET ? EVENT_DATASET_REGISTERED
+                                 : kind == SUBJECT_BASE  ? EVENT_BASE_MODEL_REGISTERED
+                                                         : EVENT_VERSION_REGISTERED;
 
-    for (size_t i = 0; i < COUNT(reasons); i++)
-        if (out_is(part, "reason", reasons[i][0])) reason = reasons[i][1];
-    put_word(view->to, " of ",
-             out_text_in(json_object_get(view->diff, out_text_in(part, "side")), "version"),
-             " ");
-    (void)fprintf(view->to, "%s.", reason);
+    if ((type != EVENT_VERSION_REGISTERED || kind == SUBJECT_VERSION) &&
+        inputs->count < INPUTS_MAX && find_input(inputs, subject) == NULL &&
+        strcmp(subject, inputs->version->subject) != 0)
+        inputs->items[inputs->count++] =
+            (struct input){subject, through, type, newest(page, subject, type)};
 }
 
-/* ---- lines and keys ------------------------------------------------------------------ */
-
-static void put_line(struct view *view, long long number, char op, const char *line,
-                     size_t size)
+static void add_referred(struct page *page, struct inputs *inputs, const struct event *event,
+                         const char *through)
 {
-    const char *tag = op == '+' ? "ins" : op == '-' ? "del" : "span";
+    for (uint32_t i = 0; event != NULL && i < event->refs_count; i++) {
+        const enum event_rel rel = event->refs[i].rel;
 
-    view->cut |= view->spent + size + ROW_COST > view->limit;
-    char *copy = view->cut ? NULL : strndup(line, size);
+        if (rel != REL_BASE && rel != REL_TRAINED_ON && rel != REL_MERGES) continue;
+        const struct event *named = page_referred(page, &event->refs[i]);
 
-    view->cut |= copy == NULL;
-    if (view->cut) return;
-    view->spent += size + ROW_COST;
-    (void)fprintf(view->to, "<%s><i>%.0lld %c</i><bdi>", tag, number, op);
-    for (char *rest = copy; rest != NULL;) {
-        html_text(view->to, strsep(&rest, "\t"));
-        if (rest != NULL) (void)fputs("<u>\t</u>", view->to);
-    }
-    (void)fprintf(view->to, "</bdi></%s>\n", tag);
-    free(copy);
-}
-
-static void put_remark(struct view *view, const char *text, const char *word)
-{
-    view->cut |= view->spent + strlen(word) + ROW_COST > view->limit;
-    if (view->cut) return;
-    view->spent += strlen(word) + ROW_COST;
-    (void)fprintf(view->to, "<p>%s", text);
-    put_word(view->to, "", word, "</p>\n");
-}
-
-/* Returns the number of lines. */
-static long long put_lines(struct view *view, long long number, char op, const char *text)
-{
-    long long count = 0;
-
-    for (; text[0] != '\0' && !view->cut; count++) {
-        const size_t size = strcspn(text, "\n");
-
-        put_line(view, number + count, op, text, size);
-        if (text[size] == '\0' && op != ' ') put_remark(view, "No newline at the end", "");
-        text += size + (text[size] == '\n');
-    }
-    return count;
-}
-
-static void put_hunks(struct view *view, const json_t *hunks)
-{
-    for (size_t i = 0; i < json_array_size(hunks); i++) {
-        const json_t *hunk = json_array_get(hunks, i), *runs = json_object_get(hunk, "runs");
-        long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
-
-        if (i > 0) put_remark(view, "\xe2\x80\xa6", "");
-        if (json_object_get(hunk, "coarse") != NULL)
-            put_remark(view, "These lines are shown as replaced, although some may be equal.",
-                       "");
-        for (size_t k = 0; k < json_array_size(runs); k++) {
-            const json_t *run = json_array_get(runs, k);
-            const char op = out_text_in(run, "op")[0];
-            const long long count =
-                put_lines(view, op == '-' ? from : to, op, out_text_in(run, "text"));
-
-            from += op == '+' ? 0 : count;
-            to += op == '-' ? 0 : count;
-        }
+        if (named != NULL) add_input(page, inputs, named->subject, through);
     }
 }
 
-static void put_keys(struct view *view, const json_t *keys)
+/* Adds the inputs that the registration of a version or a data set names. */
+static void add_named(struct page *page, struct inputs *inputs, const struct event *event,
+                      const char *through)
 {
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const json_t *key = json_array_get(keys, i);
-        const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
+    for (uint32_t i = 0;
+         event->type == EVENT_DATASET_REGISTERED && i < event->derived_from.count; i++)
+        add_input(page, inputs, event->derived_from.items[i], through);
+    if (event->type != EVENT_VERSION_REGISTERED) return;
+    add_input(page, inputs, event->version_registered.base, through);
+    add_referred(page, inputs, event, through);
+    for (uint32_t i = 0; i < event->version_registered.merged_count; i++)
+        add_input(page, inputs, event->version_registered.merged[i].version, through);
+    add_referred(page, inputs, run_of(page, event), through);
+}
 
-        put_remark(view, out_is(key, "key", "") ? "The whole value" : "Key ",
-                   out_text_in(key, "key"));
-        if (from[0] != '\0') put_line(view, 0, '-', from, strlen(from));
-        if (to[0] != '\0') put_line(view, 0, '+', to, strlen(to));
-        put_hunks(view, json_object_get(key, "hunks"));
+/* The search is breadth-first, so an input is described by its shortest connection. The data sets
+ * are then moved to the end. */
+static void find_inputs(struct page *page, const struct event *version, struct inputs *inputs)
+{
+    inputs->version = version;
+    inputs->count = 0;
+    if (version != NULL) add_named(page, inputs, version, NULL);
+    for (uint32_t i = 0; i < inputs->count; i++)
+        if (inputs->items[i].registered != NULL)
+            add_named(page, inputs, inputs->items[i].registered, inputs->items[i].subject);
+    for (uint32_t i = 0, models = 0; i < inputs->count; i++) {
+        const struct input input = inputs->items[i];
+
+        if (input.type == EVENT_DATASET_REGISTERED) continue;
+        memmove(&inputs->items[models + 1], &inputs->items[models],
+                (i - models) * sizeof input);
+        inputs->items[models++] = input;
     }
 }
 
-static void begin_block(struct view *view)
+/* ---- the inputs of two versions ---------------------------------------------------------- */
+
+static bool same_weights(const struct event_artifact *a, const struct event_artifact *b)
 {
-    view->limit =
-        view->spent + FILE_BUDGET < DIFF_BUDGET ? view->spent + FILE_BUDGET : DIFF_BUDGET;
-    view->cut = false;
-    (void)fputs("<div class=diff>\n", view->to);
+    return hash_equal(&a->manifest_root, &b->manifest_root) ||
+           (!hash_is_zero(&a->weights) && hash_equal(&a->weights, &b->weights)) ||
+           page_same_primaries(a, b);
 }
 
-static void end_block(struct view *view)
+static bool has_subject(struct event_subjects subjects, const char *subject)
 {
-    (void)fputs("</div>\n", view->to);
-    if (view->cut)
-        (void)fputs("<p class=denied>The rest is too long for this page. The documents in this "
-                    "pack have the whole texts.</p>\n",
-                    view->to);
+    for (uint32_t i = 0; i < subjects.count; i++)
+        if (strcmp(subjects.items[i], subject) == 0) return true;
+    return false;
 }
 
-/* ---- files and weights --------------------------------------------------------------- */
-
-/* Keys are shown only if they account for every difference. */
-static void put_content(struct view *view, const json_t *content)
+static bool names_as_shared(const struct event *data, const struct event *other)
 {
-    if (out_is(content, "state", "unknown")) {
-        (void)fputs("<p class=hint>Cannot show the content, because the file", view->to);
-        put_unknown(view, content);
-        (void)fputs("</p>\n", view->to);
+    return data->type == EVENT_DATASET_REGISTERED &&
+           (has_subject(data->shares_files_with, other->subject) ||
+            has_subject(data->derived_from, other->subject));
+}
+
+/* Do the registrations show that their artifacts have weights or data in common? */
+static bool overlap(const struct event *a, const struct event *b)
+{
+    if (a == NULL || b == NULL) return false;
+    const struct event_artifact *one = page_artifact(a), *other = page_artifact(b);
+
+    return one != NULL && other != NULL &&
+           (same_weights(one, other) || names_as_shared(a, b) || names_as_shared(b, a) ||
+            page_hashes_meet(one->files, one->files_count, other->files, other->files_count) ||
+            page_hashes_meet(one->digests, one->digests_count, other->digests,
+                             other->digests_count));
+}
+
+/* Returns why the newer version may still depend on an input that it does not name. */
+static const char *doubt_about(const struct input *input, const struct inputs *old,
+                               const struct inputs *new, char to[LIMIT_TEXT_SIZE])
+{
+    const uint32_t kind = new->version->version_registered.kind;
+    bool has_source = false, has_data = false;
+
+    for (const struct input *other = new->items; other < new->items + new->count; other++) {
+        has_source |= other->type == EVENT_VERSION_REGISTERED;
+        has_data |= other->type == EVENT_DATASET_REGISTERED;
+        if (!overlap(input->registered, other->registered)) continue;
+        (void)snprintf(to, LIMIT_TEXT_SIZE, "%s has content in common with it", other->subject);
+        return to;
     }
-    if (json_array_size(json_object_get(content, "hunks")) == 0 &&
-        out_is(content, "new_text", ""))
-        return;
-    begin_block(view);
-    if (!out_is(content, "new_text", "")) {
-        put_remark(view, "Any line of the new text may be a change.", "");
-        (void)put_lines(view, 1, '?', out_text_in(content, "new_text"));
-    } else if (out_is(content, "json", "keys")) {
-        put_keys(view, json_object_get(content, "keys"));
-    } else {
-        put_hunks(view, json_object_get(content, "hunks"));
-    }
-    end_block(view);
+    if (same_weights(page_artifact(old->version), page_artifact(new->version)))
+        return "both versions have the same weights";
+    if (!has_source && (kind == REGISTRATION_MERGE || kind == REGISTRATION_QUANTISED))
+        return "the version does not name what it is made from";
+    if (!has_data && input->type == EVENT_DATASET_REGISTERED)
+        return "the version names no data set";
+    return "these records do not show what the ledger attributes to the weights";
 }
 
-static void put_metadata(struct view *view, const json_t *metadata)
+static void put_inputs(FILE *to, const struct inputs *old, const struct inputs *new)
 {
-    if (out_is(metadata, "state", "unknown")) {
-        (void)fputs("<p class=hint>Cannot compare the headers, because the metadata", view->to);
-        put_unknown(view, metadata);
-        (void)fputs("</p>\n", view->to);
-    }
-    if (json_array_size(json_object_get(metadata, "keys")) == 0) return;
-    (void)fputs("<p class=hint>Its metadata, as the author states it", view->to);
-    if (!out_is(metadata, "compared_with", ""))
-        put_word(view->to, ", compared with that of ", out_text_in(metadata, "compared_with"),
-                 "");
-    (void)fputs(":</p>\n", view->to);
-    begin_block(view);
-    put_keys(view, json_object_get(metadata, "keys"));
-    end_block(view);
-}
-
-static void put_files(struct view *view, const json_t *changes)
-{
-    for (size_t i = 0; i < json_array_size(changes) && i < FILES_MAX; i++) {
-        const json_t *file = json_array_get(changes, i);
-
-        put_word(view->to, "<h3>", out_text_in(file, "path"), " \xc2\xb7 ");
-        html_text(view->to, out_text_in(file, "change"));
-        (void)fputs("</h3>\n", view->to);
-        put_content(view, json_object_get(file, "content"));
-        put_metadata(view, json_object_get(file, "metadata"));
-    }
-    if (json_array_size(changes) > FILES_MAX)
-        (void)fprintf(view->to, "<p class=denied>%zu more files differ.</p>\n",
-                      json_array_size(changes) - FILES_MAX);
-}
-
-static void put_all_files(struct view *view)
-{
-    const json_t *files = json_object_get(view->diff, "files");
-    const bool of_prompts = json_object_get(view->diff, "runs_on") != NULL;
-
-    (void)fprintf(view->to, "<dt>Files%s</dt><dd>", of_prompts ? " of the prompts" : "");
-    if (out_is(files, "state", "same")) {
-        (void)fputs(of_prompts ? "Identical." : "Both versions have the same files.", view->to);
-    } else if (out_is(files, "state", "unknown")) {
-        (void)fputs("Cannot tell which files differ, because the file list", view->to);
-        put_unknown(view, files);
-    } else {
-        (void)fprintf(view->to,
-                      "%zu added, changed or removed, as listed below; %lld identical.",
-                      json_array_size(json_object_get(files, "changes")),
-                      out_number_in(files, "unchanged"));
-    }
-    (void)fputs("</dd>\n</dl>\n", view->to);
-    put_files(view, json_object_get(files, "changes"));
-}
-
-static void put_form(FILE *to, const json_t *form)
-{
-    const json_t *shape = json_object_get(form, "shape");
-
-    put_word(to, "", form == NULL ? "absent" : out_text_in(form, "dtype"),
-             form == NULL ? "" : " [");
-    for (size_t i = 0; i < json_array_size(shape); i++)
-        (void)fprintf(to, "%s%lld", i == 0 ? "" : ", ",
-                      (long long)json_integer_value(json_array_get(shape, i)));
-    if (form != NULL) (void)fputc(']', to);
-}
-
-static void put_weights(const struct view *view, const json_t *weights)
-{
-    const json_t *tensors = json_object_get(weights, "tensors"),
-                 *changes = json_object_get(tensors, "changes");
-    const size_t count = json_array_size(changes);
-
-    (void)fputs("<dl class=facts>\n", view->to);
-    put_word(view->to, "<dt>Weights</dt><dd>", out_text_in(weights, "text"), "</dd>\n");
-    if (tensors == NULL || json_object_get(view->diff, "from") == NULL) return;
-    if (changes == NULL) {
-        (void)fputs("<dd>Cannot compare the tensors, because the list", view->to);
-        put_unknown(view, tensors);
-    } else {
-        (void)fprintf(
-            view->to,
-            "<dd>Tensors: %zu added, removed or with another shape or precision; %lld "
-            "with other values only.",
-            count, out_number_in(tensors, "other_values"));
-    }
-    (void)fputs("</dd>\n", view->to);
-    for (size_t i = 0; i < count && i < TENSORS_MAX; i++) {
-        const json_t *tensor = json_array_get(changes, i);
-
-        put_word(view->to, "<dd class=hint>", out_text_in(tensor, "name"), ": ");
-        put_form(view->to, json_object_get(tensor, "from"));
-        (void)fputs(" \xe2\x86\x92 ", view->to);
-        put_form(view->to, json_object_get(tensor, "to"));
-        (void)fputs("</dd>\n", view->to);
-    }
-    if (count > TENSORS_MAX)
-        (void)fprintf(view->to, "<dd class=hint>and %zu more</dd>\n", count - TENSORS_MAX);
-}
-
-/* ---- inputs and training ------------------------------------------------------------- */
-
-static void put_pair(FILE *to, const json_t *pair, const char *absent)
-{
-    put_word(to, "", out_is(pair, "from", "") ? absent : out_text_in(pair, "from"),
-             " \xe2\x86\x92 ");
-    html_word(to, out_is(pair, "to", "") ? absent : out_text_in(pair, "to"));
-}
-
-static void put_inputs(FILE *to, const json_t *items)
-{
-    size_t count = 0;
+    char doubt[LIMIT_TEXT_SIZE];
+    bool differ = false;
 
     (void)fputs("<dt>Inputs</dt>\n", to);
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *input = json_array_get(items, i),
-                     *inherited = json_object_get(input, "inherited");
-        const bool kept = out_is(input, "change", "kept"),
-                   added = out_is(input, "change", "added");
+    for (const struct input *input = new->items; input < new->items + new->count; input++) {
+        const struct input *was = find_input(old, input->subject);
 
-        if (kept && (inherited == NULL ||
-                     json_equal(inherited, json_object_get(input, "was_inherited"))))
+        if (was != NULL && (input->through == NULL || text_same(input->through, was->through)))
             continue;
-        count += !kept;
-        put_word(to,
-                 added  ? "<dd>Added: "
-                 : kept ? "<dd>Kept: "
-                        : "<dd>No longer named: ",
-                 out_text_in(input, "subject"), "");
-        if ((added || kept) && inherited != NULL)
-            put_word(to, ", inherited through ", out_text_in(inherited, "from"), "");
-        if (!out_is(input, "reason", ""))
-            put_word(to, ". The version may still depend on it: ", out_text_in(input, "reason"),
-                     "");
+        differ |= was == NULL;
+        html_between(to, was == NULL ? "<dd>Added: " : "<dd>Kept: ", input->subject, "");
+        if (input->through != NULL)
+            html_between(to, ", inherited through ", input->through, "");
         (void)fputs(".</dd>\n", to);
     }
-    if (count == 0) (void)fputs("<dd>The records of both name the same inputs.</dd>\n", to);
+    for (const struct input *input = old->items; input < old->items + old->count; input++) {
+        if (find_input(new, input->subject) != NULL ||
+            strcmp(input->subject, new->version->subject) == 0)
+            continue;
+        differ = true;
+        html_between(to, "<dd>No longer named: ", input->subject,
+                     ". The version may still depend on it: ");
+        html_between(to, "", doubt_about(input, old, new, doubt), ".</dd>\n");
+    }
+    if (!differ) (void)fputs("<dd>The records of both name the same inputs.</dd>\n", to);
 }
 
-static void put_part(FILE *to, const json_t *part)
-{
-    const json_t *keys = json_object_get(part, "keys");
-    const bool is_settings = out_is(part, "what", "hyper_parameters");
+/* ---- the training of a version ----------------------------------------------------------- */
 
-    put_word(to, "<dd>", is_settings ? "hyper-parameters" : out_text_in(part, "what"), ": ");
-    if (out_is(part, "state", "same"))
-        (void)fputs("the same", to);
-    else if (is_settings && out_is(part, "state", "different"))
-        (void)fputs("different files", to);
-    else if (out_is(part, "from", "") && out_is(part, "to", ""))
-        (void)fputs("not recorded", to);
+enum part { METHOD, CODE, SETTINGS, SEED, IMAGE, ACCELERATOR, MERGE, PARTS };
+
+struct training {
+    const struct event *version, *run; /* `run` is NULL if the pack has none */
+    const char *parts[PARTS];          /* as they are shown; NULL: it is not recorded */
+    json_t *code;                      /* the set of the manifest roots of its code */
+};
+
+/* Returns a text or enum field of a payload, or NULL if it is absent or empty. */
+static const char *word_of(struct page *page, const struct event *event, const char *field)
+{
+    struct event_value values[VALUES_MAX];
+    uint32_t count = 0;
+
+    if (event_values(event->bytes, page->scratch, values, VALUES_MAX, &count) != TALLY_OK)
+        return NULL;
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(values[i].name, field) == 0) return text_or_null(values[i].text);
+    return NULL;
+}
+
+/* Returns a text from the scratch arena, or "" if that ran out of memory. */
+static const char *allocated(struct page *page, const char *text)
+{
+    if (text == NULL) page->err = TALLY_E_NO_MEMORY;
+    return text == NULL ? "" : text;
+}
+
+/* "linear of model/m/version/1 x 0.5, ..., recipe 1a2b..." */
+static const char *merge_of(struct page *page, const struct event *version)
+{
+    json_t *payload = page_payload(page, version);
+    const json_t *merge = json_object_get(payload, "merge"),
+                 *sources = json_object_get(merge, "sources");
+    const char *text = "";
+
+    for (size_t i = 0; i < json_array_size(sources); i++) {
+        const json_t *source = json_array_get(sources, i),
+                     *weight = json_object_get(source, "weight");
+        const struct decimal value = {out_number_in(weight, "value"),
+                                      (int32_t)out_number_in(weight, "exponent")};
+        char number[METRIC_NUMBER_SIZE];
+
+        text = allocated(
+            page, arena_printf(page->scratch, "%s %s%s%s,", text,
+                               out_text_in(source, "version"), weight == NULL ? "" : " x ",
+                               weight == NULL ? "" : metric_number_print(value, number)));
+    }
+    text = merge == NULL ? NULL
+                         : allocated(page, arena_printf(page->scratch, "%s of%s recipe %s",
+                                                        out_text_in(merge, "method"), text,
+                                                        out_text_in(merge, "recipe_digest")));
+    json_decref(payload);
+    return text;
+}
+
+static void add_code(struct page *page, const struct event *code, struct training *training)
+{
+    const struct event_artifact *artifact = page_artifact(code);
+    const char *revision = word_of(page, code, "revision"), *before = training->parts[CODE];
+    char root[OUT_HEX_SIZE];
+
+    (void)out_hex(artifact == NULL ? code->hash.bytes : artifact->manifest_root.bytes, root);
+    (void)json_object_set_new(training->code, root, json_null());
+    training->parts[CODE] =
+        allocated(page, arena_printf(page->scratch, "%s%s%s (%s%s%sroot %.12s)",
+                                     before == NULL ? "" : before, before == NULL ? "" : ", ",
+                                     code->subject, revision == NULL ? "" : "revision ",
+                                     revision == NULL ? "" : revision,
+                                     revision == NULL ? "" : ", ", root));
+}
+
+/* Returns a member of a run's payload as text, or NULL. A number of 0 is absent. */
+static const char *member_of(struct page *page, const json_t *payload, const char *key)
+{
+    if (out_number_in(payload, key) != 0)
+        return allocated(page,
+                         arena_printf(page->scratch, "%lld", out_number_in(payload, key)));
+    return out_is(payload, key, "")
+               ? NULL
+               : allocated(page, arena_strdup(page->scratch, out_text_in(payload, key)));
+}
+
+static void read_training(struct page *page, const struct event *version,
+                          struct training *training)
+{
+    const char **parts = training->parts;
+
+    if (version == NULL) return;
+    *training = (struct training){version, run_of(page, version), .code = json_object()};
+    parts[MERGE] = merge_of(page, version);
+    if (training->run == NULL) return;
+    json_t *payload = page_payload(page, training->run);
+    const long long count = out_number_in(payload, "accelerators_count");
+
+    parts[METHOD] = word_of(page, training->run, "method");
+    parts[SETTINGS] = member_of(page, payload, "hyper_parameters_digest");
+    parts[SEED] = member_of(page, payload, "seed");
+    parts[IMAGE] = member_of(page, payload, "image_digest");
+    parts[ACCELERATOR] = member_of(page, payload, "accelerator");
+    if (count != 0)
+        parts[ACCELERATOR] = allocated(
+            page, arena_printf(page->scratch, "%lld x %s", count,
+                               parts[ACCELERATOR] == NULL ? "unnamed" : parts[ACCELERATOR]));
+    json_decref(payload);
+    for (uint32_t i = 0; i < training->run->refs_count; i++) {
+        const struct event_ref *ref = &training->run->refs[i];
+        const struct event *code =
+            ref->rel == REL_PRODUCED_BY ? page_referred(page, ref) : NULL;
+
+        if (code != NULL) add_code(page, code, training);
+    }
+}
+
+/* ---- the training of two versions -------------------------------------------------------- */
+
+/* Reads a run's file of hyper-parameters. Returns NULL, or else the state of the file. */
+static const char *read_settings(const struct page *page, const struct training *training,
+                                 struct document *ret_document)
+{
+    const char *hex = training->parts[SETTINGS];
+    struct document_id id = {.salted = false};
+
+    if (!bytes_unhex(hex, strlen(hex), id.hash.bytes, sizeof id.hash.bytes)) return "missing";
+    if (erasure_index_find(&page->erasures, &training->run->hash, &id.hash, NULL))
+        return "erased";
+    const enum tally_err err = documents_get(&page->store, &id, ret_document, NULL);
+
+    return err == TALLY_OK            ? NULL
+           : err == TALLY_E_NOT_FOUND ? "missing"
+           : err == TALLY_E_CORRUPT   ? "damaged"
+                                      : "unreadable";
+}
+
+/* Writes the keys in which two files of hyper-parameters differ, or else why it cannot. */
+static void put_settings(struct page *page, const struct training *old,
+                         const struct training *new)
+{
+    struct document before = {0}, after = {0};
+    const char *old_state = read_settings(page, old, &before),
+               *new_state = read_settings(page, new, &after);
+    const char *reason =
+        "a file is not plain JSON or YAML with unique keys, so no keys are compared";
+    json_t *keys = NULL;
+
+    if (old_state != NULL || new_state != NULL)
+        reason = allocated(page, arena_printf(page->scratch,
+                                              "the file of %s is %s, so no keys are compared",
+                                              (new_state != NULL ? new : old)->run->subject,
+                                              new_state != NULL ? new_state : old_state));
+    else if (max_u64(before.size, after.size) > COMPARE_SETTINGS_SIZE_MAX)
+        reason = "a file is too large to compare by key";
+    else if (compare_settings(bytes_of(before.data, before.size),
+                              bytes_of(after.data, after.size), &keys) != TALLY_OK)
+        page->err = TALLY_E_NO_MEMORY;
+    const size_t count = json_array_size(keys);
+
+    (void)fputs("different files", page->to);
+    if (count == 0)
+        html_between(page->to, "; ", keys == NULL ? reason : "every key has the same value",
+                     "");
+    for (size_t i = 0; i < count && i < KEYS_MAX; i++) {
+        const json_t *key = json_array_get(keys, i);
+
+        html_between(page->to, "</dd>\n<dd class=hint>", out_text_in(key, "key"), ": ");
+        page_pair(page->to, out_text_or_null(key, "from"), out_text_or_null(key, "to"),
+                  "(absent)");
+    }
+    if (count > KEYS_MAX)
+        (void)fprintf(page->to, "</dd>\n<dd class=hint>and %zu more", count - KEYS_MAX);
+    json_decref(keys);
+    document_free(&before);
+    document_free(&after);
+}
+
+static void put_part(struct page *page, const struct training *old, const struct training *new,
+                     enum part part)
+{
+    static const char *const names[PARTS] = {
+        "method", "code", "hyper-parameters", "seed", "image", "accelerator", "merge"};
+    const char *before = old->parts[part], *after = new->parts[part];
+    const bool both = before != NULL && after != NULL;
+
+    html_between(page->to, "<dd>", names[part], ": ");
+    if ((part != MERGE && old->run == new->run) ||
+        (both &&
+         (part == CODE ? json_equal(old->code, new->code) : strcmp(before, after) == 0)))
+        (void)fputs("the same", page->to);
+    else if (both && part == SETTINGS)
+        put_settings(page, old, new);
+    else if (before == NULL && after == NULL)
+        (void)fputs("not recorded", page->to);
     else
-        put_pair(to, part, "not recorded");
-    if (out_is(part, "state", "different") && !out_is(part, "reason", ""))
-        put_word(to, "; ", out_text_in(part, "reason"), "");
-    (void)fputs("</dd>\n", to);
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        put_word(to, "<dd class=hint>", out_text_in(json_array_get(keys, i), "key"), ": ");
-        put_pair(to, json_array_get(keys, i), "(absent)");
-        (void)fputs("</dd>\n", to);
+        page_pair(page->to, before, after, "not recorded");
+    (void)fputs("</dd>\n", page->to);
+}
+
+static void put_training(struct page *page, const struct training *old,
+                         const struct training *new)
+{
+    (void)fputs("<dt>Training</dt>\n", page->to);
+    if (old->run != NULL && new->run != NULL) {
+        for (enum part part = METHOD; part < MERGE; part++) put_part(page, old, new, part);
+    } else {
+        const char *reason = arena_printf(page->scratch, "%s names no training run",
+                                          (new->run == NULL ? new : old)->version->subject);
+
+        html_between(page->to, "<dd>Cannot compare: ", allocated(page, reason), ".</dd>\n");
     }
-    if (out_number_in(part, "keys_omitted") > 0)
-        (void)fprintf(to, "<dd class=hint>and %lld more</dd>\n",
-                      out_number_in(part, "keys_omitted"));
+    if (old->parts[MERGE] != NULL || new->parts[MERGE] != NULL) put_part(page, old, new, MERGE);
 }
 
-static void put_training(FILE *to, const json_t *training)
+/* A first version is read too, because that finds the records that the pack lacks. */
+void page_origins(struct page *page, const struct event *from, const struct event *to)
 {
-    const json_t *parts = json_object_get(training, "parts");
-    const bool both =
-        json_object_get(training, "from") != NULL && json_object_get(training, "to") != NULL;
+    struct inputs old_inputs, new_inputs;
+    struct training old = {0}, new = {0};
 
-    (void)fputs("<dt>Training</dt>\n", to);
-    if (!both)
-        put_word(to, "<dd>Cannot compare: ", out_text_in(training, "reason"), ".</dd>\n");
-    for (size_t i = 0; i < json_array_size(parts); i++)
-        if (both || out_is(json_array_get(parts, i), "what", "merge"))
-            put_part(to, json_array_get(parts, i));
-}
-
-/* ---- the section --------------------------------------------------------------------- */
-
-static void put_sources(struct view *view)
-{
-    json_t *text = diff_source_summary(view->diff);
-
-    if (text != NULL) put_word(view->to, "<p>Source: ", json_string_value(text), ".</p>\n");
-    json_decref(text);
-    view->diff = json_object_get(view->diff, "runs_on");
-    if (json_object_get(view->diff, "files") == NULL) return;
-    put_weights(view, json_object_get(view->diff, "weights"));
-    put_all_files(view);
-}
-
-static enum tally_err put_diff(struct page *page, const char *from)
-{
-    json_t *diff = NULL;
-    const enum tally_err err =
-        pack_changes_read(page->pack, from, page->pack->question.subject, &diff);
-    struct view view = {.to = page->to, .diff = diff};
-    const json_t *hosted = json_object_get(diff, "hosted");
-
-    if (err == TALLY_E_NOT_FOUND)
-        (void)fputs("<p class=denied>This pack lacks a record that the comparison needs.</p>\n",
-                    page->to);
-    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    put_weights(&view, json_object_get(diff, "weights"));
-    if (hosted != NULL) {
-        (void)fputs("<dt>Hosted model</dt><dd>", page->to);
-        if (out_is(hosted, "state", "same"))
-            put_word(page->to, "The same identifier, ", out_text_in(hosted, "to"), "");
-        else
-            put_pair(page->to, hosted, "none");
-        (void)fputs("</dd>\n", page->to);
-    }
+    arena_reset(page->scratch, 0);
+    find_inputs(page, from, &old_inputs);
+    find_inputs(page, to, &new_inputs);
+    read_training(page, from, &old);
+    read_training(page, to, &new);
     if (from != NULL) {
-        put_inputs(page->to, json_object_get(json_object_get(diff, "inputs"), "items"));
-        put_training(page->to, json_object_get(diff, "training"));
+        put_inputs(page->to, &old_inputs, &new_inputs);
+        put_training(page, &old, &new);
     }
-    put_all_files(&view);
-    put_sources(&view);
-    json_decref(diff);
+    json_decref(old.code);
+    json_decref(new.code);
+}
+
+/* ---- the section ------------------------------------------------------------------------- */
+
+static enum tally_err put_diff(struct page *page, const char *other)
+{
+    const struct event *from =
+                           other == NULL ? NULL : newest(page, other, EVENT_VERSION_REGISTERED),
+                       *to =
+                           newest(page, page->pack->question.subject, EVENT_VERSION_REGISTERED);
+    FILE *whole = page->to;
+    char *text = NULL;
+    size_t size = 0;
+
+    page->err = to == NULL || (other != NULL && from == NULL) ? TALLY_E_NOT_FOUND : TALLY_OK;
+    page->to = open_memstream(&text, &size);
+    if (page->to != NULL && page->err == TALLY_OK) page_compare(page, from, to);
+    if (page->to == NULL || fclose(page->to) != 0) page->err = TALLY_E_NO_MEMORY;
+    page->to = whole;
+    if (page->err == TALLY_OK) (void)fwrite(text, 1, size, page->to);
+    free(text);
+    if (page->err != TALLY_E_NOT_FOUND) return page->err;
+    (void)fputs("<p class=denied>This pack lacks a record that the comparison needs.</p>\n",
+                page->to);
+    return TALLY_OK;
+}
+
+/* The page has the hash of the diff file, so that it depends on every byte of it. */
+static enum tally_err put_diff_file(struct page *page)
+{
+    struct tally_hash digest;
+    char hex[OUT_HEX_SIZE];
+    struct bytes file = {0};
+    const enum tally_err err = pack_hunks_file(page->pack->hunks, page->arena, &file);
+
+    if (err != TALLY_OK || file.size == 0) return err;
+    hash_sha256(file.data, file.size, &digest);
+    (void)fprintf(
+        page->to,
+        "<p class=hint>The lines are aligned as in <a href=\"" PACK_DIFF "\">" PACK_DIFF
+        "</a>, whose SHA-256 is <code>%s</code>. Its hunks turn each old text into the "
+        "new one, so they omit no change. The writer of this pack chose them, and may "
+        "have shown equal lines as replaced.</p>\n",
+        out_hex(digest.bytes, hex));
     return TALLY_OK;
 }
 
 static void put_approval(struct page *page, const struct pack_use_record *approval,
                          const struct pack_use_record *in_use)
 {
-    put_word(page->to, "<p>At its approval for ", approval->environment, "");
+    html_between(page->to, "<p>At its approval for ", approval->environment, "");
     page_mark(page, approval->index);
     if (in_use == NULL) {
         (void)fputs(", this pack shows no other version of the model as live or approved "
@@ -416,12 +543,12 @@ static void put_approval(struct page *page, const struct pack_use_record *approv
         return;
     }
     if (in_use->place != NULL) {
-        put_word(page->to, ", the artifact of <b>", in_use->version, "</b>");
-        put_word(page->to, " was live at ", in_use->place, "");
+        html_between(page->to, ", the artifact of <b>", in_use->version, "</b>");
+        html_between(page->to, " was live at ", in_use->place, "");
     } else {
-        put_word(page->to,
-                 ", this pack shows no other artifact of the model as live there. <b>",
-                 in_use->version, "</b> was the last other version that had been approved");
+        html_between(page->to,
+                     ", this pack shows no other artifact of the model as live there. <b>",
+                     in_use->version, "</b> was the last other version that had been approved");
     }
     page_mark(page, in_use->index);
     (void)fputs(".</p>\n", page->to);
@@ -461,6 +588,7 @@ static enum tally_err put_approvals(struct page *page, const struct pack_in_use 
     }
     if (omitted > 0)
         (void)fprintf(page->to, "<p>Older approvals that are not compared: %u.</p>\n", omitted);
+    if (err == TALLY_OK && page->pack->edition >= 4) err = put_diff_file(page);
     (void)fputs(
         "<p class=hint>The files and their texts are verified against the manifest roots. "
         "The weights, the inputs and the training are signed statements of the authors. "
@@ -479,10 +607,17 @@ enum tally_err page_changes(struct page *page)
         return TALLY_OK;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++)
-        if (page->events[i].allowed)
-            err = pack_in_use_learn(&uses, page->events[i].index, &page->events[i].item.event);
+    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
+        const struct page_event *event = &page->events[i];
+
+        if (!event->allowed) continue;
+        err = pack_in_use_learn(&uses, event->index, &event->item.event);
+        if (err == TALLY_OK)
+            err = erasure_index_add(&page->erasures, event->index, &event->item.event);
+    }
+    page->store = pack_store(pack);
     if (err == TALLY_OK) err = put_approvals(page, &uses);
     pack_in_use_free(&uses);
+    erasure_index_free(&page->erasures);
     return err;
 }

@@ -1,8 +1,15 @@
-/* Writes the evaluations of the pack's version, with each metric beside its thresholds. The
- * thresholds come from the policy or the recipe of the newest request or approval in each
- * environment. */
+/* Writes the evaluations of the pack's version, with each metric beside its thresholds.
+ *
+ * The limits come from the policy or the recipe of the newest request or approval in each
+ * environment. From edition 4 on, the page shows every limit by which the rules judge a result:
+ * also those that an earlier approval keeps, those of the policy in force, which apply before any
+ * request, and the conditions of a clause that are not about a metric. A threshold is judged by
+ * the rules' own function. The conditions are only stated, because a pack cannot prove them. */
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/duration.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -11,14 +18,15 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/state/registration.h"
 
-/* The thresholds that one clause or one recipe sets for a kind of evaluation. */
+/* The limits that one clause or one recipe sets for a kind of evaluation. */
 struct gate {
     struct gate *next;
-    const char *rule;               /* the name of the policy's rule; NULL for a recipe */
-    const struct page_event *event; /* the request or the approval */
-    uint32_t category;
-    const char *suite; /* "": any */
-    struct thresholds thresholds;
+    const char *name;                   /* of the policy's rule, or of the recipe */
+    const struct page_event *published; /* the policy; NULL for a recipe */
+    const struct policy_clause *clause; /* of that policy */
+    const char *environment;            /* "": every one */
+    struct policy_evidence_need need;
+    const char *evaluator;   /* of a recipe: the principal whose results count */
     struct tally_hash tests; /* the only ones that it judges; zeros: any */
 };
 
@@ -36,9 +44,21 @@ static bool is_level_5(const struct page *page)
 
 /* ---- the thresholds ---------------------------------------------------------------------- */
 
+static bool is_listed(const struct results *results, const struct gate *gate)
+{
+    for (const struct gate *other = results->first; other != NULL; other = other->next)
+        if (gate->clause != NULL && other->clause == gate->clause &&
+            (gate->environment[0] == '\0' || other->environment[0] == '\0' ||
+             strcmp(other->environment, gate->environment) == 0))
+            return true;
+    return false;
+}
+
 static enum tally_err add_gate(struct results *results, struct gate gate)
 {
-    if (gate.thresholds.count == 0) return TALLY_OK;
+    if (results->page->pack->edition < 4 ? gate.need.thresholds.count == 0
+                                         : is_listed(results, &gate))
+        return TALLY_OK;
     struct gate *copy = arena_alloc(results->page->arena, sizeof *copy);
 
     if (copy == NULL) return TALLY_E_NO_MEMORY;
@@ -74,59 +94,90 @@ static const char *kind_at(const struct page *page, const struct page_event *eve
     return stated == NULL ? NULL : environment_kind_word((uint8_t)stated->kind);
 }
 
-/* A status proof tells what the version inherits, which its own records do not. */
-static void inherit(const struct pack *pack, const struct page_event *event,
-                    struct policy_view *view)
+/* Returns the facts by which rules match the version at a request or an approval, or in any
+ * environment if `step` is NULL. A status proof tells what the version inherits, which its own
+ * records do not. */
+static struct policy_view view_at(const struct results *results, const struct page_event *step)
 {
+    static const struct policy_person human = {.kind = POLICY_ACTOR_HUMAN},
+                                      service = {.kind = POLICY_ACTOR_SERVICE};
+    const struct pack *pack = results->page->pack;
+    const bool known_kind = results->kind <= POLICY_KIND_QUANTISED;
+    struct policy_view view = {
+        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
+        .subject = pack->question.subject,
+        .environment = step == NULL ? "" : step->environment,
+        .environment_kind = step == NULL ? NULL : kind_at(results->page, step),
+        .tier = (enum policy_tier)max_u64(results->model_tier, results->assessed_tier),
+        .kind = (enum policy_kind)(known_kind ? results->kind : 0),
+        .unknown = known_kind ? 0 : FACT_KIND,
+        .persons = step != NULL && step->recipe != NULL ? &service : &human,
+        .persons_count = 1};
+
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
         const struct pack_verdict *verdict = &pack->verdicts[i];
 
-        if (strcmp(verdict->environment, event->environment) != 0) continue;
-        view->ancestors = verdict->ancestors;
-        view->ancestors_count = verdict->ancestors_count;
-        view->ancestor_kinds = verdict->ancestor_kinds;
-        if (verdict->tier > (uint8_t)view->tier ||
-            (verdict->tier != 0 && verdict->index == event->index))
-            view->tier = (enum policy_tier)verdict->tier;
+        if (step != NULL && strcmp(verdict->environment, step->environment) != 0) continue;
+        if (verdict->ancestors_count >= view.ancestors_count) {
+            view.ancestors = verdict->ancestors;
+            view.ancestors_count = verdict->ancestors_count;
+        }
+        view.ancestor_kinds |= verdict->ancestor_kinds;
+        if (verdict->tier > (uint8_t)view.tier ||
+            (step != NULL && verdict->tier != 0 && verdict->index == step->index))
+            view.tier = (enum policy_tier)verdict->tier;
     }
+    return view;
 }
 
-static enum tally_err add_policy(struct results *results, const struct page_event *event)
+/* Adds the evidence clauses of the rules that match. With `any_event`, it does not matter for
+ * which events and actors a rule is. */
+static enum tally_err add_policy(struct results *results, const struct page_event *published,
+                                 const struct policy_view *view, bool any_event)
 {
-    const struct policy_person somebody = {.kind = event->recipe != NULL ? POLICY_ACTOR_SERVICE
-                                                                         : POLICY_ACTOR_HUMAN};
-    const struct page_event *published =
-        page_policy(results->page, event->item.record.event.decision.policy_version);
-    const struct policy *policy = published == NULL ? NULL : published->policy;
-    const uint32_t tier = results->model_tier > results->assessed_tier ? results->model_tier
-                                                                       : results->assessed_tier;
-    const bool known_kind = results->kind <= POLICY_KIND_QUANTISED;
-    struct policy_view view = {.event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-                               .subject = event->subject,
-                               .environment = event->environment,
-                               .environment_kind = kind_at(results->page, event),
-                               .tier = (enum policy_tier)tier,
-                               .kind = (enum policy_kind)(known_kind ? results->kind : 0),
-                               .unknown = known_kind ? 0 : FACT_KIND,
-                               .persons = &somebody,
-                               .persons_count = 1};
     enum tally_err err = TALLY_OK;
 
-    inherit(results->page->pack, event, &view);
-    for (uint32_t i = 0; policy != NULL && i < policy->rules_count; i++) {
-        const struct policy_rule *rule = &policy->rules[i];
+    for (uint32_t i = 0; published != NULL && i < published->policy->rules_count; i++) {
+        struct policy_rule rule = published->policy->rules[i];
 
-        if (!policy_matches(policy, rule, &view)) continue;
-        for (uint32_t k = 0; k < rule->clauses_count && err == TALLY_OK; k++) {
-            const struct policy_evidence_need *need = &rule->clauses[k].evidence;
+        if (any_event) rule.match.events[0] = rule.match.events[1] = rule.match.actors = 0;
+        if (!policy_matches(published->policy, &rule, view)) continue;
+        for (uint32_t k = 0; k < rule.clauses_count && err == TALLY_OK; k++)
+            if (rule.clauses[k].type == POLICY_CLAUSE_EVIDENCE)
+                err = add_gate(results, (struct gate){.name = rule.name,
+                                                      .published = published,
+                                                      .clause = &rule.clauses[k],
+                                                      .environment = view->environment,
+                                                      .need = rule.clauses[k].evidence});
+    }
+    return err;
+}
 
-            if (rule->clauses[k].type != POLICY_CLAUSE_EVIDENCE) continue;
-            err = add_gate(results, (struct gate){.rule = rule->name,
-                                                  .event = event,
-                                                  .category = need->kind,
-                                                  .suite = need->suite,
-                                                  .thresholds = need->thresholds});
-        }
+/* Returns the newest policy of the pack that had taken effect when it was written, or NULL. */
+static const struct page_event *policy_in_force(const struct page *page)
+{
+    for (uint32_t i = page->pack->count; i-- > 0;) {
+        const struct page_event *event = &page->events[i];
+
+        if (event->policy != NULL && !page_is_compromised(page, &event->item.record) &&
+            (event->type == EVENT_LEDGER_GENESIS ||
+             event->item.event.policy_published.delay_ms <=
+                 page->pack->time_ms - event->time_ms))
+            return event;
+    }
+    return NULL;
+}
+
+/* The rules judge a result for each environment that the policy names, even without a request. */
+static enum tally_err add_policy_in_force(struct results *results)
+{
+    const struct page_event *published = policy_in_force(results->page);
+    struct policy_view view = view_at(results, NULL);
+    enum tally_err err = add_policy(results, published, &view, true);
+
+    for (uint32_t i = 0; published != NULL && i < published->policy->environments_count; i++) {
+        view.environment = published->policy->environments[i];
+        if (err == TALLY_OK) err = add_policy(results, published, &view, true);
     }
     return err;
 }
@@ -142,13 +193,18 @@ static enum tally_err add_recipe(struct results *results, const struct page_even
     const struct recipe *recipe = &proposed->item.event.recipe;
 
     for (uint32_t i = 0; err == TALLY_OK && i < recipe->suites_count; i++)
-        err = add_gate(results,
-                       (struct gate){.event = event,
-                                     .category = recipe->suites[i].category,
-                                     .suite = recipe->suites[i].suite,
-                                     .thresholds = recipe->suites[i].thresholds,
-                                     .tests = is_level_5(page) ? recipe->suites[i].digest
-                                                               : (struct tally_hash){{0}}});
+        err = add_gate(
+            results, (struct gate){
+                         .name = event->recipe,
+                         .environment = event->environment,
+                         .need = {.kind = (enum policy_evidence_kind)recipe->suites[i].category,
+                                  .suite = recipe->suites[i].suite,
+                                  .at_least = POLICY_VERDICT_PASSED,
+                                  .thresholds = recipe->suites[i].thresholds,
+                                  .test_data = POLICY_TEST_DATA_NOT_TRAINING},
+                         .evaluator = recipe->suites[i].evaluator,
+                         .tests = is_level_5(page) ? recipe->suites[i].digest
+                                                   : (struct tally_hash){{0}}});
     return err;
 }
 
@@ -158,12 +214,17 @@ static bool is_step(const struct page *page, const struct page_event *event)
            strcmp(event->subject, page->pack->question.subject) == 0;
 }
 
+/* From edition 4 on, a later request does not hide an approval, which keeps its limits. */
 static bool is_newest_step(const struct page *page, const struct page_event *event)
 {
+    const bool lasts = page->pack->edition >= 4 && event->type == EVENT_STAGE_TRANSITIONED &&
+                       !event->withdrawn;
+
     if (!is_step(page, event)) return false;
     for (const struct page_event *later = event + 1; later < page->events + page->pack->count;
          later++)
-        if (is_step(page, later) && strcmp(later->environment, event->environment) == 0)
+        if (is_step(page, later) && strcmp(later->environment, event->environment) == 0 &&
+            (!lasts || later->type == EVENT_STAGE_TRANSITIONED))
             return false;
     return true;
 }
@@ -191,20 +252,23 @@ static enum tally_err find_gates(struct results *results)
         if (event->type == EVENT_VERSION_REGISTERED)
             results->kind = event->version_registered.kind;
         if (!is_newest_step(page, known)) continue;
-        err = add_policy(results, known);
+        const struct policy_view view = view_at(results, known);
+        const uint64_t policy = known->item.record.event.decision.policy_version;
+
+        err = add_policy(results, page_policy(page, policy), &view, false);
         if (err == TALLY_OK && known->recipe != NULL) err = add_recipe(results, known);
     }
-    return err;
+    return err == TALLY_OK && page->pack->edition >= 4 ? add_policy_in_force(results) : err;
 }
 
 /* ---- the tables -------------------------------------------------------------------------- */
 
 static bool applies(const struct gate *gate, const struct event *event)
 {
-    return gate->category == event->judged.kind &&
+    return (uint32_t)gate->need.kind == event->judged.kind &&
            (hash_is_zero(&gate->tests) ||
             hash_equal(&gate->tests, &event->judged.suite_digest)) &&
-           (gate->suite[0] == '\0' || strcmp(gate->suite, event->judged.suite) == 0);
+           (gate->need.suite[0] == '\0' || strcmp(gate->need.suite, event->judged.suite) == 0);
 }
 
 static struct metrics metrics_of(const struct page *page, const struct event *event)
@@ -225,6 +289,20 @@ static bool limits(const struct page *page, const struct event *event,
            (threshold->kind == THRESHOLD_MAX_GAP
                 ? metric->group[0] != '\0'
                 : strcmp(threshold->group, metric->group) == 0);
+}
+
+/* Ends a limit with the rule or the recipe that sets it. */
+static void put_origin(struct page *page, const struct gate *gate)
+{
+    html_between(page->to,
+                 gate->published == NULL ? " <span class=details>("
+                                         : " <span class=details>(rule ",
+                 gate->name, "");
+    if (gate->published != NULL && page->pack->edition >= 4)
+        (void)fprintf(page->to, " in version %llu of the policy",
+                      (unsigned long long)gate->published->policy_version);
+    if (gate->environment[0] != '\0') html_between(page->to, ", for ", gate->environment, "");
+    (void)fputs(")</span></div>", page->to);
 }
 
 /* The pack cannot prove which version was in use, so the page does not judge a relative
@@ -257,11 +335,7 @@ static void put_threshold(struct page *page, const struct gate *gate,
                                                      : "not measured");
     else if (!threshold_is_relative(threshold->kind))
         (void)fputs(": met", page->to);
-    (void)fprintf(page->to, " <span class=details>(%s", gate->rule == NULL ? "" : "rule ");
-    html_word(page->to, gate->rule == NULL ? gate->event->recipe : gate->rule);
-    (void)fputs(", for ", page->to);
-    html_word(page->to, gate->event->environment);
-    (void)fputs(")</span></div>", page->to);
+    put_origin(page, gate);
 }
 
 static void begin_row(FILE *to, const char *name, const char *group)
@@ -283,10 +357,10 @@ static void put_metric(struct results *results, const struct event *event,
     page_decimal(page->to, metric->value.value, metric->value.exponent);
     (void)fputs("</td><td>", page->to);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
-        for (uint32_t i = 0; applies(gate, event) && i < gate->thresholds.count; i++) {
-            if (!limits(page, event, &gate->thresholds.items[i], metric)) continue;
+        for (uint32_t i = 0; applies(gate, event) && i < gate->need.thresholds.count; i++) {
+            if (!limits(page, event, &gate->need.thresholds.items[i], metric)) continue;
             limited = true;
-            put_threshold(page, gate, &gate->thresholds.items[i], event);
+            put_threshold(page, gate, &gate->need.thresholds.items[i], event);
         }
     }
     (void)fputs(limited ? "</td></tr>\n" : "<span class=details>none</span></td></tr>\n",
@@ -299,8 +373,8 @@ static void put_lacking(struct results *results, const struct event *event,
 {
     struct page *page = results->page;
 
-    for (uint32_t i = 0; i < gate->thresholds.count; i++) {
-        const struct threshold *threshold = &gate->thresholds.items[i];
+    for (uint32_t i = 0; i < gate->need.thresholds.count; i++) {
+        const struct threshold *threshold = &gate->need.thresholds.items[i];
         bool found = false;
 
         for (uint32_t k = 0; k < event->metrics.count; k++)
@@ -315,6 +389,44 @@ static void put_lacking(struct results *results, const struct event *event,
         put_threshold(page, gate, threshold, event);
         (void)fputs("</td></tr>\n", page->to);
     }
+}
+
+static void put_roles(struct text *text, const struct policy *policy, uint64_t roles)
+{
+    const char *before = "; recorded with the role ";
+
+    for (uint32_t i = 0; i < policy->roles_count; i++) {
+        if ((roles >> i & 1) == 0) continue;
+        text_put(text, "%s%s", before, policy->roles[i]);
+        before = " or ";
+    }
+}
+
+/* Adds a row for the conditions that are not about a metric, if the gate has any. */
+static void put_conditions(struct page *page, const struct gate *gate)
+{
+    const struct policy_evidence_need *need = &gate->need;
+    char line[64 * (LIMIT_NAME_SIZE + sizeof " or ") + LIMIT_TEXT_SIZE],
+        age[DURATION_TEXT_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (need->thresholds.count == 0 || need->at_least != POLICY_VERDICT_PASSED)
+        text_put(&text, "; at least %s", policy_word_text(POLICY_WORD_VERDICT, need->at_least));
+    if (need->max_age_ms != 0)
+        text_put(&text, "; at most %s old", duration_format(need->max_age_ms, age));
+    if (gate->published != NULL) put_roles(&text, gate->published->policy, need->by_roles);
+    if (gate->evaluator != NULL) text_put(&text, "; recorded by %s", gate->evaluator);
+    if (need->exclude_author) text_put(&text, "; not recorded by an author");
+    if (need->test_data == POLICY_TEST_DATA_DECLARED) text_put(&text, "; names its test data");
+    if (need->test_data != 0) text_put(&text, "; not measured on training data");
+    if (need->count > 1) text_put(&text, "; one of %u suites with such a result", need->count);
+    if (line[0] == '\0') return;
+    html_between(
+        page->to,
+        "<tr><td colspan=2>Other conditions, which this page does not judge</td><td><div>",
+        line + strlen("; "), "");
+    put_origin(page, gate);
+    (void)fputs("</td></tr>\n", page->to);
 }
 
 static const char *const uses[] = {
@@ -360,6 +472,8 @@ static void put_result(struct results *results, uint32_t position)
         put_metric(results, event, &event->metrics.items[i]);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
         if (applies(gate, event)) put_lacking(results, event, gate);
+    for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
+        if (page->pack->edition >= 4 && applies(gate, event)) put_conditions(page, gate);
     (void)fputs("</tbody>\n</table>\n", page->to);
 }
 
@@ -385,7 +499,18 @@ enum tally_err page_results(struct page *page)
     }
     if (count == 0)
         (void)fputs("<p>This pack has no evaluation of this version.</p>\n", page->to);
-    if (count > 0 && results.first != NULL)
+    if (count > 0 && results.first != NULL && page->pack->edition >= 4)
+        (void)fputs(
+            "<p class=hint>The limits are those at the newest request and approval in each "
+            "environment, and those of the newest policy in this pack that has taken effect, "
+            "for "
+            "the risk tier that these records give. The pack cannot prove that no newer policy "
+            "exists. A result that misses a threshold fails that rule, even if it was recorded "
+            "as "
+            "passed. One that lacks a metric or has too few samples does not count for "
+            "it.</p>\n",
+            page->to);
+    else if (count > 0 && results.first != NULL)
         (void)fputs(
             "<p class=hint>The thresholds are those at the newest request or approval in "
             "each environment, for the risk tier that these records give. A rule can "

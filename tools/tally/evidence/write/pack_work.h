@@ -29,8 +29,11 @@ struct pack_work {
     struct json_t *subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
-    struct json_t *expanded;     /* subjects whose describing records were selected */
-    uint8_t *notes;              /* for each record of the log, its enum note */
+    /* The records of the newest policy, which may not be in force yet, and of the one before it;
+     * 0 is the genesis. */
+    uint64_t policies[2];
+    struct json_t *expanded; /* subjects whose describing records were selected */
+    uint8_t *notes;          /* for each record of the log, its enum note */
     uint64_t notes_omitted;
     struct json_t *recoveries; /* the indexes of recoveries and their acknowledgements */
     struct json_t *changes;    /* a list of the model's latest change requests */

@@ -13,7 +13,9 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "diff/diff.h"
 #include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_hunks.h"
 #include "evidence/write/pack_work.h"
 #include "output/out.h"
 
@@ -240,8 +242,9 @@ static void note_expired(const struct report *report, const struct pack *pack)
 
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
-    struct pack pack = {.edition = PACK_EDITION};
-    struct bytes trust = {0}, page = {0};
+    struct pack_hunks hunks = {.proposer = &diff_lines};
+    struct pack pack = {.edition = PACK_EDITION, .hunks = &hunks};
+    struct bytes trust = {0}, page = {0}, diff = {0};
     json_t *faults = json_array();
     char path[PATH_SIZE];
     enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
@@ -263,6 +266,10 @@ enum tally_err pack_write_page(struct report *report, const char *out)
     json_decref(faults);
     if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(&pack, &page);
+    if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
+    pack_hunks_free(&hunks);
+    (void)snprintf(path, sizeof path, "%s/" PACK_DIFF, out);
+    if (err == TALLY_OK && diff.size > 0) err = write_file(path, diff, &report->refusal);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
     free((void *)page.data);

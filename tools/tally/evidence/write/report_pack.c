@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
@@ -108,9 +109,9 @@ static void need_uses(struct report *report, struct needs *needs)
 static void pack_needs(struct report *report, struct needs *needs)
 {
     static const enum event_type serving[] = {REPORT_SERVING_TYPES, 0};
-    static const enum event_type always[] = {EVENT_ENVIRONMENT_REGISTERED,
-                                             EVENT_LEDGER_UPGRADED, EVENT_ERASURE_REQUESTED,
-                                             EVENT_ERASURE_EXECUTED, 0};
+    static const enum event_type always[] = {
+        EVENT_ENVIRONMENT_REGISTERED, EVENT_LEDGER_UPGRADED,  EVENT_ERASURE_REQUESTED,
+        EVENT_ERASURE_EXECUTED,       EVENT_POLICY_PUBLISHED, 0};
 
     needs_types(needs, always, needs->size);
     if (report->subject == NULL) {
@@ -275,6 +276,15 @@ static enum tally_err pack_choose_notes(struct pack_work *work)
 
 /* ---- the requested records --------------------------------------------------------------- */
 
+static enum tally_err choose_listed(struct pack_work *work, const json_t *indexes)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < json_array_size(indexes) && err == TALLY_OK; i++)
+        err = pack_choose(work, (uint64_t)json_integer_value(json_array_get(indexes, i)));
+    return err;
+}
+
 /* No record has to refer to the change request behind a version. A version's pack therefore
  * also has the last requests for its model before its registration. */
 static int learn_change(struct pack_work *work, const struct replay_item *item)
@@ -316,6 +326,10 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         status = json_array_append_new(work->environments,
                                        json_string(strchr(item->event.subject, '/') + 1));
+    if (item->event.type == EVENT_POLICY_PUBLISHED && work->report->subject != NULL) {
+        work->policies[1] = work->policies[0];
+        work->policies[0] = item->record.index;
+    }
     if (item->event.type == EVENT_LEDGER_UPGRADED)
         status = json_array_append_new(work->upgrades, out_json_number(item->record.index));
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
@@ -652,15 +666,8 @@ static enum tally_err choose_answers(struct pack_work *work, struct ledger_repla
         if (err == TALLY_OK && version != NULL)
             err = choose_for_version(work, replay, version, json_string_value(value));
     }
-    json_array_foreach(work->changes, i, value)
-    {
-        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
-    }
-    json_array_foreach(work->upgrades, i, value)
-    {
-        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
-    }
-    return err;
+    if (err == TALLY_OK) err = choose_listed(work, work->changes);
+    return err == TALLY_OK ? choose_listed(work, work->upgrades) : err;
 }
 
 /* A later record that the pack has for another reason must not seem to be still in effect. */
@@ -738,9 +745,9 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
                     "the subject has no records in this interval; check --from and --to");
     }
     if (err == TALLY_OK) err = choose_answers(work, replay);
-    for (size_t i = 0; i < json_array_size(work->recoveries) && err == TALLY_OK; i++)
-        err = pack_choose(work,
-                          (uint64_t)json_integer_value(json_array_get(work->recoveries, i)));
+    if (err == TALLY_OK) err = choose_listed(work, work->recoveries);
+    for (size_t i = 0; i < COUNT(work->policies) && err == TALLY_OK; i++)
+        err = pack_choose(work, work->policies[i]);
     /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)json_object_set_new(work->subjects, pack_subject_of(report), json_integer(0));
     for (uint32_t i = 0; err == TALLY_OK; i++) {
