@@ -84,7 +84,7 @@ MAY = {
     "tools/tally/explain": TOOL | LOG,
     "tools/tally/cluster": TOOL | tally("log"),
     "tools/tally/status": TOOL | tally("log explain"),
-    "tools/tally/diff": TOOL | tally("log review compare"),
+    "tools/tally/diff": TOOL | tally("log compare"),
     "tools/tally/review": TOOL | tally("log status diff compare"),
     "tools/tally/submit": TOOL | LOG | ANSWERS,
     "tools/tally/report": TOOL | LOG | ANSWERS,

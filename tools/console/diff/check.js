@@ -258,7 +258,7 @@ export async function checkDiff(from, to, told, sources) {
   const [before, after] = [from, to].map((side) => side?.registered.payload.hosted);
   if (told && (told.hosted?.from !== before || told.hosted?.to !== after))
     faults.push('the server reported another hosted model than the registered one');
-  // As in diff_prompts_trim() of tools/tally/diff/diff_prompts.c.
+  // As in trim_files() of tools/tally/diff/diff.c.
   const [was, is] = [from, to].map((side) => Boolean(side && isPrompts(side.registered)));
   const skipped = was !== is && (sources?.same || sources?.compared) ? (is ? 'removed' : 'added') : undefined;
   const files = await checkFiles(from, to, told, faults, skipped);

@@ -1,5 +1,5 @@
-/* compare - Algorithms that compare two texts by line, two documents by key, and two lists of
- * tensors by name.
+/* compare - Algorithms that compare two texts by line, two documents by key, and two artifacts
+ * by their digests and tensors.
  *
  * THE RESULTS ARE FROZEN. The page of an evidence pack quotes them and is verified byte for byte,
  * so a different result for the same input breaks stored packs. Nothing here has any wording.
@@ -24,6 +24,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
+#include "formats/event/event.h"
 
 struct content_tensors;
 struct json_t;
@@ -91,8 +92,19 @@ enum { COMPARE_SETTINGS_SIZE_MAX = 256 * 1024 }; /* bytes */
 TALLY_NODISCARD enum tally_err compare_settings(struct bytes from, struct bytes to,
                                                 struct json_t **ret_keys);
 
-/* ---- tensors.c --------------------------------------------------------------------------- */
+/* ---- artifacts.c ------------------------------------------------------------------------- */
 
+/* The artifact that an event registers, or NULL. */
+const struct event_artifact *compare_artifact(const struct event *event);
+/* Do the lists have a hash in common? */
+bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
+                         const struct tally_hash *b, uint32_t b_count);
+/* Do the artifacts have primary weight digests, and the same ones? */
+bool compare_same_primaries(const struct event_artifact *a, const struct event_artifact *b);
+/* Do the artifacts of two registrations have the same root, or the same weights? */
+bool compare_same_weights(const struct event *a, const struct event *b);
+/* Do two registrations show that their artifacts have weights or data in common? NULL has none. */
+bool compare_overlap(const struct event *a, const struct event *b);
 /* Returns {from_count, to_count, other_values, changes: [{name, change, from?: {dtype, shape},
  * to?: {dtype, shape}}]}, or NULL if a file has two tensors of one name. `other_values` counts
  * the tensors that differ in their values alone, which are not listed. */

@@ -10,7 +10,7 @@
  * exact, and so may contain any character but NUL: make those visible before you show them.
  *
  *   {from?: SIDE, to: SIDE, files, weights, hosted?, runs_on?, inputs?, training?}
- *       Without `from`, everything is added. dossier.h describes `inputs` and `training`.
+ *       Without `from`, everything is added.
  *   SIDE     {version, event, manifest_root}
  *   files    {state: "same" | "different" | "unknown", reason?, side?, unchanged?,
  *             changes: [FILE]}
@@ -38,7 +38,22 @@
  *       It is present if either version consists of prompts. A SIDE is the version or the base
  *       that the prompts are for, or else the compared version itself. If they are different
  *       versions, `files` and `weights` compare them. The outer `files` leaves out the files
- *       that only such a side has, unless it replaces a base or is replaced by one. */
+ *       that only such a side has, unless it replaces a base or is replaced by one.
+ *
+ * The last two members use the INPUT of review/dossier.h. Their `state` is "same", "different" or
+ * "unknown", and "unknown" comes with a `reason`, which is a clause for people.
+ *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
+ * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
+ * with a `reason`: the newer version does not list the input, but may still depend on it.
+ * `was_inherited` describes a kept input in the older version. With any state, the outer
+ * `reason` says that a list may be incomplete.
+ *   training  {state, reason, from RUN, to RUN, parts [PART], missing [text],
+ *              reproduced [{run, by, time}], limits [text]}
+ * A RUN is {subject, by, time}. A PART is {what, state, reason, from, to, keys [{key, from,
+ * to}], keys_omitted}, whose values are texts. `what` is "method", "code", "hyper_parameters",
+ * "seed", "image", "accelerator" or "merge". Only hyper-parameters have `keys`; if they differ
+ * without any, `reason` says why. `missing` lists what is lacking to repeat the newer run, and
+ * `reproduced` the runs of others with the same inputs and the same output. */
 #ifndef DIFF_DIFF_H
 #define DIFF_DIFF_H
 
@@ -58,7 +73,7 @@ struct json_t;
 extern const struct line_method diff_lines;
 
 struct diff_query {
-    const struct json_t *from, *to; /* dossiers (dossier.h); `from` may be NULL */
+    const struct json_t *from, *to; /* dossiers (review/dossier.h); `from` may be NULL */
     const struct documents *store;  /* NULL: every document is missing */
     bool restricted;                /* the reader may not read documents */
 };
@@ -67,11 +82,6 @@ struct diff_query {
 TALLY_NODISCARD enum tally_err diff_read(struct tally_client *client,
                                          const struct diff_query *query, struct arena *arena,
                                          struct json_t **ret_diff, struct tally_diag *diag);
-/* The same for two subjects; `from` may be NULL. TALLY_E_NOT_FOUND: one is not registered. */
-TALLY_NODISCARD enum tally_err diff_read_versions(struct tally_client *client, const char *from,
-                                                  const char *to, const struct documents *store,
-                                                  bool restricted, struct json_t **ret_diff,
-                                                  struct tally_diag *diag);
 /* Chooses the store of the client's ledger with documents_choose(), in `space`. *ret_store is
  * NULL if none is given and there is no home folder. Errors: those of both. */
 TALLY_NODISCARD enum tally_err diff_choose_store(struct tally_client *client,

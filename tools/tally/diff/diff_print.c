@@ -1,3 +1,8 @@
+/* Prints a diff from its JSON alone, so the text never says more than `--json` does.
+ *
+ * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
+ * the line itself. In a review each part has a budget of rows, and a part that is cut says so and
+ * names the command that shows it. */
 #include "diff/diff_print.h"
 
 #include <jansson.h>
@@ -19,6 +24,7 @@ enum {
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
     FILES_MAX = 200,
+    VALUE_MAX = 300, /* characters of a hyper-parameter */
 };
 
 struct printer {
@@ -454,4 +460,190 @@ void diff_print(FILE *out, const struct json_t *diff, enum diff_form form)
 
     print_one(out, diff, form, false);
     if (json_object_get(runs_on, "files") != NULL) print_one(out, runs_on, form, true);
+}
+
+/* ---- inputs and training ----------------------------------------------------------------- */
+
+struct json_t *diff_input_change(const struct json_t *input)
+{
+    const char *subject = out_text_in(input, "subject"), *change = out_text_in(input, "change");
+    const char *kind = out_text_in(input, "kind");
+    const char *verb = strcmp(kind, "data") == 0   ? "trained on"
+                       : strcmp(kind, "base") == 0 ? "built on"
+                                                   : "made from";
+
+    if (strcmp(change, "added") == 0) return json_sprintf("%s %s", verb, subject);
+    if (strcmp(change, "removed") == 0) return json_sprintf("no longer %s %s", verb, subject);
+    if (strcmp(change, "unknown") != 0) return NULL;
+    return json_sprintf("does not name %s, but may still depend on it: %s", subject,
+                        out_text_in(input, "reason"));
+}
+
+const char *diff_inherited_text(const json_t *input, char to[DIFF_LINE_SIZE])
+{
+    const json_t *way = json_object_get(input, "inherited");
+    struct text text = text_begin(to, DIFF_LINE_SIZE);
+
+    if (out_is(way, "how", "source"))
+        text_put(&text, "; inherited from %s", out_text_in(way, "from"));
+    else if (out_is(way, "how", "derived"))
+        text_put(&text, "; inherited, because %s is derived from it", out_text_in(way, "from"));
+    else if (way != NULL)
+        text_put(&text, "; inherited, because another record names it for the same content");
+    return to;
+}
+
+static void print_changed_inputs(struct output *output, const json_t *inputs)
+{
+    const json_t *items = json_object_get(inputs, "items");
+    char inherited[DIFF_LINE_SIZE];
+
+    if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *input = json_array_get(items, i);
+        json_t *change = diff_input_change(input);
+
+        if (change != NULL)
+            out_line(output, "  changes", "%s%s", json_string_value(change),
+                     out_is(input, "change", "added") ? diff_inherited_text(input, inherited)
+                                                      : "");
+        else if (json_object_get(input, "inherited") != NULL &&
+                 !json_equal(json_object_get(input, "inherited"),
+                             json_object_get(input, "was_inherited")))
+            out_line(output, "  inputs", "still depends on %s%s", out_text_in(input, "subject"),
+                     diff_inherited_text(input, inherited));
+        json_decref(change);
+    }
+    if (!out_is(inputs, "reason", ""))
+        out_line(output, "  inputs", "cannot tell whether others differ: %s",
+                 out_text_in(inputs, "reason"));
+}
+
+static const char *value_in(const json_t *object, const char *key, const char *absent)
+{
+    return json_object_get(object, key) == NULL ? absent : out_text_in(object, key);
+}
+
+static void print_settings(struct output *output, const json_t *part)
+{
+    const json_t *keys = json_object_get(part, "keys");
+
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const json_t *key = json_array_get(keys, i);
+        const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
+                   *to = value_in(key, "to", "(absent)");
+        const bool cut =
+            strlen(name) > VALUE_MAX || strlen(from) > VALUE_MAX || strlen(to) > VALUE_MAX;
+
+        out_line(output, "", "  %.*s: %.*s -> %.*s%s", VALUE_MAX, name, VALUE_MAX, from,
+                 VALUE_MAX, to, cut ? " (shortened; see --json)" : "");
+    }
+    if (out_number_in(part, "keys_omitted") > 0)
+        out_line(output, "", "  %lld more keys differ", out_number_in(part, "keys_omitted"));
+}
+
+static const char *name_of(const json_t *part)
+{
+    return out_is(part, "what", "hyper_parameters") ? "hyper-parameters"
+                                                    : out_text_in(part, "what");
+}
+
+static void print_part(struct output *output, const json_t *part)
+{
+    if (out_is(part, "state", "unknown")) {
+        out_line(output, "", "%s: %s -> %s", name_of(part),
+                 value_in(part, "from", "(not recorded)"),
+                 value_in(part, "to", "(not recorded)"));
+    } else if (out_is(part, "what", "hyper_parameters")) {
+        out_line(output, "", "the hyper-parameters differ%s%s",
+                 out_is(part, "reason", "") ? ":" : " as files, but ",
+                 out_text_in(part, "reason"));
+        print_settings(output, part);
+    } else {
+        out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", "(none)"),
+                 value_in(part, "to", "(none)"));
+    }
+}
+
+/* The parts that are the same share one line, and so do those that neither run records. */
+static void print_parts(struct output *output, const json_t *training)
+{
+    const json_t *parts = json_object_get(training, "parts");
+    char lines[2][DIFF_LINE_SIZE];
+    struct text same = text_begin(lines[0], DIFF_LINE_SIZE),
+                neither = text_begin(lines[1], DIFF_LINE_SIZE);
+
+    for (size_t i = 0; i < json_array_size(parts); i++) {
+        const json_t *part = json_array_get(parts, i);
+
+        if (out_is(part, "state", "same"))
+            text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name_of(part));
+        else if (out_is(part, "from", "") && out_is(part, "to", ""))
+            text_put(&neither, "%s%s", neither.at == 0 ? "" : ", ", name_of(part));
+        else if (json_object_get(training, "from") == NULL && out_is(part, "from", ""))
+            out_line(output, "", "%s: %s", name_of(part), out_text_in(part, "to"));
+        else
+            print_part(output, part);
+    }
+    if (same.at > 0) out_line(output, "", "the same: %s", lines[0]);
+    if (neither.at > 0 && json_object_get(training, "from") != NULL)
+        out_line(output, "", "cannot tell, because neither run records it: %s", lines[1]);
+}
+
+static void print_training(struct output *output, const json_t *training)
+{
+    const json_t *from = json_object_get(training, "from"),
+                 *to = json_object_get(training, "to");
+    const json_t *missing = json_object_get(training, "missing"),
+                 *reproduced = json_object_get(training, "reproduced"),
+                 *limits = json_object_get(training, "limits");
+    char line[DIFF_LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (to == NULL)
+        out_line(output, "  training", "cannot tell: %s", out_text_in(training, "reason"));
+    else if (from == NULL)
+        out_line(output, "  training", "%s; %s", out_text_in(to, "subject"),
+                 out_text_in(training, "reason"));
+    else if (out_is(from, "subject", out_text_in(to, "subject")))
+        out_line(output, "  training", "the same run, %s", out_text_in(to, "subject"));
+    else
+        out_line(output, "  training", "%s -> %s", out_text_in(from, "subject"),
+                 out_text_in(to, "subject"));
+    print_parts(output, training);
+    for (size_t i = 0; to != NULL && i < json_array_size(missing); i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ",
+                 json_string_value(json_array_get(missing, i)));
+    if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
+    for (size_t i = 0; i < json_array_size(reproduced); i++) {
+        const json_t *run = json_array_get(reproduced, i);
+
+        out_line(output, "  repeated",
+                 "%s, who is not an author, recorded %s with the same inputs and weights at %s",
+                 out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
+    }
+    for (size_t i = 0; i < json_array_size(limits); i++)
+        out_line(output, "  note", "%s", json_string_value(json_array_get(limits, i)));
+}
+
+void diff_print_origins(struct output *output, const json_t *diff)
+{
+    if (json_object_get(diff, "from") != NULL)
+        print_changed_inputs(output, json_object_get(diff, "inputs"));
+    if (json_object_get(diff, "training") != NULL)
+        print_training(output, json_object_get(diff, "training"));
+}
+
+bool diff_prints_change(const json_t *diff, const json_t *change)
+{
+    const json_t *items = json_object_get(json_object_get(diff, "inputs"), "items");
+    bool found = false;
+
+    for (size_t i = 0; i < json_array_size(items) && !found; i++) {
+        json_t *text = diff_input_change(json_array_get(items, i));
+
+        found = json_equal(text, change);
+        json_decref(text);
+    }
+    return found;
 }

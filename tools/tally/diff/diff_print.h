@@ -6,9 +6,11 @@
 #ifndef DIFF_DIFF_PRINT_H
 #define DIFF_DIFF_PRINT_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 struct json_t;
+struct output;
 
 enum diff_form {
     DIFF_REVIEW, /* cut long parts, and name the command that shows them */
@@ -23,5 +25,15 @@ struct json_t *diff_summary(const struct json_t *diff);
 struct json_t *diff_source_summary(const struct json_t *diff);
 /* Prints the summary, the tensors, and each file that differs. */
 void diff_print(FILE *out, const struct json_t *diff, enum diff_form form);
+/* Prints the members `inputs` and `training`. */
+void diff_print_origins(struct output *output, const struct json_t *diff);
+/* Describes an item of `inputs`, as in "no longer trained on dataset/d"; NULL if it is kept. */
+struct json_t *diff_input_change(const struct json_t *input);
+/* Does diff_print_origins() print this description? `diff` may be NULL. */
+bool diff_prints_change(const struct json_t *diff, const struct json_t *change);
+
+enum { DIFF_LINE_SIZE = 1024 };
+/* Returns, in `to`, how an INPUT is inherited as a suffix, which is empty for a direct one. */
+const char *diff_inherited_text(const struct json_t *input, char to[DIFF_LINE_SIZE]);
 
 #endif

@@ -1,8 +1,7 @@
 /* Reads the dossier of a version from a node.
  *
- * A dossier has three depths: the version's own records, those with what the node's views know
- * of its inputs and results, and all that with the history of its weights under other names.
- * Only the last one searches the ledger. Each search is bounded by DOSSIER_SCAN_MAX, and a list
+ * A dossier has the version's own records, and what the node's views know of its inputs and
+ * results. Only the history of its weights under other names needs a search of the ledger. Each search is bounded by RECORDS_SCAN_MAX, and a list
  * that may be incomplete says so, because an approver must not take silence for absence. */
 #include "review/dossier.h"
 
@@ -16,8 +15,8 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
-#include "crypto/hash.h"
-#include "diff/diff_prompts.h"
+#include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "log/cluster.h"
@@ -197,21 +196,6 @@ static void compare_config(json_t *changes, const json_t *before, const json_t *
 
 /* ---- inputs -------------------------------------------------------------------------- */
 
-json_t *dossier_input_change(const json_t *input)
-{
-    const char *subject = out_text_in(input, "subject"), *change = out_text_in(input, "change");
-    const char *kind = out_text_in(input, "kind");
-    const char *verb = strcmp(kind, "data") == 0   ? "trained on"
-                       : strcmp(kind, "base") == 0 ? "built on"
-                                                   : "made from";
-
-    if (strcmp(change, "added") == 0) return json_sprintf("%s %s", verb, subject);
-    if (strcmp(change, "removed") == 0) return json_sprintf("no longer %s %s", verb, subject);
-    if (strcmp(change, "unknown") != 0) return NULL;
-    return json_sprintf("does not name %s, but may still depend on it: %s", subject,
-                        out_text_in(input, "reason"));
-}
-
 /* The versions' own bases are left out, because a line of their own compares them. */
 static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
                        const json_t *old_base)
@@ -221,7 +205,7 @@ static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
                      *name = json_object_get(input, "subject");
 
         if (!json_equal(name, base) && !json_equal(name, old_base))
-            (void)json_array_append_new(changes, dossier_input_change(input));
+            (void)json_array_append_new(changes, diff_input_change(input));
     }
 }
 
@@ -338,97 +322,6 @@ json_t *dossier_act(const struct history_event *item)
                      out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES));
 }
 
-static bool has_primary_of(const struct event_artifact *a, const struct event_artifact *b)
-{
-    for (uint32_t i = 0; i < b->primary_count; i++) {
-        uint32_t k = 0;
-
-        while (k < a->primary_count && !hash_equal(&a->digests[k], &b->digests[i])) k++;
-        if (k == a->primary_count) return false;
-    }
-    return b->primary_count > 0;
-}
-
-bool dossier_same_weights(const struct event *a, const struct event *b)
-{
-    const struct event_artifact *one = event_artifact(a, event_type_info(a->type)->artifact),
-                                *other = event_artifact(b, event_type_info(b->type)->artifact);
-
-    return one != NULL && other != NULL &&
-           (hash_equal(&one->manifest_root, &other->manifest_root) ||
-            (!hash_is_zero(&one->weights) && hash_equal(&one->weights, &other->weights)) ||
-            (has_primary_of(one, other) && has_primary_of(other, one)));
-}
-
-enum tally_err dossier_subject(const struct dossier_work *work, const char *subject,
-                               struct history *ret_history, const struct event **ret_registered)
-{
-    const enum tally_err err =
-        history_read(work->cluster, subject, 0, work->arena, ret_history, work->diag);
-
-    *ret_registered = NULL;
-    for (uint32_t i = 0; err == TALLY_OK && i < ret_history->count; i++) {
-        const struct event *event = &ret_history->events[i].event;
-
-        if (event->type == EVENT_VERSION_REGISTERED ||
-            event->type == EVENT_BASE_MODEL_REGISTERED ||
-            event->type == EVENT_DATASET_REGISTERED)
-            *ret_registered = event;
-    }
-    return err;
-}
-
-enum tally_err dossier_run(const struct dossier_work *work, const struct event *registered,
-                           struct history *ret_history)
-{
-    const char *run = registered->version_registered.run;
-    const char *end = strchr(registered->subject + strlen("model/"), '/');
-    char subject[LIMIT_SUBJECT_SIZE + 1];
-
-    *ret_history = (struct history){0};
-    if (run[0] == '\0') return TALLY_OK;
-    (void)snprintf(subject, sizeof subject, "%.*s/run/%s", (int)(end - registered->subject),
-                   registered->subject, run);
-    return history_read(work->cluster, subject, 0, work->arena, ret_history, work->diag);
-}
-
-struct scan {
-    history_visit *visit;
-    void *context;
-    uint32_t count;
-};
-
-static enum tally_err visit_counted(void *context, const struct history_event *item)
-{
-    struct scan *scan = context;
-
-    return ++scan->count > DOSSIER_SCAN_MAX ? TALLY_E_TOO_LARGE
-                                            : scan->visit(scan->context, item);
-}
-
-enum tally_err dossier_scan(const struct dossier_work *work, const char *subject,
-                            enum event_type type, history_visit *visit, void *context,
-                            bool *ret_cut)
-{
-    const struct tally_log_result *first = NULL;
-    struct tally_log_query query = {.subject = subject, .type = type, .limit = 1};
-    struct scan scan = {visit, context, 0};
-    enum tally_err err =
-        work->cluster.calls->log(work->cluster.client, &query, &first, work->diag);
-
-    *ret_cut = false;
-    if (err != TALLY_OK) return err;
-    query.from = first->records_count == 0 ? 0 : first->size;
-    work->cluster.calls->free_result(first);
-    for (uint64_t part = DOSSIER_SCAN_MAX; query.from > 0 && err == TALLY_OK; part *= 2) {
-        query.to = query.from;
-        query.from = query.to > part ? query.to - part : 0;
-        err = history_scan_query(work->cluster, &query, visit_counted, &scan, work->diag);
-    }
-    *ret_cut = scan.count > DOSSIER_SCAN_MAX;
-    return *ret_cut ? TALLY_OK : err;
-}
-
 static void read_rejections(struct dossier_work *work, const struct history *history)
 {
     json_t *list = json_array();
@@ -520,8 +413,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
 static enum tally_err read_source(struct dossier_work *work, const struct event *registered)
 {
     const struct event *source = NULL;
-    const enum tally_err err =
-        diff_prompts_source(work->cluster, registered, work->arena, &source, work->diag);
+    const enum tally_err err = records_of_source(dossier_records(work), registered, &source);
 
     if (err != TALLY_OK || source == NULL || source->type != EVENT_VERSION_REGISTERED)
         return err;
@@ -534,20 +426,17 @@ static enum tally_err read_source(struct dossier_work *work, const struct event 
     return TALLY_OK;
 }
 
-enum depth { RECORDS_ONLY, WITHOUT_HISTORY, EVERYTHING };
-
 static enum tally_err read_dossier(struct dossier_work work, const char *version,
-                                   const char *environment, enum depth depth,
+                                   const char *environment, bool with_history,
                                    json_t **ret_dossier)
 {
     struct dossier_name own;
-    enum tally_err err = dossier_subject(&work, version, &own.history, &own.registered);
+    enum tally_err err =
+        records_of_subject(dossier_records(&work), version, &own.history, &own.registered);
 
     if (err == TALLY_OK) err = read_version(&work, &own.history);
-    if (err == TALLY_OK && depth != RECORDS_ONLY) err = read_source(&work, own.registered);
-    if (err == TALLY_OK)
-        err = depth == RECORDS_ONLY ? dossier_inputs_add(&work, own.registered, NULL)
-                                    : read_known(&work, &own, environment, depth == EVERYTHING);
+    if (err == TALLY_OK) err = read_source(&work, own.registered);
+    if (err == TALLY_OK) err = read_known(&work, &own, environment, with_history);
     if (err == TALLY_OK)
         *ret_dossier = work.dossier;
     else
@@ -560,7 +449,7 @@ enum tally_err dossier_read(struct tally_client *client, const char *version,
                             struct json_t **ret_dossier, struct tally_diag *diag)
 {
     return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
-                        version, environment, EVERYTHING, ret_dossier);
+                        version, environment, true, ret_dossier);
 }
 
 enum tally_err dossier_read_other(struct tally_client *client, const char *version,
@@ -568,18 +457,33 @@ enum tally_err dossier_read_other(struct tally_client *client, const char *versi
                                   struct tally_diag *diag)
 {
     return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
-                        version, NULL, WITHOUT_HISTORY, ret_dossier);
+                        version, NULL, false, ret_dossier);
 }
 
-enum tally_err dossier_diff_add(const struct dossier_source *source, const struct json_t *from,
-                                const struct json_t *to, struct json_t *diff)
+enum tally_err dossier_diff(struct tally_client *client, const char *from, const char *to,
+                            const struct documents *store, bool restricted,
+                            struct json_t **ret_diff, struct tally_diag *diag)
 {
-    json_t *inputs = NULL;
-    const enum tally_err err = dossier_inputs_compare(source, from, to, &inputs);
+    enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
+    const char *const versions[] = {from, to};
+    json_t *dossiers[] = {NULL, NULL};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
-    if (err != TALLY_OK) return err;
-    (void)json_object_set_new(diff, "inputs", inputs);
-    return dossier_training_add(source, from, to, diff);
+    for (size_t i = from == NULL ? 1 : 0; err == TALLY_OK && i < 2; i++) {
+        err = i == 0 ? dossier_read_other(client, from, arena, &dossiers[i], diag)
+                     : dossier_read(client, to, NULL, arena, &dossiers[i], diag);
+        if (err == TALLY_E_NOT_FOUND)
+            tally_diag_set(diag, "%s is not registered; check the model and the version",
+                           versions[i]);
+    }
+    const struct diff_query query = {dossiers[0], dossiers[1], store, restricted};
+
+    if (err == TALLY_OK) err = diff_read(client, &query, arena, ret_diff, diag);
+    json_decref(dossiers[0]);
+    json_decref(dossiers[1]);
+    arena_close(arena);
+    return err;
 }
 
 /* ---- the version that is in use ---------------------------------------------------------- */

@@ -24,21 +24,6 @@
  * `inputs_incomplete` says why the version may have inputs that are not listed.
  * `limits` is [text]: sentences that say which of these lists may be incomplete, and why.
  *
- * A diff (diff.h) has two members that are made here. A STATE is "same", "different" or
- * "unknown", and "unknown" comes with a `reason`, which is a clause for people.
- *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
- * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
- * with a `reason`: the newer version does not list the input, but may still depend on it.
- * `was_inherited` describes a kept input in the older version. With any state, the outer
- * `reason` says that a list may be incomplete.
- *   training  {state, reason, from RUN, to RUN, parts [PART], missing [text],
- *              reproduced [{run, by, time}], limits [text]}
- * A RUN is {subject, by, time}. A PART is {what, state, reason, from, to, keys [{key, from,
- * to}], keys_omitted}, whose values are texts. `what` is "method", "code", "hyper_parameters",
- * "seed", "image", "accelerator" or "merge". Only hyper-parameters have `keys`; if they differ
- * without any, `reason` says why. `missing` lists what is lacking to repeat the newer run, and
- * `reproduced` the runs of others with the same inputs and the same output.
- *
  * A request's `model_card` has `template`: true if it is an unfilled template. */
 #ifndef REVIEW_DOSSIER_H
 #define REVIEW_DOSSIER_H
@@ -60,14 +45,6 @@ struct json_t;
     X(NUMBER, "samples", "samples", "The number of samples."),                                 \
         X(TEXT, "measured_model", "measured model", "The model that the result file names.")
 
-struct dossier_source {
-    struct cluster cluster;        /* only its `log`, `event` and `free_result` are called */
-    const struct documents *store; /* NULL: every document is missing */
-    bool restricted;               /* the reader may not read documents */
-    struct arena *arena;
-    struct tally_diag *diag;
-};
-
 /* {version, registered_by, registered, event, manifest_root, kind, hosted, pickle, config, base
  * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
  * results and other_results [{kind, suite, result, by, time, event, metrics, version, and the
@@ -86,18 +63,12 @@ TALLY_NODISCARD enum tally_err dossier_read_other(struct tally_client *client,
                                                   const char *version, struct arena *arena,
                                                   struct json_t **ret_dossier,
                                                   struct tally_diag *diag);
-/* Set `inputs` and `training` of a diff from two dossiers; `from` may be NULL. Errors: those of
- * the client, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err dossier_diff_add(const struct dossier_source *source,
-                                                const struct json_t *from,
-                                                const struct json_t *to, struct json_t *diff);
-/* The part of it that makes `inputs`. json_decref() the result. */
-TALLY_NODISCARD enum tally_err dossier_inputs_compare(const struct dossier_source *source,
-                                                      const struct json_t *from,
-                                                      const struct json_t *to,
-                                                      struct json_t **ret_inputs);
-/* Describe one of its items, as in "no longer trained on dataset/d"; NULL if it is kept. */
-struct json_t *dossier_input_change(const struct json_t *input);
+/* Read the dossiers of two versions, and compare them with diff_read(); `from` may be NULL.
+ * TALLY_E_NOT_FOUND: one is not registered. */
+TALLY_NODISCARD enum tally_err dossier_diff(struct tally_client *client, const char *from,
+                                            const char *to, const struct documents *store,
+                                            bool restricted, struct json_t **ret_diff,
+                                            struct tally_diag *diag);
 /* Append {type, text} to `warnings` for each suite that was passed after misses. */
 void dossier_warn(const struct json_t *dossier, struct json_t *warnings);
 /* Is this model card a template of Hugging Face's libraries to which nobody has added text? */
@@ -105,7 +76,7 @@ bool dossier_card_is_template(const char *text);
 /* Return a text or enum field of a payload, the latter in lower case; NULL if it is absent. */
 const char *dossier_word(const struct event *event, const char *field, struct arena *arena);
 /* Return the differences from another version as a list of texts, such as "rank: 8 -> 16".
- * `inputs` is the result of dossier_inputs_compare(). */
+ * `inputs` is that member of their diff. */
 struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other,
                                const struct json_t *inputs);
 /* Find the other version of the same model that is in use in an environment: the one that is

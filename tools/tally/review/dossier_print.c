@@ -4,22 +4,15 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "diff/diff_print.h"
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
 
-enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40, VALUE_MAX = 300 };
+enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40 };
 
 /* The label of a line that continues the previous one. */
 #define CONTINUED "           "
-
-static void print_limits(struct output *output, const json_t *owner)
-{
-    const json_t *list = json_object_get(owner, "limits");
-
-    for (size_t i = 0; i < json_array_size(list); i++)
-        out_line(output, "  note", "%s", json_string_value(json_array_get(list, i)));
-}
 
 void dossier_print_documents(struct output *output, const char *label, const json_t *owner)
 {
@@ -31,27 +24,12 @@ void dossier_print_documents(struct output *output, const char *label, const jso
 
 /* ---- inputs -------------------------------------------------------------------------- */
 
-/* Returns how an input is inherited as a suffix, which is empty for a direct one. */
-static const char *inherited_text(const json_t *input, char to[LINE_SIZE])
-{
-    const json_t *way = json_object_get(input, "inherited");
-    struct text text = text_begin(to, LINE_SIZE);
-
-    if (out_is(way, "how", "source"))
-        text_put(&text, "; inherited from %s", out_text_in(way, "from"));
-    else if (out_is(way, "how", "derived"))
-        text_put(&text, "; inherited, because %s is derived from it", out_text_in(way, "from"));
-    else if (way != NULL)
-        text_put(&text, "; inherited, because another record names it for the same content");
-    return to;
-}
-
 static void print_input(struct output *output, const char *label, const json_t *input)
 {
-    char inherited[LINE_SIZE];
+    char inherited[DIFF_LINE_SIZE];
 
     out_line(output, label, "%s, %s%s", out_text_in(input, "subject"),
-             out_text_in(input, "state"), inherited_text(input, inherited));
+             out_text_in(input, "state"), diff_inherited_text(input, inherited));
 }
 
 void dossier_print_inputs(struct output *output, const json_t *facts)
@@ -230,166 +208,14 @@ static void print_setback(struct output *output, const json_t *setback)
 void dossier_print_history(struct output *output, const json_t *facts)
 {
     const json_t *suites = json_object_get(facts, "runs"),
-                 *setbacks = json_object_get(facts, "setbacks");
+                 *setbacks = json_object_get(facts, "setbacks"),
+                 *limits = json_object_get(facts, "limits");
 
     for (size_t i = 0; i < json_array_size(suites); i++)
         print_suite(output, facts, json_array_get(suites, i));
     for (size_t i = 0; i < json_array_size(setbacks); i++)
         if (!has_event(json_object_get(facts, "rejections"), json_array_get(setbacks, i)))
             print_setback(output, json_array_get(setbacks, i));
-    print_limits(output, facts);
-}
-
-/* ---- a diff -------------------------------------------------------------------------- */
-
-static void print_changed_inputs(struct output *output, const json_t *inputs)
-{
-    const json_t *items = json_object_get(inputs, "items");
-    char inherited[LINE_SIZE];
-
-    if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *input = json_array_get(items, i);
-        json_t *change = dossier_input_change(input);
-
-        if (change != NULL)
-            out_line(output, "  changes", "%s%s", json_string_value(change),
-                     out_is(input, "change", "added") ? inherited_text(input, inherited) : "");
-        else if (json_object_get(input, "inherited") != NULL &&
-                 !json_equal(json_object_get(input, "inherited"),
-                             json_object_get(input, "was_inherited")))
-            out_line(output, "  inputs", "still depends on %s%s", out_text_in(input, "subject"),
-                     inherited_text(input, inherited));
-        json_decref(change);
-    }
-    if (!out_is(inputs, "reason", ""))
-        out_line(output, "  inputs", "cannot tell whether others differ: %s",
-                 out_text_in(inputs, "reason"));
-}
-
-static const char *value_in(const json_t *object, const char *key, const char *absent)
-{
-    return json_object_get(object, key) == NULL ? absent : out_text_in(object, key);
-}
-
-static void print_keys(struct output *output, const json_t *part)
-{
-    const json_t *keys = json_object_get(part, "keys");
-
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const json_t *key = json_array_get(keys, i);
-        const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
-                   *to = value_in(key, "to", "(absent)");
-        const bool cut =
-            strlen(name) > VALUE_MAX || strlen(from) > VALUE_MAX || strlen(to) > VALUE_MAX;
-
-        out_line(output, "", "  %.*s: %.*s -> %.*s%s", VALUE_MAX, name, VALUE_MAX, from,
-                 VALUE_MAX, to, cut ? " (shortened; see --json)" : "");
-    }
-    if (out_number_in(part, "keys_omitted") > 0)
-        out_line(output, "", "  %lld more keys differ", out_number_in(part, "keys_omitted"));
-}
-
-static const char *name_of(const json_t *part)
-{
-    return out_is(part, "what", "hyper_parameters") ? "hyper-parameters"
-                                                    : out_text_in(part, "what");
-}
-
-static void print_part(struct output *output, const json_t *part)
-{
-    if (out_is(part, "state", "unknown")) {
-        out_line(output, "", "%s: %s -> %s", name_of(part),
-                 value_in(part, "from", "(not recorded)"),
-                 value_in(part, "to", "(not recorded)"));
-    } else if (out_is(part, "what", "hyper_parameters")) {
-        out_line(output, "", "the hyper-parameters differ%s%s",
-                 out_is(part, "reason", "") ? ":" : " as files, but ",
-                 out_text_in(part, "reason"));
-        print_keys(output, part);
-    } else {
-        out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", "(none)"),
-                 value_in(part, "to", "(none)"));
-    }
-}
-
-/* The parts that are the same share one line, and so do those that neither run records. */
-static void print_parts(struct output *output, const json_t *training)
-{
-    const json_t *parts = json_object_get(training, "parts");
-    char lines[2][LINE_SIZE];
-    struct text same = text_begin(lines[0], LINE_SIZE),
-                neither = text_begin(lines[1], LINE_SIZE);
-
-    for (size_t i = 0; i < json_array_size(parts); i++) {
-        const json_t *part = json_array_get(parts, i);
-
-        if (out_is(part, "state", "same"))
-            text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name_of(part));
-        else if (out_is(part, "from", "") && out_is(part, "to", ""))
-            text_put(&neither, "%s%s", neither.at == 0 ? "" : ", ", name_of(part));
-        else if (json_object_get(training, "from") == NULL && out_is(part, "from", ""))
-            out_line(output, "", "%s: %s", name_of(part), out_text_in(part, "to"));
-        else
-            print_part(output, part);
-    }
-    if (same.at > 0) out_line(output, "", "the same: %s", lines[0]);
-    if (neither.at > 0 && json_object_get(training, "from") != NULL)
-        out_line(output, "", "cannot tell, because neither run records it: %s", lines[1]);
-}
-
-static void print_training(struct output *output, const json_t *training)
-{
-    const json_t *from = json_object_get(training, "from"),
-                 *to = json_object_get(training, "to");
-    const json_t *missing = json_object_get(training, "missing"),
-                 *reproduced = json_object_get(training, "reproduced");
-    char line[LINE_SIZE];
-    struct text text = text_begin(line, sizeof line);
-
-    if (to == NULL)
-        out_line(output, "  training", "cannot tell: %s", out_text_in(training, "reason"));
-    else if (from == NULL)
-        out_line(output, "  training", "%s; %s", out_text_in(to, "subject"),
-                 out_text_in(training, "reason"));
-    else if (out_is(from, "subject", out_text_in(to, "subject")))
-        out_line(output, "  training", "the same run, %s", out_text_in(to, "subject"));
-    else
-        out_line(output, "  training", "%s -> %s", out_text_in(from, "subject"),
-                 out_text_in(to, "subject"));
-    print_parts(output, training);
-    for (size_t i = 0; to != NULL && i < json_array_size(missing); i++)
-        text_put(&text, "%s%s", i == 0 ? "" : ", ",
-                 json_string_value(json_array_get(missing, i)));
-    if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
-    for (size_t i = 0; i < json_array_size(reproduced); i++) {
-        const json_t *run = json_array_get(reproduced, i);
-
-        out_line(output, "  repeated",
-                 "%s, who is not an author, recorded %s with the same inputs and weights at %s",
-                 out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
-    }
-    print_limits(output, training);
-}
-
-void dossier_print_diff(struct output *output, const json_t *diff)
-{
-    if (json_object_get(diff, "from") != NULL)
-        print_changed_inputs(output, json_object_get(diff, "inputs"));
-    if (json_object_get(diff, "training") != NULL)
-        print_training(output, json_object_get(diff, "training"));
-}
-
-bool dossier_prints_change(const json_t *diff, const json_t *change)
-{
-    const json_t *items = json_object_get(json_object_get(diff, "inputs"), "items");
-    bool found = false;
-
-    for (size_t i = 0; i < json_array_size(items) && !found; i++) {
-        json_t *text = dossier_input_change(json_array_get(items, i));
-
-        found = json_equal(text, change);
-        json_decref(text);
-    }
-    return found;
+    for (size_t i = 0; i < json_array_size(limits); i++)
+        out_line(output, "  note", "%s", json_string_value(json_array_get(limits, i)));
 }

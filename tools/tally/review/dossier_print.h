@@ -1,5 +1,4 @@
-/* dossier_print - Prints a dossier (dossier.h), and the inputs and the training of a diff, as
- * lines of `tally pending` and `tally diff`. One thread. */
+/* dossier_print - Prints a dossier (dossier.h) as lines of `tally pending`. One thread. */
 #ifndef REVIEW_DOSSIER_PRINT_H
 #define REVIEW_DOSSIER_PRINT_H
 
@@ -16,9 +15,5 @@ void dossier_print_inputs(struct output *output, const struct json_t *facts);
 void dossier_print_results(struct output *output, const struct json_t *facts, bool has_table);
 /* Print the runs, and the setbacks other than the version's own rejections. */
 void dossier_print_history(struct output *output, const struct json_t *facts);
-/* Print the members `inputs` and `training` of a diff. */
-void dossier_print_diff(struct output *output, const struct json_t *diff);
-/* Does that function print this text of dossier_compare()? `diff` may be NULL. */
-bool dossier_prints_change(const struct json_t *diff, const struct json_t *change);
 
 #endif

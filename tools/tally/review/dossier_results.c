@@ -248,8 +248,8 @@ static enum tally_err read_recipes(struct runs *runs)
 
     (void)snprintf(runs->model, sizeof runs->model, "%.*s", (int)strcspn(model, "/"), model);
     runs->proposed = json_object();
-    enum tally_err err =
-        dossier_scan(runs->work, NULL, EVENT_RECIPE_PROPOSED, take_recipe, runs, &cut);
+    enum tally_err err = records_scan(dossier_records(runs->work), NULL, EVENT_RECIPE_PROPOSED,
+                                      take_recipe, runs, &cut);
 
     json_object_foreach(runs->proposed, subject, unused)
     {
@@ -563,7 +563,7 @@ static enum tally_err take_same(void *context, const struct history_event *item)
     const struct search *search = context;
 
     if (strcmp(item->event.subject, search->own->subject) == 0 ||
-        !dossier_same_weights(&item->event, search->own))
+        !compare_same_weights(&item->event, search->own))
         return TALLY_OK;
     return json_object_set_new(search->found, item->event.subject,
                                json_integer((json_int_t)item->index)) == 0
@@ -588,19 +588,20 @@ static enum tally_err find_names(struct dossier_work *work, struct search *searc
     const char *version = search->own->subject;
     char model[LIMIT_SUBJECT_SIZE + 1];
     bool cut = false, model_cut = false;
-    enum tally_err err =
-        dossier_scan(work, NULL, EVENT_VERSION_REGISTERED, take_same, search, &cut);
+    enum tally_err err = records_scan(dossier_records(work), NULL, EVENT_VERSION_REGISTERED,
+                                      take_same, search, &cut);
 
     if (err != TALLY_OK || !cut) return err;
     (void)snprintf(model, sizeof model, "%.*s",
                    (int)(strchr(version + strlen("model/"), '/') - version), version);
-    err = dossier_scan(work, model, EVENT_VERSION_REGISTERED, take_same, search, &model_cut);
+    err = records_scan(dossier_records(work), model, EVENT_VERSION_REGISTERED, take_same,
+                       search, &model_cut);
     take_judged(search, json_object_get(work->dossier, "results"));
     take_judged(search, json_object_get(work->dossier, "other_results"));
     dossier_append(work->dossier, "limits",
                    json_sprintf("only %d recent versions of %s were searched for the same "
                                 "weights, so the history may be incomplete",
-                                DOSSIER_SCAN_MAX, model_cut ? "this model" : "other models"));
+                                RECORDS_SCAN_MAX, model_cut ? "this model" : "other models"));
     return err;
 }
 
@@ -637,10 +638,11 @@ static enum tally_err read_names(struct dossier_work *work, struct dossier_name 
         const char *version = newest_of(search.found);
         struct dossier_name *name = &names[*count];
 
-        err = dossier_subject(work, version, &name->history, &name->registered);
+        err = records_of_subject(dossier_records(work), version, &name->history,
+                                 &name->registered);
         (void)json_object_del(search.found, version);
         if (err != TALLY_OK || name->registered == NULL ||
-            !dossier_same_weights(name->registered, search.own))
+            !compare_same_weights(name->registered, search.own))
             continue;
         add_name(work, name);
         ++*count;

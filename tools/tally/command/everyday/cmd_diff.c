@@ -10,7 +10,7 @@
 #include "diff/diff_print.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "review/dossier_print.h"
+#include "review/dossier.h"
 
 static void print(struct cli *cli, const json_t *diff)
 {
@@ -20,7 +20,7 @@ static void print(struct cli *cli, const json_t *diff)
              out_text_in(json_object_get(diff, "to"), "version"),
              from == NULL ? "nothing" : out_text_in(from, "version"));
     diff_print(cli->output->out, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);
-    dossier_print_diff(cli->output, diff);
+    diff_print_origins(cli->output, diff);
 }
 
 static enum tally_err compare(struct cli *cli)
@@ -44,8 +44,8 @@ static enum tally_err compare(struct cli *cli)
         err = diff_choose_store(client, cli->context.documents, cli_text(cli, "documents"),
                                 &chosen, &store, &diag);
     if (err == TALLY_OK)
-        err = diff_read_versions(client, count == 2 ? versions[0] : NULL, versions[count == 2],
-                                 store, restricted, &diff, &diag);
+        err = dossier_diff(client, count == 2 ? versions[0] : NULL, versions[count == 2], store,
+                           restricted, &diff, &diag);
     cluster_calls->close(client);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (cli_flag(cli, "json")) return out_json(cli->output, diff);

@@ -217,11 +217,11 @@ static void print_active(struct output *output, const json_t *row)
                  out_text_in(active, "endpoint")[0] == '\0' ? "" : " at ",
                  out_text_in(active, "endpoint"));
     for (size_t i = json_array_size(summary); i < json_array_size(changes); i++)
-        if (!dossier_prints_change(diff, json_array_get(changes, i)))
+        if (!diff_prints_change(diff, json_array_get(changes, i)))
             out_line(output, "  changes", "%s", json_string_value(json_array_get(changes, i)));
     json_decref(summary);
     diff_print(output->out, diff, DIFF_REVIEW);
-    dossier_print_diff(output, diff);
+    diff_print_origins(output, diff);
 }
 
 /* Prints the facts of the request that need no look-up of the version. */

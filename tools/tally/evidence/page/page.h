@@ -282,18 +282,6 @@ void page_pair(FILE *to, const char *old, const char *new, const char *absent);
 /* Return the allowed event that a reference names. If the pack lacks it, set page->err and return
  * NULL. */
 const struct event *page_referred(struct page *page, const struct event_ref *ref);
-/* The artifact that an event registers, or NULL. */
-static inline const struct event_artifact *page_artifact(const struct event *event)
-{
-    const char *role = event_type_info(event->type)->artifact;
-
-    return role == NULL ? NULL : event_artifact(event, role);
-}
-/* Do the lists have a hash in common? */
-bool page_hashes_meet(const struct tally_hash *a, uint32_t a_count, const struct tally_hash *b,
-                      uint32_t b_count);
-/* Do the artifacts have primary weight digests, and the same ones? */
-bool page_same_primaries(const struct event_artifact *a, const struct event_artifact *b);
 /* Write the comparison of two registered versions, or only its part about their inputs and their
  * training. `from` may be NULL. An error is left in page->err. */
 void page_compare(struct page *page, const struct event *from, const struct event *to);

@@ -85,14 +85,14 @@ struct view {
 
 static const struct event_artifact *weights_of(const struct side *side)
 {
-    return page_artifact(side->source);
+    return compare_artifact(side->source);
 }
 
 static void open_side(struct page *page, const struct event *registered, struct side *side)
 {
     if (registered == NULL) return;
     *side = (struct side){.registered = registered,
-                          .artifact = page_artifact(registered),
+                          .artifact = compare_artifact(registered),
                           .source = event_is_prompts(registered) ? NULL : registered,
                           .is_prompts = event_is_prompts(registered),
                           .is_hosted = event_is_hosted(registered)};
@@ -106,7 +106,7 @@ static void open_side(struct page *page, const struct event *registered, struct 
         if (input != NULL &&
             (input->type == EVENT_VERSION_REGISTERED ||
              input->type == EVENT_BASE_MODEL_REGISTERED) &&
-            prompts_are_for(registered, &page_artifact(input)->manifest_root))
+            prompts_are_for(registered, &compare_artifact(input)->manifest_root))
             side->source = input;
     }
     if (contents_open(registered, &page->store, &page->erasures, &side->contents) != TALLY_OK) {
@@ -238,8 +238,8 @@ static bool holds_weights(const struct side *side, const struct tally_manifest_f
 {
     return file != NULL &&
            (faults_are_weights(file->path) || tensor_file(side, file->path) != NULL ||
-            page_hashes_meet(side->artifact->digests, side->artifact->digests_count,
-                             &file->digest, 1));
+            compare_hashes_meet(side->artifact->digests, side->artifact->digests_count,
+                                &file->digest, 1));
 }
 
 /* The kinds of the files that differ. */
@@ -306,7 +306,7 @@ static const char *verdict_on_weights(const struct comparison *all)
                    ? with_equal_digests(all, changed)
                    : "cannot tell whether the weights differ: a registration has no weight "
                      "digest";
-    if (page_same_primaries(old, new)) return with_equal_digests(all, changed);
+    if (compare_same_primaries(old, new)) return with_equal_digests(all, changed);
     if (!are_known && all->gap.state == CONTENT_PRESENT && !changed.unseen)
         return "cannot tell which files hold weights; every file that differs is shown as text";
     return "different weights";
@@ -326,7 +326,7 @@ static void put_verdict_on_sources(struct text *text, const struct side *from,
     }
     const struct event_artifact *old = weights_of(from), *new = weights_of(to);
     const bool differ =
-        old->primary_count > 0 && new->primary_count > 0 && !page_same_primaries(old, new);
+        old->primary_count > 0 && new->primary_count > 0 && !compare_same_primaries(old, new);
 
     if (hash_equal(&old->manifest_root, &new->manifest_root))
         text_put(text, "same weights, those of %s",

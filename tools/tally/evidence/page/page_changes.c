@@ -62,24 +62,6 @@ static const struct event *run_of(const struct page *page, const struct event *v
     return newest(page, run, EVENT_RUN_STARTED);
 }
 
-bool page_hashes_meet(const struct tally_hash *a, uint32_t a_count, const struct tally_hash *b,
-                      uint32_t b_count)
-{
-    for (uint32_t i = 0; i < a_count; i++)
-        for (uint32_t k = 0; k < b_count; k++)
-            if (hash_equal(&a[i], &b[k])) return true;
-    return false;
-}
-
-bool page_same_primaries(const struct event_artifact *a, const struct event_artifact *b)
-{
-    for (uint32_t i = 0; i < a->primary_count; i++)
-        if (!page_hashes_meet(&a->digests[i], 1, b->digests, b->primary_count)) return false;
-    for (uint32_t i = 0; i < b->primary_count; i++)
-        if (!page_hashes_meet(&b->digests[i], 1, a->digests, a->primary_count)) return false;
-    return a->primary_count > 0;
-}
-
 /* ---- the inputs of a version ------------------------------------------------------------- */
 
 struct input {
@@ -167,40 +149,6 @@ static void find_inputs(struct page *page, const struct event *version, struct i
 
 /* ---- the inputs of two versions ---------------------------------------------------------- */
 
-static bool same_weights(const struct event_artifact *a, const struct event_artifact *b)
-{
-    return hash_equal(&a->manifest_root, &b->manifest_root) ||
-           (!hash_is_zero(&a->weights) && hash_equal(&a->weights, &b->weights)) ||
-           page_same_primaries(a, b);
-}
-
-static bool has_subject(struct event_subjects subjects, const char *subject)
-{
-    for (uint32_t i = 0; i < subjects.count; i++)
-        if (strcmp(subjects.items[i], subject) == 0) return true;
-    return false;
-}
-
-static bool names_as_shared(const struct event *data, const struct event *other)
-{
-    return data->type == EVENT_DATASET_REGISTERED &&
-           (has_subject(data->shares_files_with, other->subject) ||
-            has_subject(data->derived_from, other->subject));
-}
-
-/* Do the registrations show that their artifacts have weights or data in common? */
-static bool overlap(const struct event *a, const struct event *b)
-{
-    if (a == NULL || b == NULL) return false;
-    const struct event_artifact *one = page_artifact(a), *other = page_artifact(b);
-
-    return one != NULL && other != NULL &&
-           (same_weights(one, other) || names_as_shared(a, b) || names_as_shared(b, a) ||
-            page_hashes_meet(one->files, one->files_count, other->files, other->files_count) ||
-            page_hashes_meet(one->digests, one->digests_count, other->digests,
-                             other->digests_count));
-}
-
 /* Returns why the newer version may still depend on an input that it does not name. */
 static const char *doubt_about(const struct input *input, const struct inputs *old,
                                const struct inputs *new, char to[LIMIT_TEXT_SIZE])
@@ -211,11 +159,11 @@ static const char *doubt_about(const struct input *input, const struct inputs *o
     for (const struct input *other = new->items; other < new->items + new->count; other++) {
         has_source |= other->type == EVENT_VERSION_REGISTERED;
         has_data |= other->type == EVENT_DATASET_REGISTERED;
-        if (!overlap(input->registered, other->registered)) continue;
+        if (!compare_overlap(input->registered, other->registered)) continue;
         (void)snprintf(to, LIMIT_TEXT_SIZE, "%s has content in common with it", other->subject);
         return to;
     }
-    if (same_weights(page_artifact(old->version), page_artifact(new->version)))
+    if (compare_same_weights(old->version, new->version))
         return "both versions have the same weights";
     if (!has_source && (kind == REGISTRATION_MERGE || kind == REGISTRATION_QUANTISED))
         return "the version does not name what it is made from";
@@ -313,7 +261,7 @@ static const char *merge_of(struct page *page, const struct event *version)
 
 static void add_code(struct page *page, const struct event *code, struct training *training)
 {
-    const struct event_artifact *artifact = page_artifact(code);
+    const struct event_artifact *artifact = compare_artifact(code);
     const char *revision = word_of(page, code, "revision"), *before = training->parts[CODE];
     char root[OUT_HEX_SIZE];
 

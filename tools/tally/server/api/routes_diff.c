@@ -1,5 +1,5 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
-#include "diff/diff.h"
+#include "review/dossier.h"
 #include "server/api/dossier_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
@@ -102,7 +102,7 @@ enum tally_err reads_diff(struct call *call)
                          "the request names no version; add to=MODEL/VERSION");
     if (err == TALLY_OK) err = call_client(call, &client);
     if (err == TALLY_OK)
-        err = diff_read_versions(client, from, to, store, store == NULL, &diff, &call->diag);
+        err = dossier_diff(client, from, to, store, store == NULL, &diff, &call->diag);
     return err == TALLY_OK ? call_json(call, diff) : err;
 }
 

@@ -1,16 +1,208 @@
-/* Compares the training runs of two versions, and finds runs that reproduce the newer one. */
+/* Compares the inputs and the training runs of two versions, and finds runs that reproduce the
+ * newer one.
+ *
+ * Absence is never taken for a difference. An input is called removed only if the records exclude
+ * every way in which the newer version could still depend on it, and a part of a run that one
+ * side does not record is "unknown". */
 #include <jansson.h>
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "client/documents/documents.h"
-#include "compare/compare.h"
+#include "diff/diff_work.h"
 #include "formats/event/erasure_index.h"
-#include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
+#include "governance/state/registration.h"
 #include "output/out.h"
-#include "review/dossier_work.h"
 
-enum { REPEATS_MAX = 16, KEYS_MAX = 100 };
+enum { REPEATS_MAX = 16, KEYS_MAX = 100, VALUES_MAX = 32 };
+
+/* Sets a member of an object, unless the text is NULL or empty. */
+static void set_text(json_t *object, const char *key, const char *text)
+{
+    if (text_or_null(text) != NULL) (void)json_object_set_new(object, key, json_string(text));
+}
+
+/* Appends a value to the list with this key, which is created if needed, and releases it. */
+static void append_to(json_t *object, const char *key, json_t *value)
+{
+    if (json_object_get(object, key) == NULL)
+        (void)json_object_set_new(object, key, json_array());
+    (void)json_array_append_new(json_object_get(object, key), value);
+}
+
+/* Returns a text or enum field of a payload, or NULL. */
+static const char *word_of(const struct event *event, const char *field, struct arena *arena)
+{
+    struct event_value values[VALUES_MAX];
+    uint32_t count = 0;
+
+    if (event_values(event->bytes, arena, values, VALUES_MAX, &count) != TALLY_OK) return NULL;
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(values[i].name, field) == 0) return values[i].text;
+    return NULL;
+}
+
+/* ---- the inputs of two versions ---------------------------------------------------------- */
+
+static json_t *find_input(const json_t *list, const char *subject)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (out_is(json_array_get(list, i), "subject", subject)) return json_array_get(list, i);
+    return NULL;
+}
+
+static const char *kind_of(const char *subject)
+{
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+
+    return kind == SUBJECT_DATASET ? "data" : kind == SUBJECT_BASE ? "base" : "source";
+}
+
+/* Returns a copy of all inputs of a dossier, which may be NULL, each with its `kind`. */
+static json_t *inputs_of(const json_t *dossier)
+{
+    json_t *list = json_array();
+
+    (void)json_array_append(list, json_object_get(dossier, "base"));
+    (void)json_array_extend(list, json_object_get(dossier, "sources"));
+    (void)json_array_extend(list, json_object_get(dossier, "data"));
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *input = json_copy(json_array_get(list, i));
+
+        set_text(input, "kind", kind_of(out_text_in(input, "subject")));
+        (void)json_array_set_new(list, i, input);
+    }
+    return list;
+}
+
+/* The newer version, whose registrations are read when the first input seems to be removed. */
+struct newer {
+    struct records records;
+    const json_t *dossier, *older, *inputs;
+    const struct event *own, *other; /* the registrations of the two versions */
+    const struct event **registered; /* one for each of `inputs`; NULL: it has none */
+};
+
+static enum tally_err read_newer(struct newer *newer)
+{
+    const size_t count = json_array_size(newer->inputs);
+    struct history unused;
+
+    newer->registered = arena_zalloc(newer->records.arena, count + 1, sizeof(struct event *));
+    if (newer->registered == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = records_of_subject(
+        newer->records, out_text_in(newer->dossier, "version"), &unused, &newer->own);
+    if (err == TALLY_OK)
+        err = records_of_subject(newer->records, out_text_in(newer->older, "version"), &unused,
+                                 &newer->other);
+    for (size_t i = 0; i < count && err == TALLY_OK; i++)
+        err = records_of_subject(newer->records,
+                                 out_text_in(json_array_get(newer->inputs, i), "subject"),
+                                 &unused, &newer->registered[i]);
+    return err;
+}
+
+static bool is_untraced(const struct newer *newer)
+{
+    const uint32_t kind = newer->own == NULL ? 0 : newer->own->version_registered.kind;
+
+    for (size_t i = 0; i < json_array_size(newer->inputs); i++)
+        if (out_is(json_array_get(newer->inputs, i), "kind", "source")) return false;
+    return kind == REGISTRATION_MERGE || kind == REGISTRATION_QUANTISED;
+}
+
+/* Returns why the newer version may still depend on an input that it does not list, or NULL. */
+static json_t *doubt_of(const struct newer *newer, const struct event *input, const char *kind)
+{
+    for (size_t i = 0; i < json_array_size(newer->inputs); i++)
+        if (compare_overlap(input, newer->registered[i]))
+            return json_sprintf("%s has content in common with it",
+                                newer->registered[i]->subject);
+    if (newer->own != NULL && newer->other != NULL &&
+        compare_same_weights(newer->own, newer->other))
+        return json_string("both versions have the same weights");
+    if (is_untraced(newer))
+        return json_string("the version does not name what it is made from");
+    if (strcmp(kind, "data") == 0 &&
+        json_array_size(json_object_get(newer->dossier, "data")) == 0)
+        return json_string("the version names no data set");
+    return json_incref(json_object_get(newer->dossier, "inputs_incomplete"));
+}
+
+static enum tally_err judge_absent(struct newer *newer, json_t *input)
+{
+    const struct event *registered = NULL;
+    struct history unused;
+    enum tally_err err = newer->registered == NULL ? read_newer(newer) : TALLY_OK;
+
+    if (err == TALLY_OK)
+        err = records_of_subject(newer->records, out_text_in(input, "subject"), &unused,
+                                 &registered);
+    if (err != TALLY_OK) return err;
+    json_t *doubt = doubt_of(newer, registered, out_text_in(input, "kind"));
+
+    set_text(input, "change", doubt == NULL ? "removed" : "unknown");
+    if (doubt != NULL) (void)json_object_set_new(input, "reason", doubt);
+    return TALLY_OK;
+}
+
+/* Marks the inputs of the newer version, and returns whether one is added. */
+static bool mark_listed(json_t *items, const json_t *old)
+{
+    bool added = false;
+
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        json_t *input = json_array_get(items, i);
+        const json_t *was = find_input(old, out_text_in(input, "subject"));
+
+        set_text(input, "change", was == NULL ? "added" : "kept");
+        if (json_object_get(was, "inherited") != NULL)
+            (void)json_object_set(input, "was_inherited", json_object_get(was, "inherited"));
+        added |= was == NULL;
+    }
+    return added;
+}
+
+enum tally_err diff_add_inputs(struct records records, const struct diff_query *query,
+                               struct json_t *diff)
+{
+    const json_t *from = query->from, *to = query->to;
+    json_t *items = inputs_of(to), *old = inputs_of(from), *absent = json_array();
+    struct newer newer = {.records = records, .dossier = to, .older = from, .inputs = items};
+    const json_t *doubt = json_object_get(to, "inputs_incomplete");
+    bool differs = mark_listed(items, old);
+    enum tally_err err = absent == NULL || old == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (doubt == NULL) doubt = json_object_get(from, "inputs_incomplete");
+    for (size_t i = 0; i < json_array_size(old) && err == TALLY_OK; i++) {
+        json_t *input = json_array_get(old, i);
+        const char *subject = out_text_in(input, "subject");
+
+        if (find_input(items, subject) != NULL) continue;
+        differs = true;
+        if (strcmp(subject, out_text_in(to, "version")) == 0) continue;
+        err = judge_absent(&newer, input);
+        if (json_array_append(absent, input) != 0) err = TALLY_E_NO_MEMORY;
+    }
+    if (err == TALLY_OK && json_array_extend(items, absent) != 0) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) {
+        json_t *inputs = json_pack("{s:s, s:O*, s:O}", "state",
+                                   differs         ? "different"
+                                   : doubt != NULL ? "unknown"
+                                                   : "same",
+                                   "reason", doubt, "items", items);
+
+        if (json_object_set_new(diff, "inputs", inputs) != 0) err = TALLY_E_NO_MEMORY;
+    }
+    json_decref(items);
+    json_decref(old);
+    json_decref(absent);
+    return err;
+}
+
+/* ---- the training of one version --------------------------------------------------------- */
 
 /* The parts that must be equal in a run that reproduces another come first. */
 static const char *const parts[] = {"method", "code",  "hyper_parameters",
@@ -32,10 +224,8 @@ static void run_free(struct run *run)
     json_decref(run->merge);
 }
 
-/* ---- one run ------------------------------------------------------------------------- */
-
-static enum tally_err read_reference(const struct dossier_work *work,
-                                     const struct event_ref *ref, struct run *run)
+static enum tally_err read_reference(struct records records, const struct event_ref *ref,
+                                     struct run *run)
 {
     const char *kind = ref->rel == REL_BASE         ? "base"
                        : ref->rel == REL_TRAINED_ON ? "data"
@@ -43,16 +233,15 @@ static enum tally_err read_reference(const struct dossier_work *work,
     struct history_event named;
     char root[OUT_HEX_SIZE];
     const enum tally_err err =
-        history_event(work->cluster, &ref->event_hash, work->arena, &named, work->diag);
+        history_event(records.cluster, &ref->event_hash, records.arena, &named, records.diag);
 
     if (err != TALLY_OK) return err;
-    const struct event_artifact *artifact =
-        event_artifact(&named.event, event_type_info(named.event.type)->artifact);
+    const struct event_artifact *artifact = compare_artifact(&named.event);
 
     out_hex(artifact == NULL ? ref->event_hash.bytes : artifact->manifest_root.bytes, root);
     (void)json_object_set_new(json_object_get(run->roots, kind), root, json_null());
     if (ref->rel != REL_PRODUCED_BY) return TALLY_OK;
-    const char *revision = dossier_word(&named.event, "revision", work->arena);
+    const char *revision = word_of(&named.event, "revision", records.arena);
     const char *before = out_text_in(run->shown, "code");
     const bool has_revision = revision != NULL && revision[0] != '\0';
 
@@ -65,12 +254,12 @@ static enum tally_err read_reference(const struct dossier_work *work,
 }
 
 /* A seed of 0 cannot be told from none, because both are absent from the payload. */
-static enum tally_err read_started(const struct dossier_work *work, struct run *run)
+static enum tally_err read_started(struct records records, struct run *run)
 {
     run->started = history_newest(&run->history, EVENT_RUN_STARTED);
     if (run->started == NULL) return TALLY_OK;
     const struct event *event = &run->started->event;
-    json_t *payload = history_payload(event, work->arena);
+    json_t *payload = history_payload(event, records.arena);
     const json_t *seed = json_object_get(payload, "seed");
     const long long count = out_number_in(payload, "accelerators_count");
     const char *accelerator = out_text_in(payload, "accelerator");
@@ -81,15 +270,14 @@ static enum tally_err read_started(const struct dossier_work *work, struct run *
                              ? TALLY_E_NO_MEMORY
                              : TALLY_OK;
 
-    dossier_set(run->shown, "method", dossier_word(event, "method", work->arena));
-    dossier_set(run->shown, "hyper_parameters",
-                out_text_in(payload, "hyper_parameters_digest"));
-    dossier_set(run->shown, "image", out_text_in(payload, "image_digest"));
-    dossier_set(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
+    set_text(run->shown, "method", word_of(event, "method", records.arena));
+    set_text(run->shown, "hyper_parameters", out_text_in(payload, "hyper_parameters_digest"));
+    set_text(run->shown, "image", out_text_in(payload, "image_digest"));
+    set_text(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
     if (json_integer_value(seed) != 0)
         (void)json_object_set_new(run->shown, "seed",
                                   json_sprintf("%lld", (long long)json_integer_value(seed)));
-    dossier_set(run->shown, "accelerator", accelerator);
+    set_text(run->shown, "accelerator", accelerator);
     if (count != 0)
         (void)json_object_set_new(
             run->shown, "accelerator",
@@ -98,7 +286,7 @@ static enum tally_err read_started(const struct dossier_work *work, struct run *
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_BASE || event->refs[i].rel == REL_TRAINED_ON ||
             event->refs[i].rel == REL_PRODUCED_BY)
-            err = read_reference(work, &event->refs[i], run);
+            err = read_reference(records, &event->refs[i], run);
     return err;
 }
 
@@ -129,28 +317,27 @@ static json_t *merge_text(const json_t *merge)
     return whole;
 }
 
-static enum tally_err read_run(const struct dossier_work *work, const json_t *dossier,
-                               struct run *run)
+static enum tally_err read_run(struct records records, const json_t *dossier, struct run *run)
 {
     struct history_event registered;
     struct tally_hash hash;
 
     if (!out_hash_in(dossier, "event", &hash)) return TALLY_OK;
     enum tally_err err =
-        history_event(work->cluster, &hash, work->arena, &registered, work->diag);
+        history_event(records.cluster, &hash, records.arena, &registered, records.diag);
 
     if (err != TALLY_OK || registered.event.type != EVENT_VERSION_REGISTERED) return err;
-    json_t *payload = history_payload(&registered.event, work->arena);
+    json_t *payload = history_payload(&registered.event, records.arena);
 
     if (json_object_get(payload, "merge") != NULL)
         run->merge = merge_text(json_object_get(payload, "merge"));
     json_decref(payload);
-    err = dossier_run(work, &registered.event, &run->history);
-    return err == TALLY_OK ? read_started(work, run) : err;
+    err = records_of_run(records, &registered.event, &run->history);
+    return err == TALLY_OK ? read_started(records, run) : err;
 }
 
 /* Returns NULL if the file of hyper-parameters was read, and else its state. */
-static const char *read_settings(const struct dossier_source *source, const struct run *run,
+static const char *read_settings(const struct diff_query *query, const struct run *run,
                                  struct document *ret_document)
 {
     struct erasure_index erasures = {0};
@@ -166,10 +353,10 @@ static const char *read_settings(const struct dossier_source *source, const stru
 
     erasure_index_free(&erasures);
     if (erased) return "erased";
-    if (source->restricted) return "restricted";
+    if (query->restricted) return "restricted";
     if (err == TALLY_OK)
-        err = source->store == NULL ? TALLY_E_NOT_FOUND
-                                    : documents_get(source->store, &id, ret_document, NULL);
+        err = query->store == NULL ? TALLY_E_NOT_FOUND
+                                   : documents_get(query->store, &id, ret_document, NULL);
     return err == TALLY_OK            ? NULL
            : err == TALLY_E_NOT_FOUND ? "missing"
            : err == TALLY_E_CORRUPT   ? "damaged"
@@ -191,32 +378,32 @@ static enum tally_err add_keys(struct bytes from, struct bytes to, json_t *part)
     json_t *keys = NULL;
 
     if (from.size > COMPARE_SETTINGS_SIZE_MAX || to.size > COMPARE_SETTINGS_SIZE_MAX) {
-        dossier_set(part, "reason", "a file is too large to compare by key");
+        set_text(part, "reason", "a file is too large to compare by key");
         return TALLY_OK;
     }
     const enum tally_err err = compare_settings(from, to, &keys);
     const size_t count = json_array_size(keys);
 
     if (count == 0)
-        dossier_set(
+        set_text(
             part, "reason",
             keys != NULL
                 ? "every key has the same value"
                 : "a file is not plain JSON or YAML with unique keys, so no keys are compared");
     for (size_t i = 0; i < count && i < KEYS_MAX; i++)
-        dossier_append(part, "keys", json_incref(json_array_get(keys, i)));
+        append_to(part, "keys", json_incref(json_array_get(keys, i)));
     if (count > KEYS_MAX)
         (void)json_object_set_new(part, "keys_omitted", out_json_number(count - KEYS_MAX));
     json_decref(keys);
     return err;
 }
 
-static enum tally_err add_settings(const struct dossier_source *source, const struct run *from,
+static enum tally_err add_settings(const struct diff_query *query, const struct run *from,
                                    const struct run *to, json_t *part)
 {
     struct document old = {0}, new = {0};
-    const char *old_state = read_settings(source, from, &old),
-               *new_state = read_settings(source, to, &new);
+    const char *old_state = read_settings(query, from, &old),
+               *new_state = read_settings(query, to, &new);
     enum tally_err err = TALLY_OK;
 
     if (old_state == NULL && new_state == NULL)
@@ -233,7 +420,7 @@ static enum tally_err add_settings(const struct dossier_source *source, const st
     return err;
 }
 
-static enum tally_err add_part(const struct dossier_source *source, const struct run *from,
+static enum tally_err add_part(const struct diff_query *query, const struct run *from,
                                const struct run *to, const char *what, json_t *training)
 {
     json_t *old = json_object_get(from->shown, what), *new = json_object_get(to->shown, what);
@@ -255,14 +442,13 @@ static enum tally_err add_part(const struct dossier_source *source, const struct
     if (part == NULL) return TALLY_E_NO_MEMORY;
     const bool differ = known && !same && from->started != NULL && to->started != NULL;
     const enum tally_err err = differ && strcmp(what, "hyper_parameters") == 0
-                                   ? add_settings(source, from, to, part)
+                                   ? add_settings(query, from, to, part)
                                    : TALLY_OK;
-    dossier_append(training, "parts", part);
+    append_to(training, "parts", part);
     return err;
 }
 
-static void add_missing(const struct dossier_source *source, const struct run *run,
-                        json_t *training)
+static void add_missing(const struct diff_query *query, const struct run *run, json_t *training)
 {
     static const char *const texts[][2] = {{"code", "the code"},
                                            {"seed", "the seed (unless it is 0)"},
@@ -271,20 +457,20 @@ static void add_missing(const struct dossier_source *source, const struct run *r
     struct document settings = {0};
 
     if (run->started == NULL) {
-        dossier_append(training, "missing", json_string("the run"));
+        append_to(training, "missing", json_string("the run"));
         return;
     }
-    const char *state = read_settings(source, run, &settings);
+    const char *state = read_settings(query, run, &settings);
 
     document_free(&settings);
     if (json_object_size(json_object_get(run->roots, "data")) == 0)
-        dossier_append(training, "missing", json_string("the data sets of the run"));
+        append_to(training, "missing", json_string("the data sets of the run"));
     if (state != NULL && strcmp(state, "restricted") != 0)
-        dossier_append(training, "missing",
-                       json_sprintf("the file of hyper-parameters (%s)", state));
+        append_to(training, "missing",
+                  json_sprintf("the file of hyper-parameters (%s)", state));
     for (size_t i = 0; i < COUNT(texts); i++)
         if (json_object_get(run->shown, texts[i][0]) == NULL)
-            dossier_append(training, "missing", json_string(texts[i][1]));
+            append_to(training, "missing", json_string(texts[i][1]));
 }
 
 static bool has_state(const json_t *training, const char *state)
@@ -309,10 +495,10 @@ static void set_state(const json_t *from, const json_t *to, json_t *training)
         reason = json_string("there is no version to compare with");
     else if (has_state(training, "unknown") && !has_state(training, "different"))
         reason = json_string("the runs do not record everything");
-    dossier_set(training, "state",
-                has_state(training, "different") ? "different"
-                : reason != NULL                 ? "unknown"
-                                                 : "same");
+    set_text(training, "state",
+             has_state(training, "different") ? "different"
+             : reason != NULL                 ? "unknown"
+                                              : "same");
     if (reason != NULL) (void)json_object_set_new(training, "reason", reason);
 }
 
@@ -358,14 +544,14 @@ static enum tally_err take_completed(void *context, const struct history_event *
     return TALLY_OK;
 }
 
-static enum tally_err add_repeat(const struct dossier_work *work, const struct search *search,
+static enum tally_err add_repeat(struct records records, const struct search *search,
                                  const char *subject, json_t *training)
 {
     struct run run = {0};
     enum tally_err err =
-        history_read(work->cluster, subject, 0, work->arena, &run.history, work->diag);
+        history_read(records.cluster, subject, 0, records.arena, &run.history, records.diag);
 
-    if (err == TALLY_OK) err = read_started(work, &run);
+    if (err == TALLY_OK) err = read_started(records, &run);
     const struct history_event *completed =
         err == TALLY_OK ? history_newest(&run.history, EVENT_RUN_COMPLETED) : NULL;
     bool same = completed != NULL && run.started != NULL &&
@@ -375,35 +561,33 @@ static enum tally_err add_repeat(const struct dossier_work *work, const struct s
     for (size_t i = 0; i < PARTS_REPEATED && same; i++)
         same = same_part(&run, search->own, parts[i]);
     if (same)
-        dossier_append(training, "reproduced",
-                       json_pack("{s:s, s:s, s:o}", "run", subject, "by",
-                                 completed->event.actor, "time",
-                                 out_json_time(completed->time_ms)));
+        append_to(training, "reproduced",
+                  json_pack("{s:s, s:s, s:o}", "run", subject, "by", completed->event.actor,
+                            "time", out_json_time(completed->time_ms)));
     run_free(&run);
     return err;
 }
 
-static enum tally_err add_repeats(const struct dossier_work *work, const json_t *dossier,
+static enum tally_err add_repeats(struct records records, const json_t *dossier,
                                   const struct run *own, json_t *training)
 {
     struct search search = {dossier, own, json_array()};
     bool cut = false;
     enum tally_err err =
-        dossier_scan(work, NULL, EVENT_RUN_COMPLETED, take_completed, &search, &cut);
+        records_scan(records, NULL, EVENT_RUN_COMPLETED, take_completed, &search, &cut);
 
     for (size_t i = 0; i < json_array_size(search.found) && i < REPEATS_MAX; i++)
         if (err == TALLY_OK)
-            err = add_repeat(work, &search, json_string_value(json_array_get(search.found, i)),
-                             training);
+            err = add_repeat(records, &search,
+                             json_string_value(json_array_get(search.found, i)), training);
     if (cut || json_array_size(search.found) > REPEATS_MAX)
-        dossier_append(
-            training, "limits",
-            json_string("not every run of the ledger was searched for a reproduction"));
+        append_to(training, "limits",
+                  json_string("not every run of the ledger was searched for a reproduction"));
     json_decref(search.found);
     return err;
 }
 
-/* ---- the member ---------------------------------------------------------------------- */
+/* ---- the training of two versions -------------------------------------------------------- */
 
 static json_t *run_json(const struct run *run)
 {
@@ -412,29 +596,27 @@ static json_t *run_json(const struct run *run)
                      run->started->event.actor, "time", out_json_time(run->started->time_ms));
 }
 
-enum tally_err dossier_training_add(const struct dossier_source *source, const json_t *from,
-                                    const json_t *to, json_t *diff)
+enum tally_err diff_add_training(struct records records, const struct diff_query *query,
+                                 struct json_t *diff)
 {
-    const struct dossier_work work = {source->cluster, source->arena, source->diag, NULL, NULL};
+    const json_t *from = query->from, *to = query->to;
     struct run old = {0}, new = {0};
-    enum tally_err err = read_run(&work, from, &old);
+    enum tally_err err = read_run(records, from, &old);
 
-    if (err == TALLY_OK) err = read_run(&work, to, &new);
+    if (err == TALLY_OK) err = read_run(records, to, &new);
     json_t *training = json_pack("{s:o*, s:o*, s:[], s:[], s:[]}", "from", run_json(&old), "to",
                                  run_json(&new), "parts", "missing", "reproduced");
 
     for (size_t i = 0; i < COUNT(parts) && new.started != NULL &&err == TALLY_OK; i++)
-        err = add_part(source, &old, &new, parts[i], training);
+        err = add_part(query, &old, &new, parts[i], training);
     if (old.merge != NULL || new.merge != NULL)
-        dossier_append(training, "parts",
-                       json_pack("{s:s, s:s, s:O*, s:O*}", "what", "merge", "state",
-                                 json_equal(old.merge, new.merge) ? "same" : "different",
-                                 "from", old.merge, "to", new.merge));
+        append_to(training, "parts",
+                  json_pack("{s:s, s:s, s:O*, s:O*}", "what", "merge", "state",
+                            json_equal(old.merge, new.merge) ? "same" : "different", "from",
+                            old.merge, "to", new.merge));
     set_state(from, to, training);
-    if (err == TALLY_OK) add_missing(source, &new, training);
-    /* Only a node knows all authors. */
-    if (err == TALLY_OK && new.started != NULL && json_object_get(to, "authors") != NULL)
-        err = add_repeats(&work, to, &new, training);
+    if (err == TALLY_OK) add_missing(query, &new, training);
+    if (err == TALLY_OK && new.started != NULL) err = add_repeats(records, to, &new, training);
     run_free(&old);
     run_free(&new);
     return json_object_set_new(diff, "training", training) != 0 ? TALLY_E_NO_MEMORY : err;

@@ -1,4 +1,5 @@
-/* Compares two lists of tensors by name. The results are frozen (compare.h).
+/* Compares the digests of two registered artifacts, and their lists of tensors. The results are
+ * frozen (compare.h).
  *
  * A tensor may move between the shards of a model, so its name includes only as much of its
  * file's path as makes all names of both lists unique. */
@@ -9,6 +10,73 @@
 #include "base/text/text.h"
 #include "client/build/register/contents.h"
 #include "compare/compare.h"
+#include "crypto/hash.h"
+
+/* ---- digests ----------------------------------------------------------------------------- */
+
+const struct event_artifact *compare_artifact(const struct event *event)
+{
+    const char *role = event_type_info(event->type)->artifact;
+
+    return role == NULL ? NULL : event_artifact(event, role);
+}
+
+bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
+                         const struct tally_hash *b, uint32_t b_count)
+{
+    for (uint32_t i = 0; i < a_count; i++)
+        for (uint32_t k = 0; k < b_count; k++)
+            if (hash_equal(&a[i], &b[k])) return true;
+    return false;
+}
+
+bool compare_same_primaries(const struct event_artifact *a, const struct event_artifact *b)
+{
+    for (uint32_t i = 0; i < a->primary_count; i++)
+        if (!compare_hashes_meet(&a->digests[i], 1, b->digests, b->primary_count)) return false;
+    for (uint32_t i = 0; i < b->primary_count; i++)
+        if (!compare_hashes_meet(&b->digests[i], 1, a->digests, a->primary_count)) return false;
+    return a->primary_count > 0;
+}
+
+bool compare_same_weights(const struct event *a, const struct event *b)
+{
+    const struct event_artifact *one = compare_artifact(a), *other = compare_artifact(b);
+
+    return one != NULL && other != NULL &&
+           (hash_equal(&one->manifest_root, &other->manifest_root) ||
+            (!hash_is_zero(&one->weights) && hash_equal(&one->weights, &other->weights)) ||
+            compare_same_primaries(one, other));
+}
+
+static bool has_subject(struct event_subjects subjects, const char *subject)
+{
+    for (uint32_t i = 0; i < subjects.count; i++)
+        if (strcmp(subjects.items[i], subject) == 0) return true;
+    return false;
+}
+
+static bool names_as_shared(const struct event *data, const struct event *other)
+{
+    return data->type == EVENT_DATASET_REGISTERED &&
+           (has_subject(data->shares_files_with, other->subject) ||
+            has_subject(data->derived_from, other->subject));
+}
+
+bool compare_overlap(const struct event *a, const struct event *b)
+{
+    if (a == NULL || b == NULL) return false;
+    const struct event_artifact *one = compare_artifact(a), *other = compare_artifact(b);
+
+    return one != NULL && other != NULL &&
+           (compare_same_weights(a, b) || names_as_shared(a, b) || names_as_shared(b, a) ||
+            compare_hashes_meet(one->files, one->files_count, other->files,
+                                other->files_count) ||
+            compare_hashes_meet(one->digests, one->digests_count, other->digests,
+                                other->digests_count));
+}
+
+/* ---- tensors ----------------------------------------------------------------------------- */
 
 /* How much of its file's path a tensor's name needs to be unique. */
 enum naming { BY_NAME, BY_FOLDER, BY_FILE };
