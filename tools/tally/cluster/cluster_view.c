@@ -1,3 +1,9 @@
+/* Judges a cluster from the status responses of its nodes.
+ *
+ * The responses are taken at different moments and some are missing, so each judgement says
+ * what it assumes. The leader's view of the voters prevails if the leader responded. Reading
+ * counts as restricted only if every member has confirmed it. Only cluster_view_read() does
+ * I/O. */
 #include "cluster/cluster_view.h"
 
 #include <jansson.h>
@@ -31,7 +37,7 @@ static const char *const advice[FAULTS][2] = {
                  " (check the address and firewall, or wait if the node has just started)"},
 };
 
-struct some {
+struct voter_names {
     uint32_t count;
     char names[NAMES_SIZE];
 };
@@ -40,16 +46,16 @@ struct some {
 struct voters {
     const struct tally_status_result *view;
     uint32_t count, working, needed;
-    struct some faulty[FAULTS];
+    struct voter_names faulty[FAULTS];
     uint32_t absent; /* unavailable voters, as a bit set over view->members */
 };
 
-static void add(struct some *some, const char *name)
+static void add_voter(struct voter_names *list, const char *name)
 {
-    const size_t at = strlen(some->names);
+    const size_t at = strlen(list->names);
 
-    (void)snprintf(some->names + at, sizeof some->names - at, "%s%s",
-                   some->count++ == 0 ? "" : ", ", name);
+    (void)snprintf(list->names + at, sizeof list->names - at, "%s%s",
+                   list->count++ == 0 ? "" : ", ", name);
 }
 
 /* Returns whether this node has had recent contact with the member. */
@@ -111,7 +117,7 @@ static void look_at_voters(const struct nodes *nodes, const struct tally_status_
         voters->count++;
         if (own == NULL && !heard) fault = DOWN;
         if (own != NULL && leader != NULL && !heard) fault = UNHEARD;
-        if (fault < FAULTS) add(&voters->faulty[fault], member->name);
+        if (fault < FAULTS) add_voter(&voters->faulty[fault], member->name);
         if (fault == FAULTS || fault == READS ||
             (fault == FULL && own->trouble_kind == TALLY_TROUBLE_DISK_LOW))
             voters->working++;
@@ -164,9 +170,10 @@ static bool look_at_receipts(const struct nodes *nodes, const struct voters *vot
     return delayed;
 }
 
-/* ---- messages -------------------------------------------------------------------------- */
+/* ---- the diagnosis and the remedy -------------------------------------------------------- */
 
-static void part(struct text *text, const char *before, const char *names, const char *after)
+static void put_advice(struct text *text, const char *before, const char *names,
+                       const char *after)
 {
     text_put(text, "%s%s%s%s", text->at > 0 ? "; " : "", before, names, after);
 }
@@ -175,7 +182,7 @@ static void part(struct text *text, const char *before, const char *names, const
 static void advise_election(const struct nodes *nodes, const struct voters *voters,
                             struct text *todo)
 {
-    struct some alone = {.count = 0};
+    struct voter_names alone = {.count = 0};
 
     for (size_t i = 0; i < voters->view->members_count; i++) {
         const struct tally_member_status *member = &voters->view->members[i];
@@ -186,16 +193,17 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
         for (size_t k = 0; k < voters->view->members_count; k++)
             heard += k != i && voters->view->members[k].voter &&
                      hears(own, voters->view->members[k].id);
-        if (heard < voters->needed) add(&alone, member->name);
+        if (heard < voters->needed) add_voter(&alone, member->name);
     }
     if (alone.count > 0)
-        part(todo, "too few other voters are reachable from ", alone.names,
-             " (check the addresses and firewalls)");
+        put_advice(todo, "too few other voters are reachable from ", alone.names,
+                   " (check the addresses and firewalls)");
     else
-        part(todo,
-             "try again; if there is still no leader, check the node list and the nodes' logs "
-             "for disk or clock problems",
-             "", "");
+        put_advice(
+            todo,
+            "try again; if there is still no leader, check the node list and the nodes' logs "
+            "for disk or clock problems",
+            "", "");
 }
 
 static void say_taken(const struct tally_status_result *newest, const struct voters *voters,
@@ -212,8 +220,8 @@ static void say_taken(const struct tally_status_result *newest, const struct vot
         text_put(why, "so %u may fail", (unsigned)(voters->working - voters->needed));
 }
 
-static void judge(const struct nodes *nodes, struct health *health, struct text *why,
-                  struct text *todo)
+static void judge_health(const struct nodes *nodes, struct health *health, struct text *why,
+                         struct text *todo)
 {
     const struct tally_status_result *newest = nodes_newest(nodes);
     const struct tally_status_result *leader =
@@ -226,7 +234,7 @@ static void judge(const struct nodes *nodes, struct health *health, struct text 
     const bool delayed = look_at_receipts(nodes, &voters, &health->margin);
     for (int i = 0; i < FAULTS; i++)
         if (voters.faulty[i].count > 0)
-            part(todo, advice[i][0], voters.faulty[i].names, advice[i][1]);
+            put_advice(todo, advice[i][0], voters.faulty[i].names, advice[i][1]);
     /* If a node follows a leader that we cannot reach, assume that the leader has a quorum. */
     if (newest != NULL && leader == NULL && voters.working < voters.needed)
         voters.working = voters.needed;
@@ -265,7 +273,7 @@ void health_of(const struct nodes *nodes, struct health *health)
     health->err = TALLY_OK;
     health->margin = (struct publication_margin){.voters = 0};
     if (nodes_first(nodes) != NULL) {
-        judge(nodes, health, &why, &todo);
+        judge_health(nodes, health, &why, &todo);
         return;
     }
     health->err = health_failed(nodes)->err;
@@ -280,11 +288,9 @@ void health_of(const struct nodes *nodes, struct health *health)
         "start the nodes; if they are running, check --cluster and any firewall in between");
 }
 
-/* ---- restriction ----------------------------------------------------------------------- */
+/* ---- who may read ------------------------------------------------------------------------ */
 
-enum { RESTRICTION_NAMES_SIZE = 256 };
-
-static void restriction_add(struct text *names, const char *name)
+static void put_name(struct text *names, const char *name)
 {
     text_put(names, "%s%s", names->at == 0 ? "" : ", ", name);
 }
@@ -308,7 +314,8 @@ static bool has_confirmed(const struct nodes *nodes, const struct tally_status_r
 }
 
 /* A node that refused access evidently has other rules. */
-static enum reading compare(const struct nodes *nodes, struct text *open, uint32_t *ret_flags)
+static enum reading compare_readers(const struct nodes *nodes, struct text *open,
+                                    uint32_t *ret_flags)
 {
     uint32_t rules = 0;
     bool refused = false, differs = false;
@@ -320,7 +327,7 @@ static enum reading compare(const struct nodes *nodes, struct text *open, uint32
         refused |= nodes->list[i].err == TALLY_E_ACCESS;
         if (status == NULL || is_behind(status)) continue;
         *ret_flags |= status->reading_flags;
-        if (status->readers == 0) restriction_add(open, status->node_name);
+        if (status->readers == 0) put_name(open, status->node_name);
         if (rules == 0) rules = status->readers;
         differs |= status->readers != 0 && status->readers != rules;
     }
@@ -353,15 +360,15 @@ void restriction_of(const struct nodes *nodes, struct restriction *ret_restricti
                                         "differs"};
     const struct tally_status_result *best = nodes_furthest(nodes);
     struct restriction *to = ret_restriction;
-    char open_names[RESTRICTION_NAMES_SIZE] = "", silent_names[RESTRICTION_NAMES_SIZE] = "";
+    char open_names[NAMES_SIZE] = "", silent_names[NAMES_SIZE] = "";
     struct text open = text_begin(open_names, sizeof open_names);
     struct text silent = text_begin(silent_names, sizeof silent_names);
     struct text text = text_begin(to->text, sizeof to->text);
 
     for (size_t i = 0; i < best->members_count; i++)
         if (!has_confirmed(nodes, best, best->members[i].id))
-            restriction_add(&silent, best->members[i].name);
-    to->reading = compare(nodes, &open, &to->flags);
+            put_name(&silent, best->members[i].name);
+    to->reading = compare_readers(nodes, &open, &to->flags);
     if (to->reading == READING_RESTRICTED && silent.at > 0) to->reading = READING_UNCONFIRMED;
     to->name = names[to->reading];
     to->todo = restriction_advice(to, best);
@@ -388,7 +395,7 @@ void restriction_of(const struct nodes *nodes, struct restriction *ret_restricti
         text_put(&text, "; not responding, or still catching up: %s", silent_names);
 }
 
-/* ---- cluster view ---------------------------------------------------------------------- */
+/* ---- the view ---------------------------------------------------------------------------- */
 
 enum { ASK_AGAIN_MS = 100 };
 
@@ -445,8 +452,7 @@ static json_t *json_node(const struct node *node)
         out_json_number(status->blocks_applied), "records", out_json_number(status->records),
         "published", out_json_number(status->published), "version", status->version);
 
-    if (facts != NULL) (void)json_object_update(object, facts);
-    json_decref(facts);
+    (void)json_object_update_new(object, facts);
     (void)json_object_set_new(object, "time_ms", out_json_number(status->time_ms));
     (void)json_object_set_new(object, "disk_written", out_json_number(status->disk_written));
     (void)json_object_set_new(object, "uptime_ms", out_json_number(status->uptime_ms));

@@ -6,14 +6,6 @@
 #include "cluster/nodes.h"
 #include "cluster/publication.h"
 
-/* ---- health ---------------------------------------------------------------------------- */
-
-/* Determines from the nodes' status responses whether the ledger accepts events and,
- * if it does not, the reason and the remedy.
- *
- * `tally cluster status` and `tally cluster watch` both use it. It does no I/O and keeps no
- * state. */
-
 struct health {
     /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum or no leader.
      * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
@@ -24,11 +16,11 @@ struct health {
     struct publication_margin margin; /* `voters` is 0 if it is unknown */
 };
 
+/* Determines whether the ledger accepts events and, if it does not, the reason and the remedy.
+ * It does no I/O. */
 void health_of(const struct nodes *nodes, struct health *ret_health);
 /* If no node responded, returns the one whose error explains most. */
 const struct node *health_failed(const struct nodes *nodes);
-
-/* ---- cluster view ---------------------------------------------------------------------- */
 
 struct cluster_view {
     struct nodes nodes;
@@ -47,12 +39,6 @@ void cluster_view_free(struct cluster_view *view);
  * node must have responded. */
 struct json_t *cluster_view_json(const struct cluster_view *view);
 
-/* ---- restriction ----------------------------------------------------------------------- */
-
-/* Determines from the nodes' status responses who may read the ledger.
- *
- * Reading counts as restricted only if every member has confirmed it. It does no I/O. */
-
 enum reading {
     READING_OPEN,
     READING_RESTRICTED,
@@ -69,7 +55,7 @@ struct restriction {
     const char *todo; /* how to record what only the nodes' files say; "" if nothing */
 };
 
-/* At least one node must have responded. */
+/* Determines who may read the ledger, without I/O. At least one node must have responded. */
 void restriction_of(const struct nodes *nodes, struct restriction *ret_restriction);
 
 #endif

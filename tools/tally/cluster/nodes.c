@@ -24,7 +24,7 @@ struct nodes nodes_named(const struct cluster_options *cluster, uint32_t timeout
     return nodes;
 }
 
-static void ask(void *argument)
+static void ask_node(void *argument)
 {
     struct node *node = argument;
     struct tally_client *client = NULL;
@@ -54,7 +54,7 @@ static enum tally_err ask_from(struct nodes *nodes, size_t first, bool again)
         if (again && nodes->list[i].status == NULL) continue;
         tally_client_result_free(nodes->list[i].status);
         nodes->list[i].status = NULL;
-        pool_submit(pool, &group, ask, &nodes->list[i]);
+        pool_submit(pool, &group, ask_node, &nodes->list[i]);
     }
     pool_wait(pool, &group);
     pool_close(pool);

@@ -101,8 +101,8 @@ static bool same_rule(const struct policy *a, const struct policy_rule *in_a,
     return same;
 }
 
-static void add(json_t *list, const struct policy *policy, const struct policy_rule *rule,
-                const char *change)
+static void add_difference(json_t *list, const struct policy *policy,
+                           const struct policy_rule *rule, const char *change)
 {
     json_t *asks = json_array();
     char text[POLICY_TEXT_SIZE];
@@ -124,13 +124,13 @@ static json_t *differences(const struct policy *old, const struct policy *newer)
         const struct policy_rule *before = policy_rule_of(old, rule->id);
 
         if (before == NULL)
-            add(list, newer, rule, "new");
+            add_difference(list, newer, rule, "new");
         else if (!same_rule(old, before, newer, rule))
-            add(list, newer, rule, "changed");
+            add_difference(list, newer, rule, "changed");
     }
     for (uint32_t i = 0; i < old->rules_count; i++)
         if (policy_rule_of(newer, old->rules[i].id) == NULL)
-            add(list, old, &old->rules[i], "gone");
+            add_difference(list, old, &old->rules[i], "gone");
     return list;
 }
 

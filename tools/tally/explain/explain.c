@@ -1,3 +1,10 @@
+/* Explains a decision by making it again.
+ *
+ * The log is replayed, from its start or from a mirror's saved state, and the replay hands over
+ * the facts and the verdict of the one decision that was asked for. A draft is decided by a dry
+ * run on the final state. Nothing here decides anything itself, so an explanation cannot
+ * disagree with the rules. The explanation is buffered, and is printed only if the log
+ * verifies. */
 #include "explain/explain.h"
 
 #include <jansson.h>
@@ -19,10 +26,6 @@
 #include "log/mirror/mirror.h"
 #include "output/out.h"
 #include "submit/pending.h"
-
-/* ---- rule text ------------------------------------------------------------------------- */
-
-/* Describes the facts that made one of the ledger's built-in rules fail. */
 
 /* ---- roles --------------------------------------------------------------------------- */
 
@@ -140,15 +143,7 @@ static void put_refs(struct text *text, const struct replay_decision *why)
     }
 }
 
-/* ---- rules --------------------------------------------------------------------------- */
-
-/* Writes the subject that is missing or has ended. */
-static void put_missing(struct text *text, const struct replay_decision *why, uint16_t rule)
-{
-    char path[LIMIT_SUBJECT_SIZE + 1];
-
-    if (subject_of_rule(why->event, rule, path)) text_put(text, "%s", path);
-}
+/* ---- the facts behind a failed built-in rule --------------------------------------------- */
 
 static void put_run(struct text *text, const struct replay_decision *why)
 {
@@ -162,36 +157,31 @@ static void put_run(struct text *text, const struct replay_decision *why)
                               : "is still open");
 }
 
-static void put_numbers(struct text *text, const struct decide_facts *facts, uint16_t rule)
+/* The description of a rule that is neither here nor about a recipe is sufficient. */
+static void put_other_facts(struct text *text, const struct decide_facts *facts, uint16_t rule)
 {
-    const uint32_t admins = facts->publish.admins_all;
+    const char *recipe_fault = recipes_fault(&facts->recipe, rule);
 
     switch (rule) {
     case RULE_SINCE_RANGE:
         text_put(text, "the key was enrolled by record %llu, and this is record %llu",
                  (unsigned long long)facts->key.enrolled_index,
                  (unsigned long long)facts->index);
-        return;
+        break;
     case RULE_SIZE_RANGE:
         text_put(text, "the log had %llu records", (unsigned long long)facts->index);
-        return;
+        break;
     case RULE_POLICY_ADMINS:
         text_put(text, "%u of the %u required admins signed", facts->publish.admins,
-                 admins < 2 ? admins : 2);
-        return;
-    default: /* RULE_TWO_PERSONS */
+                 facts->publish.admins_all < 2 ? facts->publish.admins_all : 2);
+        break;
+    case RULE_TWO_PERSONS:
         text_put(text, "the number of authorised people who signed is %u",
                  facts->assertion.persons);
-        return;
+        break;
+    default:
+        if (recipe_fault != NULL) text_put(text, "%s", recipe_fault);
     }
-}
-
-/* The description of any other rule is sufficient. */
-static void put_recipe(struct text *text, const struct decide_facts *facts, uint16_t rule)
-{
-    const char *fault = recipes_fault(&facts->recipe, rule);
-
-    if (fault != NULL) text_put(text, "%s", fault);
 }
 
 /* Describe the facts behind a failed rule, such as the expected and the actual head. The text
@@ -206,6 +196,8 @@ static const char *rule_text_found(const struct replay_decision *why, uint16_t r
 
     if (rule == RULE_HEAD_MISMATCH) put_head(&text, why);
     if (why->event->type == 0) return to; /* a cut event has no further facts */
+    char path[LIMIT_SUBJECT_SIZE + 1];
+
     switch (rule) {
     case RULE_TYPE_CLOSED:
         text_put(&text, "%s", event_type_info(why->event->type)->closed);
@@ -234,7 +226,7 @@ static const char *rule_text_found(const struct replay_decision *why, uint16_t r
     case RULE_SUBJECT_ENDED:
     case RULE_PARENT_ABSENT:
     case RULE_PARENT_ENDED:
-        put_missing(&text, why, rule);
+        if (subject_of_rule(why->event, rule, path)) text_put(&text, "%s", path);
         break;
     case RULE_BASE_REF:
         put_hash(&text, facts->base.registered, "the base's registration is event",
@@ -260,22 +252,13 @@ static const char *rule_text_found(const struct replay_decision *why, uint16_t r
         put_hash(&text, true, "the manifest root of the run's output is",
                  &facts->run.manifest_root);
         break;
-    case RULE_SINCE_RANGE:
-    case RULE_SIZE_RANGE:
-    case RULE_POLICY_ADMINS:
-    case RULE_TWO_PERSONS:
-        put_numbers(&text, facts, rule);
-        break;
     default:
-        put_recipe(&text, facts, rule);
+        put_other_facts(&text, facts, rule);
     }
     return to;
 }
 
-/* ---- saved audit ----------------------------------------------------------------------- */
-
-/* Gives an explanation's audit sink what it needs from a mirror, instead of from
- * a replay of the whole log. One thread. */
+/* ---- replaying from a mirror ------------------------------------------------------------- */
 
 static enum tally_err replay_at(struct mirror_reader *reader, uint64_t size,
                                 const struct audit_sink *sink,
@@ -370,11 +353,10 @@ static enum tally_err saved_audit_run(const struct audit_options *options,
     return err;
 }
 
-/* ---- explain --------------------------------------------------------------------------- */
+/* ---- the decision ------------------------------------------------------------------------ */
 
 enum { FILE_SIZE_MAX = 4 * LIMIT_EVENT_SIZE }; /* as 'tally append' reads it */
 
-/* The explanation is buffered during the replay, and printed only if the log verifies. */
 struct explain {
     struct output *output;
     const struct explain_options *options;
@@ -402,8 +384,6 @@ static bool is_draft(const struct explain *explain)
 {
     return explain->asked == UINT64_MAX;
 }
-
-/* ---- the decision -------------------------------------------------------------------- */
 
 /* Returns the policy's part of the decision. */
 static struct policy_why policy_part(const struct explain *explain,
@@ -641,8 +621,8 @@ static enum tally_err nothing_decided(const struct explain *explain)
                         (unsigned long long)explain->asked, record_kind_name(explain->kind));
 }
 
-static enum tally_err replay(struct explain *explain, struct source *source,
-                             const struct audit_sink *sink)
+static enum tally_err replay_and_print(struct explain *explain, struct source *source,
+                                       const struct audit_sink *sink)
 {
     const struct audit_options options = {.output = explain->output,
                                           .source = source,
@@ -669,7 +649,7 @@ static enum tally_err replay(struct explain *explain, struct source *source,
     return print_checked(explain, source, &result);
 }
 
-static enum tally_err run(struct explain *explain, struct audit_sink sink)
+static enum tally_err explain_from_source(struct explain *explain, struct audit_sink sink)
 {
     struct source source = {0};
     enum tally_err err = source_open(explain->output, &explain->options->log, &source);
@@ -687,7 +667,7 @@ static enum tally_err run(struct explain *explain, struct audit_sink sink)
         err = output_failf(explain->output, TALLY_E_NOT_FOUND,
                            "there is no record with this index: the log has %llu records",
                            (unsigned long long)size);
-    if (err == TALLY_OK) err = replay(explain, &source, &sink);
+    if (err == TALLY_OK) err = replay_and_print(explain, &source, &sink);
     source_close(&source);
     json_decref(explain->json);
     free(explain->text);
@@ -700,7 +680,7 @@ enum tally_err explain_record(struct output *output, const struct explain_option
 {
     struct explain explain = {.output = output, .options = options, .asked = index};
 
-    return run(&explain, (struct audit_sink){0});
+    return explain_from_source(&explain, (struct audit_sink){0});
 }
 
 enum tally_err explain_mirrored(struct output *output, struct mirror_reader *reader,
@@ -834,8 +814,9 @@ enum tally_err explain_draft(struct output *output, const struct explain_options
         .output = output, .options = options, .asked = UINT64_MAX, .deployed = json_object()};
     enum tally_err err = load_draft(&explain, path);
 
-    err = err == TALLY_OK ? run(&explain, (struct audit_sink){.state = take_state})
-                          : output_fail(output, err, &explain.diag);
+    err = err == TALLY_OK
+              ? explain_from_source(&explain, (struct audit_sink){.state = take_state})
+              : output_fail(output, err, &explain.diag);
     keyfile_user_wipe(&explain.key);
     json_decref(explain.draft);
     json_decref(explain.deployed);

@@ -2,8 +2,8 @@
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
-static enum tally_err failed(struct output *output, enum tally_err err, struct config *config,
-                             const struct tally_diag *diag)
+static enum tally_err report_failure(struct output *output, enum tally_err err,
+                                     struct config *config, const struct tally_diag *diag)
 {
     if (err != TALLY_E_MALFORMED) return output_fail(output, err, diag);
     (void)fputs(config_faults(config), output->err);
@@ -18,7 +18,7 @@ static enum tally_err load_policy(struct output *output, enum tally_err err,
     err = arena_open(ARENA_SIZE_MAX, &load->arena);
     if (err == TALLY_OK)
         err = policy_config_read(load->policy_config, load->arena, &load->file);
-    return err == TALLY_OK ? TALLY_OK : failed(output, err, load->policy_config, diag);
+    return err == TALLY_OK ? TALLY_OK : report_failure(output, err, load->policy_config, diag);
 }
 
 enum tally_err policy_load_open(struct output *output, const char *path,
@@ -50,7 +50,7 @@ enum tally_err policy_load_cases(struct output *output, const char *path, bool p
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     err = (persons_only ? policy_persons_read : policy_cases_read)(
         load->cases_config, &load->file.policy, load->arena, &load->cases);
-    return err == TALLY_OK ? TALLY_OK : failed(output, err, load->cases_config, &diag);
+    return err == TALLY_OK ? TALLY_OK : report_failure(output, err, load->cases_config, &diag);
 }
 
 void policy_load_close(struct policy_load *load)

@@ -58,6 +58,25 @@ static const char *breach_of(const struct policy_clause *clause, const struct po
     return threshold_miss_text(&miss, to);
 }
 
+/* Returns the facts that the clause examined: every approval, or the results of its kind. */
+static json_t *facts_of(const struct policy_view *view, const struct policy_clause *clause)
+{
+    json_t *list = json_array();
+    char text[POLICY_TEXT_SIZE];
+
+    for (uint32_t i = 0; clause->type == POLICY_CLAUSE_APPROVALS && i < view->approvals_count;
+         i++)
+        (void)json_array_append_new(
+            list, json_string(policy_text_approval(&clause->approvals, view,
+                                                   &view->approvals[i], text)));
+    for (uint32_t i = 0; clause->type == POLICY_CLAUSE_EVIDENCE && i < view->results_count; i++)
+        if (view->results[i].kind == clause->evidence.kind)
+            (void)json_array_append_new(
+                list, json_string(policy_text_result(&clause->evidence, view, &view->results[i],
+                                                     text)));
+    return list;
+}
+
 /* ---- text ---------------------------------------------------------------------------- */
 
 /* Formats " (line 7)" for a clause or " (p.yaml:6)" for a rule; "" if there is no file. */
@@ -81,31 +100,6 @@ static const char *rule_location(const struct policy_why *why, uint32_t rule,
     return to;
 }
 
-static void print_approvals(struct output *output, const struct policy_view *view,
-                            const struct policy_approvals *clause)
-{
-    char text[POLICY_TEXT_SIZE];
-
-    if (view->approvals_count == 0) out_line(output, "", "  nobody has approved");
-    for (uint32_t i = 0; i < view->approvals_count; i++)
-        out_line(output, "", "  %s",
-                 policy_text_approval(clause, view, &view->approvals[i], text));
-}
-
-static void print_results(struct output *output, const struct policy_view *view,
-                          const struct policy_evidence_need *clause)
-{
-    char text[POLICY_TEXT_SIZE];
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < view->results_count; i++) {
-        if (view->results[i].kind != clause->kind) continue;
-        out_line(output, "", "  %s", policy_text_result(clause, view, &view->results[i], text));
-        count++;
-    }
-    if (count == 0) out_line(output, "", "  there is no result of this kind");
-}
-
 static void print_clause(struct output *output, const struct policy_why *why, uint32_t rule,
                          uint32_t number)
 {
@@ -119,10 +113,15 @@ static void print_clause(struct output *output, const struct policy_why *why, ui
     if (miss != NULL)
         out_line(output, "  missing", "%s", policy_text_lack(clause, why->view, miss, text));
     if (breach_of(clause, why->view, text) != NULL) out_line(output, "  breach", "%s", text);
-    if (clause->type == POLICY_CLAUSE_APPROVALS)
-        print_approvals(output, why->view, &clause->approvals);
-    if (clause->type == POLICY_CLAUSE_EVIDENCE)
-        print_results(output, why->view, &clause->evidence);
+    json_t *facts = facts_of(why->view, clause);
+
+    for (size_t i = 0; i < json_array_size(facts); i++)
+        out_line(output, "", "  %s", json_string_value(json_array_get(facts, i)));
+    if (json_array_size(facts) == 0 && clause->type == POLICY_CLAUSE_APPROVALS)
+        out_line(output, "", "  nobody has approved");
+    if (json_array_size(facts) == 0 && clause->type == POLICY_CLAUSE_EVIDENCE)
+        out_line(output, "", "  there is no result of this kind");
+    json_decref(facts);
 }
 
 /* Prints a FORBID rule that applies, which means that all its clauses hold. */
@@ -170,25 +169,6 @@ void policy_why_print(struct output *output, const struct policy_why *why)
 
 /* ---- JSON ---------------------------------------------------------------------------- */
 
-/* Returns the facts that the clause examined: every approval, and the results of its kind. */
-static json_t *json_facts(const struct policy_view *view, const struct policy_clause *clause)
-{
-    json_t *list = json_array();
-    char text[POLICY_TEXT_SIZE];
-
-    for (uint32_t i = 0; clause->type == POLICY_CLAUSE_APPROVALS && i < view->approvals_count;
-         i++)
-        (void)json_array_append_new(
-            list, json_string(policy_text_approval(&clause->approvals, view,
-                                                   &view->approvals[i], text)));
-    for (uint32_t i = 0; clause->type == POLICY_CLAUSE_EVIDENCE && i < view->results_count; i++)
-        if (view->results[i].kind == clause->evidence.kind)
-            (void)json_array_append_new(
-                list, json_string(policy_text_result(&clause->evidence, view, &view->results[i],
-                                                     text)));
-    return list;
-}
-
 static json_t *json_clause(const struct policy_why *why, uint32_t rule, uint32_t number)
 {
     const struct policy_clause *clause = &why->policy->rules[rule].clauses[number];
@@ -205,7 +185,7 @@ static json_t *json_clause(const struct policy_why *why, uint32_t rule, uint32_t
                                   json_string(policy_text_lack(clause, why->view, miss, text)));
     if (breach_of(clause, why->view, text) != NULL)
         (void)json_object_set_new(object, "breach", json_string(text));
-    (void)json_object_set_new(object, "looked_at", json_facts(why->view, clause));
+    (void)json_object_set_new(object, "looked_at", facts_of(why->view, clause));
     return object;
 }
 
