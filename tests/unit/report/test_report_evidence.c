@@ -89,8 +89,8 @@ START_TEST(a_pack_shows_the_samples_and_the_measured_model)
 }
 END_TEST
 
-/* The stricter policy is newer than every record about the versions. c/2 has no request, and a/1
- * keeps the limits of its approval, although it is requested again. */
+/* The stricter policy is newer than the results. c/2 has no request, and a/1 keeps the limits
+ * of its approval, although it is requested again. */
 START_TEST(a_pack_shows_every_limit)
 {
     cli_fleet_register("c/2", 7, "");
@@ -111,6 +111,7 @@ START_TEST(a_pack_shows_every_limit)
     has(page, "at least 517: <b class=denied>too few", true);
     has(page, "at least 0.85: met", true);
     has(page, "at least 0.8: met", _i == 1);
+    has(page, "<bdi>gate</bdi> in version ", _i == 1);
     has(page,
         "at most 30d old; recorded with the role admin; not recorded by an author; names its "
         "test data; not measured on training data",

@@ -2,9 +2,10 @@
  *
  * The limits come from the policy or the recipe of the newest request or approval in each
  * environment. From edition 4 on, the page shows every limit by which the rules judge a result:
- * also those that an earlier approval keeps, those of the policy in force, which apply before any
- * request, and the conditions of a clause that are not about a metric. A threshold is judged by
- * the rules' own function. The conditions are only stated, because a pack cannot prove them. */
+ * also those that an earlier approval keeps, those of the policy in force, which apply before
+ * any request, and the conditions of a clause that are not about a metric. A threshold is
+ * judged by the rules' own function. The conditions are only stated, because a pack cannot
+ * prove them. */
 #include <string.h>
 
 #include "base/count.h"
@@ -24,7 +25,9 @@ struct gate {
     const char *name;                   /* of the policy's rule, or of the recipe */
     const struct page_event *published; /* the policy; NULL for a recipe */
     const struct policy_clause *clause; /* of that policy */
+    bool in_force;                      /* that policy was, when the pack was written */
     const char *environment;            /* "": every one */
+    bool requested;                     /* the version was requested or approved there */
     struct policy_evidence_need need;
     const char *evaluator;   /* of a recipe: the principal whose results count */
     struct tally_hash tests; /* the only ones that it judges; zeros: any */
@@ -32,7 +35,9 @@ struct gate {
 
 struct results {
     struct page *page;
+    const struct page_event *in_force; /* the record of the policy in force, or NULL */
     struct gate *first, **end;
+    bool only_requested;                      /* for the result that is being written */
     uint32_t model_tier, assessed_tier, kind; /* as of the record that is being read */
 };
 
@@ -43,30 +48,6 @@ static bool is_level_5(const struct page *page)
 }
 
 /* ---- the thresholds ---------------------------------------------------------------------- */
-
-static bool is_listed(const struct results *results, const struct gate *gate)
-{
-    for (const struct gate *other = results->first; other != NULL; other = other->next)
-        if (gate->clause != NULL && other->clause == gate->clause &&
-            (gate->environment[0] == '\0' || other->environment[0] == '\0' ||
-             strcmp(other->environment, gate->environment) == 0))
-            return true;
-    return false;
-}
-
-static enum tally_err add_gate(struct results *results, struct gate gate)
-{
-    if (results->page->pack->edition < 4 ? gate.need.thresholds.count == 0
-                                         : is_listed(results, &gate))
-        return TALLY_OK;
-    struct gate *copy = arena_alloc(results->page->arena, sizeof *copy);
-
-    if (copy == NULL) return TALLY_E_NO_MEMORY;
-    *copy = gate;
-    *results->end = copy;
-    results->end = &copy->next;
-    return TALLY_OK;
-}
 
 static const struct page_event *registration_of(const struct page *page, enum event_type type,
                                                 const char *name)
@@ -92,6 +73,49 @@ static const char *kind_at(const struct page *page, const struct page_event *eve
             strcmp(strchr(other->subject, '/') + 1, event->environment) == 0)
             stated = other;
     return stated == NULL ? NULL : environment_kind_word((uint8_t)stated->kind);
+}
+
+static bool is_step(const struct page *page, const struct page_event *event)
+{
+    return event->environment != NULL && event->allowed &&
+           strcmp(event->subject, page->pack->question.subject) == 0;
+}
+
+/* Does a request or an approval name this environment, or its kind? "" stands for any. */
+static bool is_requested(const struct page *page, const char *environment)
+{
+    for (const struct page_event *step = page->events; step < page->events + page->pack->count;
+         step++)
+        if (is_step(page, step) &&
+            (environment[0] == '\0' || strcmp(step->environment, environment) == 0 ||
+             text_same(kind_at(page, step), environment)))
+            return true;
+    return false;
+}
+
+static bool is_listed(const struct results *results, const struct gate *gate)
+{
+    for (const struct gate *other = results->first; other != NULL; other = other->next)
+        if (gate->clause != NULL && other->clause == gate->clause &&
+            (gate->environment[0] == '\0' || other->environment[0] == '\0' ||
+             strcmp(other->environment, gate->environment) == 0))
+            return true;
+    return false;
+}
+
+static enum tally_err add_gate(struct results *results, struct gate gate)
+{
+    if (results->page->pack->edition < 4 ? gate.need.thresholds.count == 0
+                                         : is_listed(results, &gate))
+        return TALLY_OK;
+    struct gate *copy = arena_alloc(results->page->arena, sizeof *copy);
+
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    *copy = gate;
+    copy->requested = is_requested(results->page, gate.environment);
+    *results->end = copy;
+    results->end = &copy->next;
+    return TALLY_OK;
 }
 
 /* Returns the facts by which rules match the version at a request or an approval, or in any
@@ -144,11 +168,13 @@ static enum tally_err add_policy(struct results *results, const struct page_even
         if (!policy_matches(published->policy, &rule, view)) continue;
         for (uint32_t k = 0; k < rule.clauses_count && err == TALLY_OK; k++)
             if (rule.clauses[k].type == POLICY_CLAUSE_EVIDENCE)
-                err = add_gate(results, (struct gate){.name = rule.name,
-                                                      .published = published,
-                                                      .clause = &rule.clauses[k],
-                                                      .environment = view->environment,
-                                                      .need = rule.clauses[k].evidence});
+                err =
+                    add_gate(results, (struct gate){.name = rule.name,
+                                                    .published = published,
+                                                    .clause = &rule.clauses[k],
+                                                    .in_force = published == results->in_force,
+                                                    .environment = view->environment,
+                                                    .need = rule.clauses[k].evidence});
     }
     return err;
 }
@@ -168,10 +194,11 @@ static const struct page_event *policy_in_force(const struct page *page)
     return NULL;
 }
 
-/* The rules judge a result for each environment that the policy names, even without a request. */
+/* The rules judge a result for each environment that the policy names, even without a
+ * request. */
 static enum tally_err add_policy_in_force(struct results *results)
 {
-    const struct page_event *published = policy_in_force(results->page);
+    const struct page_event *published = results->in_force;
     struct policy_view view = view_at(results, NULL);
     enum tally_err err = add_policy(results, published, &view, true);
 
@@ -206,12 +233,6 @@ static enum tally_err add_recipe(struct results *results, const struct page_even
                          .tests = is_level_5(page) ? recipe->suites[i].digest
                                                    : (struct tally_hash){{0}}});
     return err;
-}
-
-static bool is_step(const struct page *page, const struct page_event *event)
-{
-    return event->environment != NULL && event->allowed &&
-           strcmp(event->subject, page->pack->question.subject) == 0;
 }
 
 /* From edition 4 on, a later request does not hide an approval, which keeps its limits. */
@@ -263,9 +284,11 @@ static enum tally_err find_gates(struct results *results)
 
 /* ---- the tables -------------------------------------------------------------------------- */
 
-static bool applies(const struct gate *gate, const struct event *event)
+static bool applies(const struct results *results, const struct gate *gate,
+                    const struct event *event)
 {
-    return (uint32_t)gate->need.kind == event->judged.kind &&
+    return (gate->requested || !results->only_requested) &&
+           (uint32_t)gate->need.kind == event->judged.kind &&
            (hash_is_zero(&gate->tests) ||
             hash_equal(&gate->tests, &event->judged.suite_digest)) &&
            (gate->need.suite[0] == '\0' || strcmp(gate->need.suite, event->judged.suite) == 0);
@@ -291,14 +314,15 @@ static bool limits(const struct page *page, const struct event *event,
                 : strcmp(threshold->group, metric->group) == 0);
 }
 
-/* Ends a limit with the rule or the recipe that sets it. */
+/* Ends a limit with the rule or the recipe that sets it. A policy that is no longer in force is
+ * named. */
 static void put_origin(struct page *page, const struct gate *gate)
 {
     html_between(page->to,
                  gate->published == NULL ? " <span class=details>("
                                          : " <span class=details>(rule ",
                  gate->name, "");
-    if (gate->published != NULL && page->pack->edition >= 4)
+    if (gate->published != NULL && page->pack->edition >= 4 && !gate->in_force)
         (void)fprintf(page->to, " in version %llu of the policy",
                       (unsigned long long)gate->published->policy_version);
     if (gate->environment[0] != '\0') html_between(page->to, ", for ", gate->environment, "");
@@ -357,7 +381,8 @@ static void put_metric(struct results *results, const struct event *event,
     page_decimal(page->to, metric->value.value, metric->value.exponent);
     (void)fputs("</td><td>", page->to);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
-        for (uint32_t i = 0; applies(gate, event) && i < gate->need.thresholds.count; i++) {
+        for (uint32_t i = 0; applies(results, gate, event) && i < gate->need.thresholds.count;
+             i++) {
             if (!limits(page, event, &gate->need.thresholds.items[i], metric)) continue;
             limited = true;
             put_threshold(page, gate, &gate->need.thresholds.items[i], event);
@@ -462,8 +487,13 @@ static void put_result(struct results *results, uint32_t position)
     (void)fputs(uses[pack_use_of(page->pack, page->events[position].index)], page->to);
     (void)fputs("</p>\n", page->to);
     page_quotes(page, position);
+    /* Other environments matter only if none with a request has thresholds for the result. */
+    results->only_requested = false;
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
-        has_rows |= applies(gate, event);
+        results->only_requested |=
+            gate->requested && gate->need.thresholds.count > 0 && applies(results, gate, event);
+    for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
+        has_rows |= applies(results, gate, event);
     if (!has_rows) return;
     (void)fputs("<table class=results>\n<thead><tr><th>Metric</th><th>Value</th>"
                 "<th>Threshold</th></tr></thead>\n<tbody>\n",
@@ -471,16 +501,18 @@ static void put_result(struct results *results, uint32_t position)
     for (uint32_t i = 0; i < event->metrics.count; i++)
         put_metric(results, event, &event->metrics.items[i]);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
-        if (applies(gate, event)) put_lacking(results, event, gate);
+        if (applies(results, gate, event)) put_lacking(results, event, gate);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
-        if (page->pack->edition >= 4 && applies(gate, event)) put_conditions(page, gate);
+        if (page->pack->edition >= 4 && applies(results, gate, event))
+            put_conditions(page, gate);
     (void)fputs("</tbody>\n</table>\n", page->to);
 }
 
 enum tally_err page_results(struct page *page)
 {
     const char *version = page->pack->question.subject;
-    struct results results = {.page = page, .end = &results.first};
+    struct results results = {
+        .page = page, .in_force = policy_in_force(page), .end = &results.first};
     uint32_t count = 0;
 
     if (event_subject_kind(version, NULL) != SUBJECT_VERSION) return TALLY_OK;
