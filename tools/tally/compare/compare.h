@@ -1,12 +1,12 @@
 /* compare - Algorithms that compare two texts by line, two documents by key, and two artifacts
  * by their digests and tensors.
  *
- * THE RESULTS ARE FROZEN. The page of an evidence pack quotes them and is verified byte for byte,
- * so a different result for the same input breaks stored packs. Nothing here has any wording.
- * If the live diff needs another result, give it a function of its own in diff/.
+ * THE RESULTS ARE FROZEN. The page of an evidence pack quotes them and is verified byte for
+ * byte, so a different result for the same input breaks stored packs. Nothing here has any
+ * wording. If the live diff needs another result, give it a function of its own in diff/.
  *
- * Each text is valid UTF-8 without a NUL. The caller releases a result with json_decref(), and a
- * function returns NULL without memory. "?" marks a member that may be absent. Thread-safe.
+ * Each text is valid UTF-8 without a NUL. The caller releases a result with json_decref(), and
+ * a function returns NULL without memory. "?" marks a member that may be absent. Thread-safe.
  *
  *   HUNK  {from_line, to_line, coarse?, runs: [{op: " " | "-" | "+", text}]}
  *       A `text` is one or more whole lines with their endings. Only "\n" ends a line, and only
@@ -55,8 +55,8 @@ struct line_script {
     size_t count, capacity;
 };
 
-/* Appends edits that make up script->whole, which has lines of both texts. It returns false if it
- * gives up. */
+/* Appends edits that make up script->whole, which has lines of both texts. It returns false if
+ * it gives up. */
 typedef bool line_aligner(struct line_script *script);
 
 /* The lines from `first` to before `end`. */
@@ -75,10 +75,10 @@ struct line_method {
     void *context;
 };
 
-/* Compares two JSON files that differ, and returns {json, keys?: [KEY]}. `json` is "keys" (`keys`
- * has every difference), "order" (the same, but the order of keys differs too; `keys` may be
- * empty), "formatting" (nothing else differs), or why there are no keys: "duplicate_keys",
- * "invalid" or "too_complex". */
+/* Compares two JSON files that differ, and returns {json, keys?: [KEY]}. `json` is "keys"
+ * (`keys` has every difference), "order" (the same, but the order of keys differs too; `keys`
+ * may be empty), "formatting" (nothing else differs), or why there are no keys:
+ * "duplicate_keys", "invalid" or "too_complex". */
 struct json_t *compare_json(struct bytes from, struct bytes to, struct line_method lines);
 /* Returns [KEY] for the metadata of two tensor files, each an object or NULL. It also returns
  * NULL if the result would be too large. */
@@ -86,9 +86,9 @@ struct json_t *compare_metadata(const struct json_t *from, const struct json_t *
                                 struct line_method lines);
 
 enum { COMPARE_SETTINGS_SIZE_MAX = 256 * 1024 }; /* bytes */
-/* Compares two files of settings in YAML or JSON, each of at most that size. *ret_keys is [{key,
- * from?, to?}] in printable ASCII, or NULL unless both are mappings with unique keys. Errors:
- * TALLY_E_NO_MEMORY. */
+/* Compares two files of settings in YAML or JSON, each of at most that size. *ret_keys is
+ * [{key, from?, to?}] in printable ASCII, or NULL unless both are mappings with unique keys.
+ * Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err compare_settings(struct bytes from, struct bytes to,
                                                 struct json_t **ret_keys);
 
@@ -103,7 +103,8 @@ bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
 bool compare_same_primaries(const struct event_artifact *a, const struct event_artifact *b);
 /* Do the artifacts of two registrations have the same root, or the same weights? */
 bool compare_same_weights(const struct event *a, const struct event *b);
-/* Do two registrations show that their artifacts have weights or data in common? NULL has none. */
+/* Do two registrations show that their artifacts have weights or data in common? NULL has
+ * none. */
 bool compare_overlap(const struct event *a, const struct event *b);
 /* Returns {from_count, to_count, other_values, changes: [{name, change, from?: {dtype, shape},
  * to?: {dtype, shape}}]}, or NULL if a file has two tensors of one name. `other_values` counts

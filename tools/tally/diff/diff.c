@@ -1,9 +1,9 @@
 /* Compares the artifacts of two versions, and assembles the diff.
  *
- * A file list is bound to the manifest root, but a weight digest is the registrant's statement, so
- * the text says when "same weights" rests on the digests alone. What cannot be read is "unknown"
- * with a reason, and never "same". Prompts run on the weights of another subject; if those are two
- * different versions, they are compared as well.
+ * A file list is bound to the manifest root, but a weight digest is the registrant's statement,
+ * so the text says when "same weights" rests on the digests alone. What cannot be read is
+ * "unknown" with a reason, and never "same". Prompts run on the weights of another subject; if
+ * those are two different versions, they are compared as well.
  *
  * No stored format depends on these decisions or on their wording. The page of an evidence pack
  * has its own, and shares only compare/. */

@@ -40,8 +40,8 @@
  *       versions, `files` and `weights` compare them. The outer `files` leaves out the files
  *       that only such a side has, unless it replaces a base or is replaced by one.
  *
- * The last two members use the INPUT of review/dossier.h. Their `state` is "same", "different" or
- * "unknown", and "unknown" comes with a `reason`, which is a clause for people.
+ * The last two members use the INPUT of review/dossier.h. Their `state` is "same", "different"
+ * or "unknown", and "unknown" comes with a `reason`, which is a clause for people.
  *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
  * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
  * with a `reason`: the newer version does not list the input, but may still depend on it.

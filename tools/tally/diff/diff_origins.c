@@ -1,9 +1,9 @@
 /* Compares the inputs and the training runs of two versions, and finds runs that reproduce the
  * newer one.
  *
- * Absence is never taken for a difference. An input is called removed only if the records exclude
- * every way in which the newer version could still depend on it, and a part of a run that one
- * side does not record is "unknown". */
+ * Absence is never taken for a difference. An input is called removed only if the records
+ * exclude every way in which the newer version could still depend on it, and a part of a run
+ * that one side does not record is "unknown". */
 #include <jansson.h>
 #include <string.h>
 

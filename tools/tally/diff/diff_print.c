@@ -1,8 +1,8 @@
 /* Prints a diff from its JSON alone, so the text never says more than `--json` does.
  *
  * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
- * the line itself. In a review each part has a budget of rows, and a part that is cut says so and
- * names the command that shows it. */
+ * the line itself. In a review each part has a budget of rows, and a part that is cut says so
+ * and names the command that shows it. */
 #include "diff/diff_print.h"
 
 #include <jansson.h>

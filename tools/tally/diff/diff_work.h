@@ -1,5 +1,5 @@
-/* diff_work - The members of a diff that diff_origins.c adds; private to this folder. Errors are
- * those of the client, and TALLY_E_NO_MEMORY. One thread. */
+/* diff_work - The members of a diff that diff_origins.c adds; private to this folder. Errors
+ * are those of the client, and TALLY_E_NO_MEMORY. One thread. */
 #ifndef DIFF_DIFF_WORK_H
 #define DIFF_DIFF_WORK_H
 

@@ -1,7 +1,8 @@
-/* records - Reads from a node the registrations and the runs that the diff and the review are about.
+/* records - Reads from a node the registrations and the runs that the diff and the review are
+ * about.
  *
- * The results are unverified responses, and live in the arena. Errors are those of history_read().
- * One thread. */
+ * The results are unverified responses, and live in the arena. Errors are those of
+ * history_read(). One thread. */
 #ifndef DIFF_RECORDS_H
 #define DIFF_RECORDS_H
 
@@ -29,7 +30,8 @@ TALLY_NODISCARD enum tally_err records_of_run(struct records records,
 TALLY_NODISCARD enum tally_err records_scan(struct records records, const char *subject,
                                             enum event_type type, history_visit *visit,
                                             void *context, bool *ret_cut);
-/* Find the registration of the weights that a version's prompts are for; NULL if it has none. */
+/* Find the registration of the weights that a version's prompts are for; NULL if it has
+ * none. */
 TALLY_NODISCARD enum tally_err records_of_source(struct records records,
                                                  const struct event *registered,
                                                  const struct event **ret_source);

@@ -1,8 +1,9 @@
 /* Reads the dossier of a version from a node.
  *
  * A dossier has the version's own records, and what the node's views know of its inputs and
- * results. Only the history of its weights under other names needs a search of the ledger. Each search is bounded by RECORDS_SCAN_MAX, and a list
- * that may be incomplete says so, because an approver must not take silence for absence. */
+ * results. Only the history of its weights under other names needs a search of the ledger. Each
+ * search is bounded by RECORDS_SCAN_MAX, and a list that may be incomplete says so, because an
+ * approver must not take silence for absence. */
 #include "review/dossier.h"
 
 #include <fnmatch.h>

@@ -1,3 +1,10 @@
+/* Reads the receipts of a pack, and what follows from them: its records, its subjects, and
+ * which of those are proven complete.
+ *
+ * Every receipt is verified against the trust file, is named after its record, and has the same
+ * checkpoint. A problem becomes a fault that names its file, and reading continues, so that one
+ * run reports every changed file. A file that the format does not define is a fault too,
+ * because a reader could take it for evidence. */
 #include "evidence/pack/pack.h"
 
 #include <dirent.h>
@@ -134,7 +141,7 @@ struct reader {
     struct bytes newest; /* the receipt that holds the completeness proof */
 };
 
-static void keep(struct reader *reader, enum tally_err err)
+static void note_error(struct reader *reader, enum tally_err err)
 {
     if (reader->err == TALLY_OK) reader->err = err;
 }
@@ -162,7 +169,7 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
 
     (void)snprintf(path, sizeof path, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
     if (!leftover(name, false, 0) && !(folder[0] == '\0' && file_belongs_to_volume(name)))
-        keep(reader, pack_foreign(reader->faults, path));
+        note_error(reader, pack_foreign(reader->faults, path));
 }
 
 static bool is_part(const struct pack *pack, const char *name)
@@ -174,7 +181,7 @@ static bool is_part(const struct pack *pack, const char *name)
 }
 
 /* Lists the receipts or, with `top`, the files next to the page. */
-static void list(struct reader *reader, bool top)
+static void list_folder(struct reader *reader, bool top)
 {
     char path[PATH_SIZE];
     const char *folder = top ? "" : PACK_RECEIPTS;
@@ -183,9 +190,9 @@ static void list(struct reader *reader, bool top)
     (void)snprintf(path, sizeof path, "%s/%s", reader->directory, folder);
     DIR *directory = opendir(path);
     if (directory == NULL) {
-        keep(reader, pack_fault(reader->faults, top ? reader->directory : PACK_RECEIPTS,
-                                errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
-                                strerror(errno)));
+        note_error(reader, pack_fault(reader->faults, top ? reader->directory : PACK_RECEIPTS,
+                                      errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
+                                      strerror(errno)));
         return;
     }
     while ((entry = readdir(directory)) !=
@@ -226,8 +233,8 @@ static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_
     return err;
 }
 
-static enum tally_err take(struct reader *reader, uint64_t number, struct bytes file,
-                           const struct tally_receipt *receipt, struct tally_diag *diag)
+static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struct bytes file,
+                                   const struct tally_receipt *receipt, struct tally_diag *diag)
 {
     struct pack *pack = reader->pack;
     const struct bytes leaf =
@@ -270,12 +277,12 @@ static void read_receipt(struct reader *reader, uint32_t position)
     if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[position], &diag);
     if (err == TALLY_OK)
         err = receipt_judge(reader->judge, file, NULL, &verdict, &receipt, &diag);
-    if (err == TALLY_OK) err = take(reader, number, file, receipt, &diag);
+    if (err == TALLY_OK) err = keep_receipt(reader, number, file, receipt, &diag);
     tally_receipt_free(receipt);
     if (err == TALLY_OK) return;
     reader->notes[position] = NOTES_MAX; /* one fault is enough */
-    keep(reader, pack_fault(reader->faults, name, err, "%s%s%s", tally_err_text(err),
-                            diag.text[0] == '\0' ? "" : ": ", diag.text));
+    note_error(reader, pack_fault(reader->faults, name, err, "%s%s%s", tally_err_text(err),
+                                  diag.text[0] == '\0' ? "" : ": ", diag.text));
 }
 
 /* A change to an unsigned line can be detected only by comparison with the other receipts. */
@@ -289,10 +296,11 @@ static void check_notes(struct reader *reader)
     reader->pack->checkpoint = reader->known[usual].note;
     for (uint32_t i = 0; i < reader->count; i++)
         if (reader->notes[i] != NOTES_MAX && reader->notes[i] != usual)
-            keep(reader,
-                 pack_fault(
-                     reader->faults, pack_path(reader->numbers[i], name), TALLY_E_MISMATCH,
-                     "its checkpoint differs from the checkpoint of the other receipts"));
+            note_error(
+                reader,
+                pack_fault(reader->faults, pack_path(reader->numbers[i], name),
+                           TALLY_E_MISMATCH,
+                           "its checkpoint differs from the checkpoint of the other receipts"));
 }
 
 /* ---- subjects ---------------------------------------------------------------------------- */
@@ -321,9 +329,7 @@ static enum tally_err learn_subjects(struct reader *reader)
         struct pack_subject *subject = &pack->subjects[number];
 
         if (position == NULL) {
-            const struct bytes name = bytes_of(event->subject, strlen(event->subject));
-
-            subject->name = (const char *)arena_copy(reader->arena, name).data;
+            subject->name = arena_strdup(reader->arena, event->subject);
             if (subject->name == NULL ||
                 json_object_set_new(known, event->subject, json_integer(number)) != 0)
                 err = TALLY_E_NO_MEMORY;
@@ -383,7 +389,7 @@ static enum tally_err learn_complete(struct reader *reader, struct bytes trust,
     return err;
 }
 
-static enum tally_err learn(struct reader *reader, struct bytes trust)
+static enum tally_err learn_from_receipts(struct reader *reader, struct bytes trust)
 {
     char name[PACK_PATH_SIZE];
     struct tally_diag diag = {""};
@@ -450,12 +456,12 @@ enum tally_err pack_read(struct output *output, const char *directory, struct by
     enum tally_err err = arena_open(0, &reader.file);
     if (err == TALLY_OK) err = receipt_judge_open(trust, &reader.judge, &diag);
     if (err == TALLY_OK) {
-        list(&reader, true);
-        list(&reader, false);
+        list_folder(&reader, true);
+        list_folder(&reader, false);
         follow_members(&reader);
         read_all(&reader, output);
         check_notes(&reader);
-        if (reader.err == TALLY_OK) reader.err = learn(&reader, trust);
+        if (reader.err == TALLY_OK) reader.err = learn_from_receipts(&reader, trust);
         err = reader.err;
     } else {
         (void)pack_fault(faults, "trust file", err, "%s", diag.text);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/text/text.h"
@@ -45,7 +46,8 @@ const char *pack_document_extension(const struct document *document)
 struct listing {
     const struct pack_folder *folder;
     struct pack_document *items;
-    uint32_t count, capacity;
+    uint32_t count;
+    size_t capacity;
     json_t *first; /* stem -> the element of `items` that first had this file */
     struct erasure_index erasures;
     json_t *named; /* the set of principals whose newest name was seen */
@@ -54,7 +56,6 @@ struct listing {
 static enum tally_err add_document(struct listing *listing, uint32_t position,
                                    const struct event *event, const struct event_document *from)
 {
-    enum { CAPACITY_MIN = 64 };
     struct arena *arena = listing->folder->arena;
     char stem[PACK_STEM_SIZE];
     const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
@@ -63,18 +64,10 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
     struct pack_file *file = first != NULL ? listing->items[json_integer_value(first)].file
                                            : arena_zalloc(arena, 1, sizeof *file);
 
-    if (listing->count == listing->capacity) {
-        listing->capacity = listing->capacity == 0 ? CAPACITY_MIN : 2 * listing->capacity;
-        struct pack_document *grown =
-            realloc(listing->items, listing->capacity * sizeof *grown);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        listing->items = grown;
-    }
+    if (!ARRAY_RESERVE(listing->items, listing->capacity, listing->count + 1))
+        return TALLY_E_NO_MEMORY;
     struct pack_document document = {
-        .position = position,
-        .role = (const char *)arena_copy(arena, text_bytes(from->role)).data,
-        .file = file};
+        .position = position, .role = arena_strdup(arena, from->role), .file = file};
 
     if (document.role == NULL || document.file == NULL ||
         json_object_set_new(listing->first, stem, json_integer(listing->count)) != 0)
@@ -169,7 +162,7 @@ static enum tally_err keep_file(struct reading *reading, const char *name,
     size_t size = reading->excerpts < PACK_EXCERPTS_MAX ? PACK_EXCERPT_MAX : PACK_EXCERPT_MIN;
 
     file->size = document->size;
-    file->path = (const char *)arena_copy(arena, text_bytes(name)).data;
+    file->path = arena_strdup(arena, name);
     if (file->path == NULL) return TALLY_E_NO_MEMORY;
     if (strcmp(strrchr(name, '.'), ".txt") != 0) return TALLY_OK;
     if (size > document->size) size = (size_t)document->size;

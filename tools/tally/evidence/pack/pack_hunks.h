@@ -1,9 +1,10 @@
-/* pack_hunks - The diff file of a pack, which aligns the lines of the texts that its page compares.
+/* pack_hunks - The diff file of a pack, which aligns the lines of the texts that its page
+ * compares.
  *
- * From edition 4 on, the writer of a pack may use any line diff, and stores its hunks in the file
- * (docs/reference/formats.md). The page uses hunks only after applying them to the pack's verified
- * texts, and a file that has anything which the page did not use is a fault. Texts without an
- * entry get coarse hunks. One thread. */
+ * From edition 4 on, the writer of a pack may use any line diff, and stores its hunks in the
+ * file (docs/reference/formats.md). The page uses hunks only after applying them to the pack's
+ * verified texts, and a file that has anything which the page did not use is a fault. Texts
+ * without an entry get coarse hunks. One thread. */
 #ifndef PACK_PACK_HUNKS_H
 #define PACK_PACK_HUNKS_H
 
@@ -26,8 +27,8 @@ struct pack_hunks {
 TALLY_NODISCARD enum tally_err pack_hunks_read(struct pack_hunks *hunks,
                                                const struct pack_folder *folder);
 struct line_method pack_hunks_method(struct pack_hunks *hunks);
-/* Get the file that was read or, after the last comparison, the one to write. It is empty if there
- * is none. Errors: TALLY_E_NO_MEMORY. */
+/* Get the file that was read or, after the last comparison, the one to write. It is empty if
+ * there is none. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct arena *arena,
                                                struct bytes *ret_file);
 /* Check, after the page was generated, that it used the whole file. Errors, with a fault:

@@ -1,8 +1,9 @@
 /* Reads the status proofs of a pack, and keeps their answers for the page.
  *
- * A file's name is its question, and its checkpoint must be that of the receipts. The proof also
- * tells how the ledger judges the version's results, so the page does not have to infer that from
- * the records. Only stable identifiers are kept, because the wording of an answer may change. */
+ * A file's name is its question, and its checkpoint must be that of the receipts. The proof
+ * also tells how the ledger judges the version's results, so the page does not have to infer
+ * that from the records. Only stable identifiers are kept, because the wording of an answer may
+ * change. */
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>

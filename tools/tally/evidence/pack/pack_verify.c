@@ -1,8 +1,13 @@
-/* Verifies a pack: each receipt against the trust file, and the page against the receipts. */
+/* Verifies a pack: each receipt against the trust file, and the page against the other files.
+ *
+ * The page's second line gives the edition and the question. The page is generated again and
+ * must be identical. Before that, its links tell which files are missing, so that a removed
+ * file is reported under its own name and not as a difference in the page. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
@@ -114,13 +119,7 @@ static struct numbers numbers_behind(struct bytes page, const char *mark)
     /* A changed byte can be a NUL. */
     while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
         at += strlen(mark);
-        if (found.count == capacity) {
-            capacity = capacity == 0 ? 256 : 2 * capacity;
-            uint64_t *grown = realloc(found.items, capacity * sizeof *grown);
-
-            if (grown == NULL) break;
-            found.items = grown;
-        }
+        if (!ARRAY_RESERVE(found.items, capacity, found.count + 1)) break;
         found.count +=
             decimal_parse(at, strspn(at, "0123456789"), INT64_MAX, &found.items[found.count]);
     }
@@ -129,7 +128,7 @@ static struct numbers numbers_behind(struct bytes page, const char *mark)
     return found;
 }
 
-static bool has(const struct numbers *numbers, uint64_t number)
+static bool has_number(const struct numbers *numbers, uint64_t number)
 {
     return numbers->count > 0 && bsearch(&number, numbers->items, numbers->count, sizeof number,
                                          pack_compare_numbers) != NULL;
@@ -149,11 +148,12 @@ static enum tally_err compare_receipts(struct check *check)
     for (size_t i = 0; i < rows.count; i++) {
         (void)snprintf(path, sizeof path, "%s/%s", check->directory,
                        pack_path(rows.items[i], name));
-        if (has(&links, rows.items[i]) && !disk_exists(path))
+        if (has_number(&links, rows.items[i]) && !disk_exists(path))
             err = pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
     }
     for (uint32_t i = 0; i < pack->count; i++)
-        if (!has(&rows, pack->records[i].index) && !has(&links, pack->records[i].index))
+        if (!has_number(&rows, pack->records[i].index) &&
+            !has_number(&links, pack->records[i].index))
             err =
                 pack_fault(check->faults, pack_path(pack->records[i].index, name),
                            TALLY_E_MISMATCH, "the page does not list this receipt; remove it");
@@ -424,7 +424,7 @@ static enum tally_err check_expiry(const struct check *check)
                       out_time_s(check->pack.expires_s, time));
 }
 
-static enum tally_err tell(const struct check *check, enum tally_err err)
+static enum tally_err print_result(const struct check *check, enum tally_err err)
 {
     const json_t *fault;
     size_t i;
@@ -474,7 +474,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     if (err == TALLY_OK) err = page;
     if (err == TALLY_OK) err = check_expiry(&check);
     if (err == TALLY_OK) err = find_recoveries(&check, trust);
-    err = tell(&check, err);
+    err = print_result(&check, err);
     pack_hunks_free(&check.hunks);
     json_decref(check.recoveries);
     json_decref(check.faults);

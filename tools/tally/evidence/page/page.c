@@ -1,10 +1,11 @@
 /* Generates the page: indexes the records, lists them, and calls the other sections in order.
  *
  * The page is a stored format. It is a function of the pack's files, of the code in this folder
- * and in pack/, and of formats that are themselves frozen: the encodings of events and policies,
- * the names of rules, the judgement of thresholds, the classes of files behind a weight digest,
- * and compare/. It must not call a report, the review or the live diff, whose wording is free to
- * change; tools/dev/layers.py enforces that, and tests/released verifies stored pages.
+ * and in pack/, and of formats that are themselves frozen: the encodings of events and
+ * policies, the names of rules, the judgement of thresholds, the classes of files behind a
+ * weight digest, and compare/. It must not call a report, the review or the live diff, whose
+ * wording is free to change; tools/dev/layers.py enforces that, and tests/released verifies
+ * stored pages.
  *
  * Each record is decoded once, into an arena that lives as long as the page. */
 #include "evidence/page/page.h"
@@ -14,6 +15,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "compare/compare.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "evidence/page/html.h"
@@ -117,14 +119,13 @@ static int learn_keys(struct page *page, const struct event *event)
 static int learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const struct event_type_info *info = event_type_info(event->type);
-    const struct event_artifact *artifact =
-        info == NULL || info->artifact == NULL ? NULL : event_artifact(event, info->artifact);
     char hex[OUT_HEX_SIZE];
     int status = json_object_set_new(page->hashes, out_hex(event->hash.bytes, hex),
                                      json_integer(position));
 
     if (!item->record.event.decision.allowed) return status;
+    const struct event_artifact *artifact = compare_artifact(event);
+
     if (artifact != NULL)
         status |= json_object_set_new(page->roots, out_hex(artifact->manifest_root.bytes, hex),
                                       json_string(event->subject));
@@ -275,7 +276,13 @@ static void put_signers(struct page *page, const struct replay_item *item)
                                                : " with the meaning \xe2\x80\x9c%s\xe2\x80\x9d",
                       event_meaning_name(signer->meaning));
         if (signer->assertion != NULL)
-            (void)fprintf(page->to, " by passkey (%s)", webauthn_text(signer->assertion));
+            (void)fprintf(page->to, " by passkey (user %s, %s)",
+                          webauthn_has_flag(signer->assertion, WEBAUTHN_USER_VERIFIED)
+                              ? "verified"
+                              : "not verified",
+                          webauthn_has_flag(signer->assertion, WEBAUTHN_BACKUP_ELIGIBLE)
+                              ? "may be synced"
+                              : "device-bound");
         put_key_compromise(page, &signer->key_id, record->index);
     }
     if (page->pack->edition >= 2 && item->event.on_behalf_of[0] != '\0') {

@@ -1,10 +1,10 @@
 /* page - Generates the HTML page of an evidence pack; private to this folder.
  *
- * A verifier generates a page again and compares it byte for byte, so the output depends only on
- * struct pack, including its edition. A string that is written directly in a .c file is shared
- * by all editions and must not change; to reword one, move it into struct page_texts. The
- * strings of an edition are HTML. All text that comes from the ledger is escaped with html.h.
- * One thread. */
+ * A verifier generates a page again and compares it byte for byte, so the output depends only
+ * on struct pack, including its edition. A string that is written directly in a .c file is
+ * shared by all editions and must not change; to reword one, move it into struct page_texts.
+ * The strings of an edition are HTML. All text that comes from the ledger is escaped with
+ * html.h. One thread. */
 #ifndef PAGE_PAGE_H
 #define PAGE_PAGE_H
 
@@ -152,6 +152,7 @@ struct page_texts {
 };
 
 struct page_edition {
+    const struct page_edition *earlier; /* it has the sentences that this one lacks; or NULL */
     const struct page_words *sentences;
     size_t sentences_count;
     struct page_table tables[PAGE_TABLES];
@@ -279,11 +280,11 @@ void page_quotes(struct page *page, uint32_t position);
 
 /* Write two values with an arrow between them, and `absent` for one that is NULL. */
 void page_pair(FILE *to, const char *old, const char *new, const char *absent);
-/* Return the allowed event that a reference names. If the pack lacks it, set page->err and return
- * NULL. */
+/* Return the allowed event that a reference names. If the pack lacks it, set page->err and
+ * return NULL. */
 const struct event *page_referred(struct page *page, const struct event_ref *ref);
-/* Write the comparison of two registered versions, or only its part about their inputs and their
- * training. `from` may be NULL. An error is left in page->err. */
+/* Write the comparison of two registered versions, or only its part about their inputs and
+ * their training. `from` may be NULL. An error is left in page->err. */
 void page_compare(struct page *page, const struct event *from, const struct event *to);
 void page_origins(struct page *page, const struct event *from, const struct event *to);
 

@@ -1,8 +1,8 @@
 /* Compares the artifacts of two versions for the page: their weights, files and texts.
  *
  * Every path, line and value comes from the pack's registrations and from documents that were
- * verified against them. Only the alignment of lines is a choice. Edition 3 makes it with a table;
- * later editions take it from the pack's diff file (pack_hunks.h).
+ * verified against them. Only the alignment of lines is a choice. Edition 3 makes it with a
+ * table; later editions take it from the pack's diff file (pack_hunks.h).
  *
  * The live diff began with the same decisions and phrases. These are a stored format and must
  * not follow it when it changes. */
@@ -152,7 +152,8 @@ static struct change change_of(const struct side sides[2],
     return change;
 }
 
-/* If a version's only tensor file has a new path, it is compared with the one that it replaces. */
+/* If a version's only tensor file has a new path, it is compared with the one that it
+ * replaces. */
 static void pair_renamed(struct comparison *all)
 {
     const struct content_tensors *old = &all->sides[FROM].tensors,
@@ -727,7 +728,8 @@ static enum sources sources_of(const struct side *from, const struct side *to)
                : SOURCES_WITH_BASE;
 }
 
-/* Leaves out the files that the prompts on this side have, or may have, through their source. */
+/* Leaves out the files that the prompts on this side have, or may have, through their
+ * source. */
 static void keep_files_of(struct comparison *all, int side)
 {
     uint32_t kept = 0;

@@ -3,8 +3,8 @@
  * their artifacts.
  *
  * Everything comes from the pack's allowed records. A comparison that needs a record which the
- * pack lacks is replaced by one sentence, so it is written to a buffer first. The records do not
- * show what the ledger attributes to the weights, so no input is ever called removed. */
+ * pack lacks is replaced by one sentence, so it is written to a buffer first. The records do
+ * not show what the ledger attributes to the weights, so no input is ever called removed. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -127,8 +127,8 @@ static void add_named(struct page *page, struct inputs *inputs, const struct eve
     add_referred(page, inputs, run_of(page, event), through);
 }
 
-/* The search is breadth-first, so an input is described by its shortest connection. The data sets
- * are then moved to the end. */
+/* The search is breadth-first, so an input is described by its shortest connection. The data
+ * sets are then moved to the end. */
 static void find_inputs(struct page *page, const struct event *version, struct inputs *inputs)
 {
     inputs->version = version;

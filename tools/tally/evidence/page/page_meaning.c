@@ -2,6 +2,7 @@
  * overrides, renewals, withdrawn approvals and deployments that were added to others. */
 #include <string.h>
 
+#include "compare/compare.h"
 #include "crypto/hash.h"
 #include "evidence/page/page.h"
 #include "formats/event/delegation.h"
@@ -277,8 +278,6 @@ bool page_shares_weights(const struct page *page, const char *subject)
     if (hash_equal(&own->manifest_root, &other->manifest_root) ||
         (!hash_is_zero(&own->weights) && hash_equal(&own->weights, &other->weights)))
         return true;
-    for (uint32_t i = 0; i < other->primary_count; i++)
-        for (uint32_t k = 0; k < own->digests_count; k++)
-            if (hash_equal(&other->digests[i], &own->digests[k])) return true;
-    return false;
+    return compare_hashes_meet(other->digests, other->primary_count, own->digests,
+                               own->digests_count);
 }

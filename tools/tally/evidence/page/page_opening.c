@@ -10,7 +10,7 @@
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 
-/* ---- verdict --------------------------------------------------------------------------- */
+/* ---- the verdict ------------------------------------------------------------------------- */
 
 /* Writes the verdict that opens the page: the answers of the pack's status proofs. It uses only
  * their stable identifiers, because the wording of `tally check` can change between
@@ -227,7 +227,7 @@ static void page_verdict(struct page *page)
     (void)fputs("</section>\n", page->to);
 }
 
-/* ---- summary --------------------------------------------------------------------------- */
+/* ---- the summary ------------------------------------------------------------------------- */
 
 /* Writes the summary below the verdict: what changed, why, and what happened afterwards. */
 

@@ -24,10 +24,10 @@ static bool is_first_edition(const struct page *page)
 
 static const struct page_words *words_of(const struct page *page, enum event_type type)
 {
-    const struct page_words *table = page->edition->sentences;
-
-    for (size_t i = 0; i < page->edition->sentences_count; i++)
-        if (table[i].type == type) return &table[i];
+    for (const struct page_edition *edition = page->edition; edition != NULL;
+         edition = edition->earlier)
+        for (size_t i = 0; i < edition->sentences_count; i++)
+            if (edition->sentences[i].type == type) return &edition->sentences[i];
     return NULL;
 }
 

@@ -1,5 +1,5 @@
-/* pack_work - Holds the records that `tally report pack` has selected so far, for report_pack.c,
- * which selects them, and pack_write.c, which writes them. One thread. */
+/* pack_work - Holds the records that `tally report pack` has selected so far, for
+ * report_pack.c, which selects them, and pack_write.c, which writes them. One thread. */
 #ifndef WRITE_PACK_WORK_H
 #define WRITE_PACK_WORK_H
 
@@ -29,8 +29,8 @@ struct pack_work {
     struct json_t *subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
-    /* The records of the newest policy, which may not be in force yet, and of the one before it;
-     * 0 is the genesis. */
+    /* The records of the newest policy, which may not be in force yet, and of the one before
+     * it; 0 is the genesis. */
     uint64_t policies[2];
     struct json_t *expanded; /* subjects whose describing records were selected */
     uint8_t *notes;          /* for each record of the log, its enum note */

@@ -78,7 +78,7 @@ void prover_close(struct prover *prover)
 
 /* ---- the pass ------------------------------------------------------------------------ */
 
-static enum tally_err add(struct rows *rows, const void *item, size_t size)
+static enum tally_err append_row(struct rows *rows, const void *item, size_t size)
 {
     if (rows->count == rows->capacity) {
         const size_t capacity =
@@ -103,7 +103,7 @@ static const struct tally_hash *hash_at(const struct prover *prover, uint32_t le
 static enum tally_err add_hash(struct prover *prover, struct tally_hash hash)
 {
     for (uint32_t level = 0; level < TILES_LEVELS; level++) {
-        const enum tally_err err = add(&prover->hashes[level], &hash, sizeof hash);
+        const enum tally_err err = append_row(&prover->hashes[level], &hash, sizeof hash);
         const size_t count = prover->hashes[level].count;
 
         if (err != TALLY_OK || count % TILES_WIDTH != 0) return err;
@@ -128,7 +128,7 @@ static enum tally_err add_key(struct prover *prover, uint64_t index, struct byte
     struct known_key key = {.index = index, .public_key = pubkey_of(public_key)};
 
     pubkey_id(public_key, &key.key_id);
-    return find_key(prover, &key.key_id) == NULL ? add(&prover->keys, &key, sizeof key)
+    return find_key(prover, &key.key_id) == NULL ? append_row(&prover->keys, &key, sizeof key)
                                                  : TALLY_OK;
 }
 
@@ -175,7 +175,7 @@ static enum tally_err add_position(struct prover *prover, const struct tally_has
 {
     const struct position position = {.hash = begin_of(hash), .index = index};
 
-    return add(&prover->positions, &position, sizeof position);
+    return append_row(&prover->positions, &position, sizeof position);
 }
 
 /* Returns whether an allowed event of this type describes its subject. */

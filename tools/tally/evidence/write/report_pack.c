@@ -19,7 +19,7 @@
 #include "report/needs.h"
 #include "report/serving.h"
 
-/* ---- needs ----------------------------------------------------------------------------- */
+/* ---- the records to read from a mirror --------------------------------------------------- */
 
 /* Selects from a mirror the records that the pass must receive. The pack finds
  * their supporting records later, through the prover. */
@@ -202,7 +202,7 @@ static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
                                                                        : TALLY_E_NO_MEMORY;
 }
 
-/* ---- notes ----------------------------------------------------------------------------- */
+/* ---- the notes --------------------------------------------------------------------------- */
 
 /* Selects the notes of a pack. They are the only requested records that a pack may omit,
  * because no decision and no answer of `tally check` depends on a note. A note that another
@@ -644,9 +644,9 @@ static enum tally_err choose_for_environment(struct pack_work *work,
 }
 
 /* Adds the records on which the answers of `tally check` depend: for the version in every
- * environment, or for the environment. Adds the records that set the feature level, on which the
- * meaning of an override depends. Keeps a status proof of each answer about a version, if the
- * ledger can give one. */
+ * environment, or for the environment. Adds the records that set the feature level, on which
+ * the meaning of an override depends. Keeps a status proof of each answer about a version, if
+ * the ledger can give one. */
 static enum tally_err choose_answers(struct pack_work *work, struct ledger_replay *replay)
 {
     const char *version = work->report->subject;
