@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "evidence/pack/pack.h"
+#include "evidence/pack/pack_archive.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
@@ -194,6 +195,24 @@ START_TEST(other_files)
     expect(TALLY_E_NOT_FOUND, "receipts/5.tlog-proof: the file is missing");
     ck_assert_int_eq(unlink("pack/evidence.html"), 0);
     expect(TALLY_E_NOT_FOUND, "evidence.html");
+}
+END_TEST
+
+/* A zip file has the diff file, and this pack compares no texts. */
+START_TEST(unused_diff)
+{
+    char path[64];
+    size_t size = 0;
+    int fd = -1;
+
+    make(VERSION);
+    cli_run_write_text("pack/diff.json", "{\"a b\":[]}");
+    expect(TALLY_E_MISMATCH, "diff.json: the file was changed");
+    ck_assert_int_eq(pack_archive_write("pack", &fd, &size, NULL), TALLY_OK);
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    ck_assert_int_eq(cli_run("verify --trust=trust %s", path), TALLY_E_MISMATCH);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "diff.json: the file was changed"));
+    ck_assert_int_eq(close(fd), 0);
 }
 END_TEST
 
@@ -395,6 +414,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, text_stays_text);
     tcase_add_loop_test(tc, changed_byte, 0, 9);
     tcase_add_test(tc, other_files);
+    tcase_add_test(tc, unused_diff);
     tcase_add_test(tc, false_page);
     tcase_add_loop_test(tc, changed_link, 0, 3);
     tcase_add_test(tc, newer_edition);

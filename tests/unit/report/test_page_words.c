@@ -9,9 +9,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/duration.h"
+#include "base/text/text.h"
+#include "client/read/names.h"
+#include "crypto/hash.h"
+#include "crypto/x509/authority.h"
+#include "crypto/x509/issuer.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/json/event_describe.h"
+#include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 
@@ -220,6 +228,38 @@ START_TEST(decimals)
 }
 END_TEST
 
+/* A page quotes these words from other modules, so a change to one breaks stored packs. To
+ * change one, first give the page its own copy. */
+START_TEST(borrowed_words)
+{
+    static const uint16_t released[][2] = {{1, 58},    {60, 73},   {75, 99},
+                                           {110, 130}, {132, 142}, {150, 156}};
+    static char words[16 * 1024];
+    struct text text = text_begin(words, sizeof words);
+    char hex[OUT_HEX_SIZE], span[DURATION_TEXT_SIZE], label[AUTHORITY_LABEL_SIZE];
+    struct issuer_files files;
+    struct tally_hash digest;
+
+    for (size_t i = 0; i < COUNT(released); i++)
+        for (uint16_t id = released[i][0]; id <= released[i][1]; id++)
+            text_put(&text, "%s ", rule_name(id));
+    hash_sha256(words, text.at, &digest);
+    ck_assert_str_eq(out_hex(digest.bytes, hex),
+                     "abb9515ec648be4e8061f94390c71c455ec20a29ee90e5cc703b8e30727d9c2c");
+    text = text_begin(words, sizeof words);
+    for (uint8_t meaning = 1; meaning <= POLICY_MEANING_EXECUTE; meaning++)
+        text_put(&text, "%s ", event_meaning_name(meaning));
+    ck_assert_str_eq(words, "author review approve responsibility witness execute ");
+    ck_assert_str_eq(duration_format(90061001, span), "1d1h1m1s1ms");
+    ck_assert(issuer_create(1790000000, fixture.arena, &files));
+    ck_assert(authority_label(files.certificate, 0, label));
+    ck_assert_uint_eq(strlen(strstr(label, " (SHA-256 ")), strlen(" (SHA-256 )") + 64);
+    ck_assert_ptr_null(
+        names_fault("principal/p", text_bytes("Zo\xc3\xab O'Neil-Example, Jr.")));
+    ck_assert_ptr_nonnull(names_fault("principal/p", text_bytes("Eve (bob)")));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("page words");
@@ -229,6 +269,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tc, sentence, 0, sizeof types / sizeof types[0]);
     tcase_add_loop_test(tc, fields, 0, sizeof types / sizeof types[0]);
     tcase_add_test(tc, decimals);
+    tcase_add_test(tc, borrowed_words);
     suite_add_tcase(suite, tc);
     return suite;
 }
