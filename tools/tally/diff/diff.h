@@ -10,7 +10,7 @@
  * exact, and so may contain any character but NUL: make those visible before you show them.
  *
  *   {from?: SIDE, to: SIDE, files, weights, hosted?, runs_on?, inputs?, training?}
- *       Without `from`, everything is added. dossier.h describes `inputs` and `training`.
+ *       Without `from`, everything is added.
  *   SIDE     {version, event, manifest_root}
  *   files    {state: "same" | "different" | "unknown", reason?, side?, unchanged?,
  *             changes: [FILE]}
@@ -20,40 +20,40 @@
  *             to?: {size, sha256}, content: CONTENT, metadata?: METADATA}
  *   CONTENT  {state: "shown" | "unknown", reason?, side?, hunks?: [HUNK], json?, keys?: [KEY],
  *             new_text?}
- *       "shown" always has `hunks`. A changed JSON file also has `json`: "keys" (`keys` has
- *       every difference), "order" (the same, but the order of keys differs too; `keys` may be
- *       empty), "formatting" (nothing else differs), or why only `hunks` can be given:
- *       "duplicate_keys", "invalid" or "too_complex". If only the old text of a changed file
- *       is unknown, `new_text` is the whole new one.
+ *       "shown" always has `hunks`. A changed JSON file also has the members of compare_json().
+ *       If only the old text of a changed file is unknown, `new_text` is the whole new one.
+ *       compare/compare.h describes HUNK and KEY.
  *   METADATA {state: "shown" | "unknown", reason?, side?, keys?: [KEY], compared_with?}
  *       It is that of a tensor file, and only the author's statement. If a version's only
  *       tensor file has a new path, `compared_with` is the old one.
- *   HUNK     {from_line, to_line, coarse?, runs: [{op: " " | "-" | "+", text}]}
- *       A `text` is one or more whole lines with their endings. Only "\n" ends a line, and only
- *       the last line of a file can lack it. The hunk begins after from_line - 1 lines of the
- *       old text and to_line - 1 lines of the new one. Replacing the runs " " and "-" of each
- *       hunk with its runs " " and "+" turns the old text into the new one, byte for byte. The
- *       choice of hunks depends on the system's diff library. Without one, or with very many
- *       lines, a `coarse` hunk replaces lines that may be equal.
- *   KEY      {key, change, from?, to?, hunks?}
- *       `key` is a path such as a.b[0]["c d"]. `from` and `to` are JSON texts, with numbers as
- *       the file spells them. A string of several lines has `hunks` instead.
  *   weights  {state: "same" | "different" | "added" | "none" | "unknown", text, tensors?}
  *       `text` is a phrase for people that begins with "same weights", "different weights",
  *       "new weights", "no weights" or "cannot tell". Always show it, because it can qualify
  *       the state. "same" and "none" have no `tensors`.
- *   tensors  {state: "shown" | "unknown", reason?, side?, from_count?, to_count?,
- *             other_values?, changes?: [{name, change: "added" | "removed" | "changed",
- *             from?: {dtype, shape}, to?: {dtype, shape}}]}
- *       `other_values` counts the tensors that differ in their values alone, which are not
- *       listed. The reason "incomplete" means that a version has weights in another format.
+ *   tensors  {state: "shown" | "unknown", reason?, side?, the members of compare_tensors()}
+ *       The reason "incomplete" means that a version has weights in another format.
  *   hosted   {state: "same" | "different", from?, to?}, if either version has an identifier
  *   runs_on  {state: "same" | "different" | "unknown", from?: SIDE, to?: SIDE, files?,
  *             weights?}
  *       It is present if either version consists of prompts. A SIDE is the version or the base
  *       that the prompts are for, or else the compared version itself. If they are different
  *       versions, `files` and `weights` compare them. The outer `files` leaves out the files
- *       that only such a side has, unless it replaces a base or is replaced by one. */
+ *       that only such a side has, unless it replaces a base or is replaced by one.
+ *
+ * The last two members use the INPUT of review/dossier.h. Their `state` is "same", "different"
+ * or "unknown", and "unknown" comes with a `reason`, which is a clause for people.
+ *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
+ * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
+ * with a `reason`: the newer version does not list the input, but may still depend on it.
+ * `was_inherited` describes a kept input in the older version. With any state, the outer
+ * `reason` says that a list may be incomplete.
+ *   training  {state, reason, from RUN, to RUN, parts [PART], missing [text],
+ *              reproduced [{run, by, time}], limits [text]}
+ * A RUN is {subject, by, time}. A PART is {what, state, reason, from, to, keys [{key, from,
+ * to}], keys_omitted}, whose values are texts. `what` is "method", "code", "hyper_parameters",
+ * "seed", "image", "accelerator" or "merge". Only hyper-parameters have `keys`; if they differ
+ * without any, `reason` says why. `missing` lists what is lacking to repeat the newer run, and
+ * `reproduced` the runs of others with the same inputs and the same output. */
 #ifndef DIFF_DIFF_H
 #define DIFF_DIFF_H
 
@@ -62,34 +62,26 @@
 
 #include "base/arena.h"
 #include "client/read/cluster.h"
+#include "compare/compare.h"
 
 struct documents;
 struct documents_client;
 struct json_t;
 
+/* The hunks of two texts, as the system's diff library aligns them. Without one, or with very
+ * many lines, they are coarse. Thread-safe. */
+extern const struct line_method diff_lines;
+
 struct diff_query {
-    const struct json_t *from, *to; /* dossiers (dossier.h); `from` may be NULL */
+    const struct json_t *from, *to; /* dossiers (review/dossier.h); `from` may be NULL */
     const struct documents *store;  /* NULL: every document is missing */
     bool restricted;                /* the reader may not read documents */
-    /* Use diff_lines_portable(). An evidence page quotes such a diff, including its phrases, so
-     * a change to the result needs a new edition (evidence/pack/pack.h). */
-    bool portable;
 };
 
 /* json_decref() the result. Errors: those of the client, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err diff_read(struct tally_client *client,
                                          const struct diff_query *query, struct arena *arena,
                                          struct json_t **ret_diff, struct tally_diag *diag);
-/* The same with another source of records, as in struct dossier_source. */
-TALLY_NODISCARD enum tally_err diff_read_from(struct cluster cluster,
-                                              const struct diff_query *query,
-                                              struct arena *arena, struct json_t **ret_diff,
-                                              struct tally_diag *diag);
-/* The same for two subjects; `from` may be NULL. TALLY_E_NOT_FOUND: one is not registered. */
-TALLY_NODISCARD enum tally_err diff_read_versions(struct tally_client *client, const char *from,
-                                                  const char *to, const struct documents *store,
-                                                  bool restricted, struct json_t **ret_diff,
-                                                  struct tally_diag *diag);
 /* Chooses the store of the client's ledger with documents_choose(), in `space`. *ret_store is
  * NULL if none is given and there is no home folder. Errors: those of both. */
 TALLY_NODISCARD enum tally_err diff_choose_store(struct tally_client *client,

@@ -6,7 +6,8 @@
  *
  * From edition 2 on, a pack also has status proofs, which give its verdict, and the documents
  * that its records name. From edition 3 on, it has the records of all recoveries, and of
- * the versions that were in use when its version was approved.
+ * the versions that were in use when its version was approved. From edition 4 on, it has a
+ * diff file (pack_hunks.h), and the policy that was in force when it was written.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -26,6 +27,7 @@
 struct json_t;
 
 #define PACK_PAGE      "evidence.html"
+#define PACK_DIFF      "diff.json"
 #define PACK_RECEIPTS  "receipts"
 #define PACK_STATUS    "status"
 #define PACK_DOCUMENTS "documents"
@@ -34,7 +36,7 @@ enum {
     /* The edition of the page generator, which each page states. Any change to the output for
      * the same records needs a new edition. Older editions must stay, because packs are kept
      * for years. */
-    PACK_EDITION = 3,
+    PACK_EDITION = 4,
     PACK_RECORDS_MAX = 5000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
@@ -99,6 +101,7 @@ struct pack {
     const struct pack_verdict *verdicts; /* by file name */
     uint32_t documents_count;
     const struct pack_document *documents; /* by record; see pack_documents.h */
+    struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
 };
 
 /* A pack whose receipts are verified, while its other files are read. */
@@ -117,6 +120,8 @@ const char *pack_verdict_path(const char *version, const char *environment,
                               char to[PACK_PATH_SIZE]);
 /* Return whether the pack's verdict covers this version in the environment with this name. */
 bool pack_asks(const struct pack *pack, const char *version, const char *environment);
+/* model/m of model/m/version/1. Returns `to`. */
+const char *pack_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Compare two uint64_t for qsort(). */
 int pack_compare_numbers(const void *a, const void *b);
 /* Return whether completeness can be proven for this subject. It cannot for principals,
@@ -144,11 +149,6 @@ TALLY_NODISCARD enum tally_err pack_read(struct output *output, const char *dire
 TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack_folder folder);
 /* The part of it that reads the status proofs (pack_verdicts.c). */
 TALLY_NODISCARD enum tally_err pack_read_verdicts(const struct pack_folder *folder);
-/* Set the tier, the ancestors and the results of a verdict from its proof (pack_results.c).
- * Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_take_results(struct tally_status *status,
-                                                 struct arena *arena,
-                                                 struct pack_verdict *verdict);
 /* Return the highest use that a verdict makes of the result in this record. */
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
 /* Return whether an entry of the subfolders of edition 2 is one that a file manager adds. */
@@ -160,8 +160,7 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
                           const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Generate the page (page.c); the caller frees its data. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_page(struct output *output, const struct pack *pack,
-                                         struct bytes *ret_page);
+TALLY_NODISCARD enum tally_err pack_page(const struct pack *pack, struct bytes *ret_page);
 
 /* Return whether the folder has a page or receipts, so that `tally verify` treats it as a
  * pack. */

@@ -1,215 +1,23 @@
-/* Verifies a pack: each receipt against the trust file, and the page against the receipts. */
+/* Verifies a pack: each receipt against the trust file, and the page against the other files.
+ *
+ * The page's second line gives the edition and the question. The page is generated again and
+ * must be identical. Before that, its links tell which files are missing, so that a removed
+ * file is reported under its own name and not as a difference in the page. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
-#include "evidence/pack/pack_work.h"
+#include "evidence/pack/pack_hunks.h"
 #include "formats/event/event_types.h"
 #include "formats/note/trust_history.h"
-#include "governance/state/subject.h"
+#include "ledger/replay/replay.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-#include "report/report.h"
-#include "report/serving.h"
-
-/* ---- answers --------------------------------------------------------------------------- */
-
-/* The records of a pack on which the answers of `tally check` depend, under whatever
- * subject. */
-
-static enum tally_err choose_authorisation(struct pack_work *work,
-                                           const struct eligibility *eligibility)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < eligibility->records_count && err == TALLY_OK; i++)
-        err = pack_choose(work, eligibility->records[i]);
-    return err;
-}
-
-enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
-{
-    struct report *report = work->report;
-    struct links links = {0};
-    enum tally_err err = TALLY_OK;
-
-    if (report->source != NULL)
-        err = source_read_links(report->source, &links, &work->diag);
-    else
-        links = mirror_links(report->reader, report->arena);
-    extra->chain_count = proof_extra_chain_fits(links.list, links.count);
-    if (links.count > 0) extra->chain = links.list + links.count - extra->chain_count;
-    return err;
-}
-
-/* Without a proof, which a low feature level or a very large answer prevents, the page says
- * that the status is not proven. */
-static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay *replay,
-                                   const struct eligibility_question *question,
-                                   const char *name)
-{
-    struct proof_extra extra = {0};
-    struct bytes file;
-
-    arena_reset(work->other, 0);
-    enum tally_err err =
-        replay_prove_answer(replay, question, work->other, &extra, &work->diag);
-    if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
-    if (err == TALLY_OK) err = pack_add_chain(work, &extra);
-    if (err == TALLY_OK)
-        err = prover_receipt(work->prover, replay_size(replay) - 1, &extra, work->other, &file,
-                             &work->diag);
-    if (err != TALLY_OK) return err;
-    struct pack_proof *proof = arena_alloc(work->report->arena, sizeof *proof);
-    if (proof == NULL) return TALLY_E_NO_MEMORY;
-    *proof = (struct pack_proof){.next = work->proofs,
-                                 .file = arena_copy(work->report->arena, file)};
-    (void)snprintf(proof->name, sizeof proof->name, "%s", name);
-    work->proofs = proof;
-    return proof->file.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
-
-static enum tally_err choose_for_version(struct pack_work *work, struct ledger_replay *replay,
-                                         const char *version, const char *environment)
-{
-    struct eligibility_question question = {.environment = text_bytes(environment),
-                                            .version = version,
-                                            .time_ms = report_now(work->report)};
-    struct eligibility eligibility;
-    struct subject_state subject_state;
-    char name[PACK_PATH_SIZE];
-    bool found = false;
-
-    if (json_object_get(work->proven, pack_verdict_path(version, environment, name)) != NULL)
-        return TALLY_OK;
-    if (json_object_set_new(work->proven, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
-    enum tally_err err = subject_state_find(replay_entries(replay, &work->diag), version,
-                                            strlen(version), &found, &subject_state);
-
-    if (err != TALLY_OK || !subject_state.registered) return err;
-    question.root = subject_state.manifest_root;
-    err = replay_eligibility(replay, &question, &eligibility, &work->diag);
-    if (err == TALLY_OK) err = choose_authorisation(work, &eligibility);
-    if (err != TALLY_OK || environment[0] == '\0') return err;
-    /* The verifier takes the version's root from its registration. */
-    err = pack_choose_subject(work, version);
-    return err == TALLY_OK ? prove_answer(work, replay, &question, name) : err;
-}
-
-static const char *asked_environment(const struct report *report)
-{
-    return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
-}
-
-/* Artifacts that started serving after the interval are excluded. */
-static enum tally_err choose_for_target(struct report *report, struct ledger_replay *replay,
-                                        const struct report_target *target)
-{
-    enum tally_err err = TALLY_OK;
-
-    if (strcmp(target->environment, asked_environment(report)) != 0) return TALLY_OK;
-    for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
-        const struct served *item = &target->served.items[i];
-        struct eligibility eligibility;
-
-        if (report->has_to && item->time_ms >= report->to_ms) continue;
-        err = pack_choose(report->work, item->index);
-        if (err == TALLY_OK)
-            err = report_serving_answer(report, replay, target, item, &eligibility);
-        if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
-    }
-    return err;
-}
-
-/* For the versions that the chosen records approve, and for everything that is serving. */
-static enum tally_err choose_for_environment(struct pack_work *work,
-                                             struct ledger_replay *replay)
-{
-    const uint32_t asked = work->count;
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < asked && err == TALLY_OK; i++) {
-        arena_reset(work->item, 0);
-        struct replay_item *item = arena_alloc(work->item, sizeof *item);
-        if (item == NULL) return TALLY_E_NO_MEMORY;
-        err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
-        if (err != TALLY_OK) break;
-        if (item->event.type == EVENT_STAGE_TRANSITIONED)
-            err = choose_for_version(work, replay, item->event.subject,
-                                     asked_environment(work->report));
-        if (item->event.type == EVENT_DEPLOYMENT_STARTED)
-            err = choose_for_version(work, replay, item->event.deployment.version,
-                                     asked_environment(work->report));
-    }
-    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_target)
-                           : err;
-}
-
-enum tally_err pack_choose_answers(struct pack_work *work, struct ledger_replay *replay)
-{
-    const char *version = work->report->subject;
-    /* Every finding counts in an environment without an approval, such as "". */
-    enum tally_err err = version == NULL ? choose_for_environment(work, replay)
-                                         : choose_for_version(work, replay, version, "");
-    json_t *value;
-    size_t i;
-
-    json_array_foreach(work->environments, i, value)
-    {
-        if (err == TALLY_OK && version != NULL)
-            err = choose_for_version(work, replay, version, json_string_value(value));
-    }
-    json_array_foreach(work->changes, i, value)
-    {
-        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
-    }
-    json_array_foreach(work->upgrades, i, value)
-    {
-        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
-    }
-    return err;
-}
-
-/* A later record that the pack has for another reason must not seem to be still in effect. */
-static enum tally_err choose_in_use(struct pack_work *work,
-                                    const struct pack_use_record *approval)
-{
-    const struct pack_use_record *found = pack_in_use_find(&work->uses, approval);
-    const struct pack_use_record *item =
-        found != NULL && found->place != NULL ? found : work->uses.items;
-    enum tally_err err = found == NULL ? TALLY_OK : pack_choose(work, found->index);
-
-    if (err == TALLY_OK && found != NULL) err = pack_choose_subject(work, found->version);
-    for (; item < approval && err == TALLY_OK; item++)
-        if (item->ended_by != 0 && item->ended_by < approval->index &&
-            strcmp(item->environment, approval->environment) == 0 &&
-            pack_is_chosen(work, item->index))
-            err = pack_choose(work, item->ended_by);
-    return err;
-}
-
-enum tally_err pack_choose_in_use(struct pack_work *work)
-{
-    enum tally_err err = TALLY_OK;
-    uint32_t count = 0;
-
-    for (uint32_t i = work->uses.count;
-         i-- > 0 && count < PACK_APPROVALS_MAX && err == TALLY_OK;) {
-        const struct pack_use_record *item = &work->uses.items[i];
-
-        if (!pack_in_use_is_approval(&work->uses, item) || !pack_is_chosen(work, item->index))
-            continue;
-        count++;
-        err = choose_in_use(work, item);
-    }
-    return err;
-}
-
-/* ---- pack verify ----------------------------------------------------------------------- */
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,
@@ -222,6 +30,7 @@ struct check {
     const char *directory;
     struct bytes page; /* as it is in the folder */
     struct pack pack;
+    struct pack_hunks hunks;
     json_t *faults, *recoveries;
 };
 
@@ -310,13 +119,7 @@ static struct numbers numbers_behind(struct bytes page, const char *mark)
     /* A changed byte can be a NUL. */
     while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
         at += strlen(mark);
-        if (found.count == capacity) {
-            capacity = capacity == 0 ? 256 : 2 * capacity;
-            uint64_t *grown = realloc(found.items, capacity * sizeof *grown);
-
-            if (grown == NULL) break;
-            found.items = grown;
-        }
+        if (!ARRAY_RESERVE(found.items, capacity, found.count + 1)) break;
         found.count +=
             decimal_parse(at, strspn(at, "0123456789"), INT64_MAX, &found.items[found.count]);
     }
@@ -325,7 +128,7 @@ static struct numbers numbers_behind(struct bytes page, const char *mark)
     return found;
 }
 
-static bool has(const struct numbers *numbers, uint64_t number)
+static bool has_number(const struct numbers *numbers, uint64_t number)
 {
     return numbers->count > 0 && bsearch(&number, numbers->items, numbers->count, sizeof number,
                                          pack_compare_numbers) != NULL;
@@ -345,11 +148,12 @@ static enum tally_err compare_receipts(struct check *check)
     for (size_t i = 0; i < rows.count; i++) {
         (void)snprintf(path, sizeof path, "%s/%s", check->directory,
                        pack_path(rows.items[i], name));
-        if (has(&links, rows.items[i]) && !disk_exists(path))
+        if (has_number(&links, rows.items[i]) && !disk_exists(path))
             err = pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
     }
     for (uint32_t i = 0; i < pack->count; i++)
-        if (!has(&rows, pack->records[i].index) && !has(&links, pack->records[i].index))
+        if (!has_number(&rows, pack->records[i].index) &&
+            !has_number(&links, pack->records[i].index))
             err =
                 pack_fault(check->faults, pack_path(pack->records[i].index, name),
                            TALLY_E_MISMATCH, "the page does not list this receipt; remove it");
@@ -406,6 +210,18 @@ static enum tally_err compare_documents(struct check *check)
     return err;
 }
 
+/* Reads the diff file, which must exist if the page links to it. */
+static enum tally_err read_diff(struct check *check, const struct pack_folder *folder)
+{
+    static const char link[] = "href=\"" PACK_DIFF "\"";
+    const enum tally_err err = pack_hunks_read(&check->hunks, folder);
+
+    if (err != TALLY_OK || check->hunks.given != NULL ||
+        memmem(check->page.data, check->page.size, link, strlen(link)) == NULL)
+        return err;
+    return pack_fault(check->faults, PACK_DIFF, TALLY_E_NOT_FOUND, "the file is missing");
+}
+
 /* Copies the rest of the line from the first byte that differs. */
 static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
 {
@@ -423,7 +239,7 @@ static enum tally_err compare_page(struct check *check)
     char says[EXCERPT_SIZE], should[EXCERPT_SIZE];
     struct bytes page = {0};
     size_t at = 0, line = 1;
-    const enum tally_err err = pack_page(check->output, &check->pack, &page);
+    const enum tally_err err = pack_page(&check->pack, &page);
 
     if (err != TALLY_OK) return pack_fault(check->faults, PACK_PAGE, err, "%s", "");
     while (at < page.size && at < check->page.size && page.data[at] == check->page.data[at])
@@ -432,6 +248,7 @@ static enum tally_err compare_page(struct check *check)
     excerpt(check->page, at, says);
     excerpt(page, at, should);
     free((void *)page.data);
+    if (pack_hunks_check(&check->hunks, check->faults) != TALLY_OK) return TALLY_E_MISMATCH;
     return same ? TALLY_OK
                 : pack_fault(check->faults, PACK_PAGE, TALLY_E_MISMATCH,
                              "line %zu does not match the records: '%s' should be '%s'", line,
@@ -458,7 +275,7 @@ static enum tally_err find_recoveries(struct check *check, struct bytes trust)
         arena_reset(scratch, 0);
         err =
             replay_decode(pack->records[i].leaf, pack->records[i].index, scratch, &item, &diag);
-        if (err != TALLY_OK || !report_allowed(&item)) continue;
+        if (err != TALLY_OK || !item.record.event.decision.allowed) continue;
         if (item.event.type == EVENT_LEDGER_RECOVERED && item.record.index == newest.records)
             newest.time_ms = 0;
         err = recoveries_learn(check->recoveries, &item.event);
@@ -607,7 +424,7 @@ static enum tally_err check_expiry(const struct check *check)
                       out_time_s(check->pack.expires_s, time));
 }
 
-static enum tally_err tell(const struct check *check, enum tally_err err)
+static enum tally_err print_result(const struct check *check, enum tally_err err)
 {
     const json_t *fault;
     size_t i;
@@ -636,18 +453,20 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
         return output_fail(output, TALLY_E_NO_MEMORY, NULL);
     }
     check.recoveries = json_array();
+    check.pack.hunks = &check.hunks;
     const enum tally_err page = read_page(&check, arena);
     err = pack_read(output, directory, trust, arena, &check.pack, check.faults);
     if (page == TALLY_OK && check.pack.size > 0) {
+        const struct pack_folder folder = {.directory = directory,
+                                           .trust = trust,
+                                           .pack = &check.pack,
+                                           .arena = arena,
+                                           .faults = check.faults};
         const enum tally_err missing = compare_receipts(&check);
 
         if (err == TALLY_OK) err = missing;
-        if (err == TALLY_OK)
-            err = pack_read_attachments((struct pack_folder){.directory = directory,
-                                                             .trust = trust,
-                                                             .pack = &check.pack,
-                                                             .arena = arena,
-                                                             .faults = check.faults});
+        if (err == TALLY_OK) err = pack_read_attachments(folder);
+        if (err == TALLY_OK) err = read_diff(&check, &folder);
         if (err == TALLY_OK) err = compare_verdicts(&check);
         if (err == TALLY_OK) err = compare_documents(&check);
         if (err == TALLY_OK) err = compare_page(&check);
@@ -655,7 +474,8 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     if (err == TALLY_OK) err = page;
     if (err == TALLY_OK) err = check_expiry(&check);
     if (err == TALLY_OK) err = find_recoveries(&check, trust);
-    err = tell(&check, err);
+    err = print_result(&check, err);
+    pack_hunks_free(&check.hunks);
     json_decref(check.recoveries);
     json_decref(check.faults);
     arena_close(arena);

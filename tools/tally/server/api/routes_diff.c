@@ -1,5 +1,5 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
-#include "diff/diff.h"
+#include "review/dossier.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -96,8 +96,7 @@ enum tally_err reads_diff(struct call *call)
 
     if (err == TALLY_OK) err = call_subject(call, "to", SUBJECT_VERSION, &to);
     if (err == TALLY_OK)
-        err = diff_read_versions(call->client, from, to, store, store == NULL, &diff,
-                                 &call->diag);
+        err = dossier_diff(call->client, from, to, store, store == NULL, &diff, &call->diag);
     return err == TALLY_OK ? call_json(call, diff) : err;
 }
 
