@@ -113,10 +113,6 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
     if (report->recoveries == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < COUNT(report->maps); i++) {
-        report->maps[i] = json_object();
-        if (report->maps[i] == NULL) return TALLY_E_NO_MEMORY;
-    }
     if (report->keys == NULL || arena_open(0, &report->arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     report->incidents.arena = report->arena;
@@ -128,7 +124,6 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
-    for (size_t i = 0; i < COUNT(report->maps); i++) json_decref(report->maps[i]);
     json_decref(report->keys);
     json_decref(report->filters);
     json_decref(report->recoveries);

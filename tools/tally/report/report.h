@@ -105,7 +105,6 @@ struct report {
 
     uint64_t inside, last_ms;       /* records in the interval; time of the newest record */
     uint64_t clock_ms;              /* wall time when the report was opened */
-    struct json_t *maps[1];         /* an object, the kind's own */
     void *state;                    /* in the arena; the kind's own */
     struct spool kept;              /* leaves, numbered by their index */
     struct report_policy *policies; /* that were published, the newest first */

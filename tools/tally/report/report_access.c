@@ -20,8 +20,8 @@ struct span {
     uint64_t from_ms, until_ms;
 };
 
-/* report->maps[0] has the number of each open span under its name. */
 struct access {
+    MAP_OF(uint32_t) open; /* by name: the number of the open span, counted from 1; or 0 */
     struct span *spans;
     uint32_t count;
     uint64_t now_index, now_ms;
@@ -31,9 +31,9 @@ struct access {
 static struct span *span_at(const struct report *report, const char *name)
 {
     const struct access *access = report->state;
-    const json_t *number = json_object_get(report->maps[0], name);
+    const uint32_t *number = MAP_GET(&access->open, name);
 
-    return number == NULL ? NULL : &access->spans[json_integer_value(number)];
+    return number == NULL || *number == 0 ? NULL : &access->spans[*number - 1];
 }
 
 /* Takes ownership of `row`, which may be NULL. */
@@ -61,9 +61,11 @@ static enum tally_err begin_span(struct report *report, const char *name, json_t
 
         (void)json_object_set_new(row, open[i], json_string(""));
     }
-    if (json_object_set_new(report->maps[0], name, json_integer((json_int_t)access->count++)) !=
-        0)
-        return TALLY_E_NO_MEMORY;
+    uint32_t *number = MAP_PUT(report->arena, &access->open, name);
+
+    access->count++;
+    if (number == NULL) return TALLY_E_NO_MEMORY;
+    *number = access->count;
     return TALLY_OK;
 }
 
@@ -79,7 +81,7 @@ static void end_span(struct report *report, const char *name, const char *note)
     (void)json_object_set_new(span->row, "until", out_json_time(access->now_ms));
     (void)json_object_set_new(span->row, "until_by", json_string(access->actor));
     (void)json_object_set_new(span->row, "note", json_string(note));
-    (void)json_object_del(report->maps[0], name);
+    *MAP_GET(&access->open, name) = 0;
 }
 
 static enum tally_err begin_principal(struct report *report, const char *principal,
@@ -188,13 +190,10 @@ static void end_delegations(struct report *report, const struct event *event)
 {
     const struct access *access = report->state;
     char prefix[KEY_SIZE];
-    const char *name;
-    json_t *number;
-    void *next;
 
     delegation_key(event->subject, NULL, prefix);
-    json_object_foreach_safe(report->maps[0], next, name, number)
-    {
+    MAP_EACH (&access->open, number) {
+        const char *name = map_key(number);
         const struct span *span = text_begins(name, prefix) ? span_at(report, name) : NULL;
 
         if (span != NULL && access->now_ms < span->until_ms &&
@@ -215,12 +214,11 @@ static enum tally_err begin_root_keys(struct report *report,
 
 static void end_root_keys(struct report *report)
 {
-    const char *name;
-    json_t *number;
-    void *next;
+    const struct access *access = report->state;
 
-    json_object_foreach_safe(report->maps[0], next, name, number)
-    {
+    MAP_EACH (&access->open, number) {
+        const char *name = map_key(number);
+
         if (strncmp(name, root_key, sizeof root_key - 1) == 0)
             end_span(report, name, "rotated");
     }
