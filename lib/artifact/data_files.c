@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "artifact/weights/classify.h"
 #include "base/count.h"
 #include "base/text/text.h"

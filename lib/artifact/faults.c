@@ -17,7 +17,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/pickle.h"
 #include "artifact/formats/safetensors.h"

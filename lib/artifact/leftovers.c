@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "base/count.h"
 
 enum { LOCK_SIZE_MAX = 64 }; /* a lock holds at most a process id; a package list is longer */

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"

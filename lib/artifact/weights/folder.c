@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"

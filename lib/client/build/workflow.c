@@ -63,11 +63,6 @@ static bool is_add_flag(const struct event_field *field)
     return strcmp(field->name, "mode") == 0;
 }
 
-bool workflow_ends(const char *text, const char *ending)
-{
-    return text_ends(text, ending);
-}
-
 /* ---- names of options -------------------------------------------------------------------- */
 
 const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])

@@ -149,7 +149,6 @@ const char *workflow_words(const struct event_message *message, const struct eve
 bool workflow_is_none(const struct workflow *row, const struct event_field *field,
                       const char *text);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
-bool workflow_ends(const char *text, const char *ending);   /* as text_ends() */
 
 /* ---- values ------------------------------------------------------------------------------ */
 

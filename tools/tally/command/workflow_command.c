@@ -13,6 +13,7 @@
 
 #include "artifact/file_list.h"
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/build/register/register.h"
 #include "client/build/workflow.h"
@@ -287,10 +288,10 @@ static const char *argument_of(const struct event_message *message,
     switch (field->form) {
     case FORM_HASH:
         if (event_field_is_list(message, field)) return "FILE[,FILE]";
-        if (workflow_ends(field->name, "digest")) return "FILE";
+        if (text_ends(field->name, "digest")) return "FILE";
         if (workflow_word_in("from_root to_root", field->name)) return "MODEL/VERSION";
-        if (workflow_ends(field->name, "root")) return "DIR|ROOT";
-        return workflow_ends(field->name, "key_id") ? "FILE.pub" : "HASH";
+        if (text_ends(field->name, "root")) return "DIR|ROOT";
+        return text_ends(field->name, "key_id") ? "FILE.pub" : "HASH";
     case FORM_KEY:
         return event_field_is_list(message, field) ? "FILE.pub[,FILE.pub]" : "FILE.pub";
     case FORM_ENUM:
@@ -305,7 +306,7 @@ static const char *argument_of(const struct event_message *message,
         return "TIME";
     case FORM_NUMBER:
         if (strcmp(field->name, "delay_ms") == 0) return "DURATION";
-        return workflow_ends(field->name, "_ms") ? "TIME" : "N";
+        return text_ends(field->name, "_ms") ? "TIME" : "N";
     case FORM_PART:
         return is_record(field) ? "N|TIME" : "NAME=VALUE[,...]";
     case FORM_TEXT:
@@ -329,7 +330,7 @@ static const char *help_of_field(const struct event_message *message,
                               field->text);
     if (strcmp(field->name, "delay_ms") == 0)
         return keep_help_text("%s (a duration such as 1d or 12h)", field->text);
-    if (field->form == FORM_TIME || workflow_ends(field->name, "_ms"))
+    if (field->form == FORM_TIME || text_ends(field->name, "_ms"))
         return keep_help_text(
             "%s (a time such as 2026-03-01T12:00Z, or an offset from the current "
             "time such as 30d or -2h)",

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults_internal.h"
+#include "artifact/file_names.h"
 #include "artifact/weights/classify.h"
 #include "base/fail.h"
 #include "base/text/text.h"

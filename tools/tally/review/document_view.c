@@ -48,7 +48,7 @@ struct json_t *document_view(const struct documents *store, const struct event_d
                                                    : "unreadable";
 
     (void)snprintf(role, sizeof role, "%s", named->role);
-    if (!named->id.salted && workflow_ends(role, "_digest"))
+    if (!named->id.salted && text_ends(role, "_digest"))
         role[strlen(role) - strlen("_digest")] = '\0';
     json_t *view =
         json_pack("{s:s, s:o, s:s}", "role", role, "hash",

@@ -1,7 +1,7 @@
-/* faults_internal - Recognises weights and shard indexes by their file names. Thread-safe: no
+/* file_names - Recognises weights and shard indexes by their file names. Thread-safe: no
  * shared state. */
-#ifndef ARTIFACT_FAULTS_INTERNAL_H
-#define ARTIFACT_FAULTS_INTERNAL_H
+#ifndef ARTIFACT_FILE_NAMES_H
+#define ARTIFACT_FILE_NAMES_H
 
 #include <stdbool.h>
 
