@@ -107,8 +107,8 @@ MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/"
 MAY["tools/tally"] = CRYPTO | tally("cli output")
 MAY["tests"] = set(MAY)
 
-# A file that belongs to another layer than its folder.
-PART_OF = {"lib/client/older/validity": "lib/client/read"}
+# The files that belong to another layer than their folder.
+PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read"}
 
 # The node's core is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
 PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h", "inttypes.h"}}

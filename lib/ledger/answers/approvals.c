@@ -166,7 +166,6 @@ static enum tally_err add_scanned(struct asking *asking, const struct entry_key 
 static enum tally_err add_all(struct asking *asking, struct tally_approvals_result *result)
 {
     static const char every[] = "model/";
-    const struct entries *entries = &asking->checker.govern.entries;
     const char *after = asking->query->after;
     struct entry_key first, from;
     enum tally_err err;
