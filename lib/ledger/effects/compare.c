@@ -1,11 +1,15 @@
-/* Finds the effects of an event at one endpoint or alias. It belongs to one
- * thread. */
+/* Implements ledger_effects(): applies an event to an overlay, and compares what is serving
+ * without and with it. Nothing here depends on the event's type.
+ *
+ * The places that the event writes are always compared. The others are scanned until the time
+ * limit, and the cache of reads lets the scan skip each answer that the event cannot change.
+ * If a flush changes an entry that the event writes, the search starts again. Every effect is
+ * counted, but only the most important ones are copied, so a response has a bounded size. */
 #include <tally/effects.h>
 
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
-#include "crypto/hash.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
@@ -15,14 +19,10 @@
 #include "ledger/effects/overlay.h"
 #include "ledger/effects/place.h"
 #include "ledger/ledger.h"
-#include "ledger/storage/answer_reads.h"
 #include "ledger/storage/codec.h"
 #include "ledger/storage/entries.h"
 
-/* ---- effect list ----------------------------------------------------------------------- */
-
-/* Counts the effects of an event, and keeps the most important ones for a
- * response. It belongs to one thread. */
+/* ---- the list of effects ---- */
 
 enum effect_rank { EFFECT_RANK_REFUSED, EFFECT_RANK_STOPS, EFFECT_RANK_OTHER, EFFECT_RANKS };
 
@@ -99,131 +99,7 @@ static enum tally_err effect_list_finish(const struct effect_list *list, bool co
     return TALLY_OK;
 }
 
-/* ---- answer pair ----------------------------------------------------------------------- */
-
-/* Answers one question without and with an event, and avoids the work where the
- * event cannot change the answer. It belongs to one thread. */
-
-struct answer_pair {
-    bool computed; /* false: the answers are the same, and are not set */
-    struct tally_answer before, after;
-};
-
-/* Set the first five members, and zero the others. */
-struct answer_pairs {
-    struct store *store;
-    const struct overlay *overlay;
-    struct answer_reads *answer_reads; /* or NULL */
-    struct arena *arena;               /* holds the last pair, and is reset for the next */
-    struct tally_diag *diag;
-    /* The replicas of an endpoint repeat a question, so the last pair is reused. */
-    struct tally_hash question;
-    uint64_t time_ms;
-    struct answer_pair pair;
-};
-
-struct reading {
-    struct answer_pairs *pairs;
-    struct eligibility_question question;
-    struct overlay_view before, after;
-    uint64_t changes_ms; /* of the answer without the event */
-};
-
-static enum tally_err read_pair(const struct entries *stored, const struct applied *applied,
-                                void *context)
-{
-    struct reading *reading = context;
-    struct answer_pair *pair = &reading->pairs->pair;
-    const struct overlay *overlay = reading->pairs->overlay;
-    struct eligibility found;
-
-    reading->before = (struct overlay_view){.overlay = overlay, .stored = stored};
-    reading->after = (struct overlay_view){.overlay = overlay, .stored = stored, .after = true};
-    const struct entries before = overlay_entries(&reading->before);
-    const struct entries after = overlay_entries(&reading->after);
-
-    if (reading->question.time_ms < applied->time_ms)
-        reading->question.time_ms = applied->time_ms;
-    enum tally_err err = eligibility_answer(&before, &reading->question, &found);
-
-    if (err != TALLY_OK) return err;
-    found.answer.check.size = applied->size;
-    pair->before = pair->after = found.answer;
-    reading->changes_ms = found.changes_ms;
-    if (!reading->before.touched) return TALLY_OK;
-    err = eligibility_answer(&after, &reading->question, &found);
-    found.answer.check.size = applied->size;
-    pair->after = found.answer;
-    return err;
-}
-
-static enum tally_err compute(struct answer_pairs *pairs,
-                              const struct eligibility_question *question)
-{
-    struct answer_reads *cache =
-        pairs->time_ms == pairs->overlay->time_ms ? pairs->answer_reads : NULL;
-    const uint32_t flushes = cache == NULL ? 0 : answer_reads_begin(cache);
-
-    arena_reset(pairs->arena, 0);
-    struct reading *reading = arena_zalloc(pairs->arena, 1, sizeof *reading);
-
-    if (reading == NULL) return TALLY_E_NO_MEMORY;
-    reading->pairs = pairs;
-    reading->question = *question;
-    const enum tally_err err =
-        consistent_read(pairs->store, pairs->arena, read_pair, reading, pairs->diag);
-
-    if (reading->before.stale || reading->after.stale) return TALLY_E_BUSY;
-    if (err != TALLY_OK) return err;
-    pairs->pair.computed = true;
-    if (cache != NULL && !reading->before.uncacheable)
-        answer_reads_keep(cache, &(struct cached_reads){.question = pairs->question,
-                                                        .flushes = flushes,
-                                                        .from_ms = question->time_ms,
-                                                        .until_ms = reading->changes_ms,
-                                                        .keys = reading->before.reads,
-                                                        .count = reading->before.reads_count});
-    return TALLY_OK;
-}
-
-static void identify(const struct eligibility_question *question, struct tally_hash *ret_hash)
-{
-    struct hash_state state;
-
-    hash_begin(&state);
-    hash_update(&state, question->root.bytes, sizeof question->root.bytes);
-    hash_update(&state, question->environment.data, question->environment.size);
-    hash_update(&state, "", 1);
-    if (question->model != NULL) hash_update(&state, question->model, strlen(question->model));
-    hash_finish(&state, ret_hash);
-}
-
-/* Set pairs->pair for a question that has a root, an environment, a time and perhaps a model.
- * With `always`, both answers are computed even if they are the same. Errors: those of
- * consistent_read(); TALLY_E_BUSY also if the overlay is out of date. */
-static enum tally_err answer_pairs_find(struct answer_pairs *pairs,
-                                        const struct eligibility_question *question,
-                                        bool always)
-{
-    const struct overlay *overlay = pairs->overlay;
-    struct tally_hash id;
-
-    identify(question, &id);
-    if (hash_equal(&id, &pairs->question) && question->time_ms == pairs->time_ms &&
-        (pairs->pair.computed || !always))
-        return TALLY_OK;
-    pairs->question = id;
-    pairs->time_ms = question->time_ms;
-    pairs->pair.computed = false;
-    if (!always && (overlay->readable_count == 0 ||
-                    (pairs->answer_reads != NULL &&
-                     answer_reads_disjoint(pairs->answer_reads, &id, question->time_ms,
-                                           overlay->readable, overlay->readable_count))))
-        return TALLY_OK;
-    return compute(pairs, question);
-}
-
-/* ---- compare --------------------------------------------------------------------------- */
+/* ---- one endpoint or alias ---- */
 
 struct comparison {
     struct ledger_effects_options options;
@@ -422,10 +298,7 @@ static enum tally_err compare_place(struct comparison *comparison, const struct 
     return err;
 }
 
-/* ---- search ---------------------------------------------------------------------------- */
-
-/* Implements ledger_effects(): applies an event to an overlay, and compares what is serving
- * without and with it. Nothing here depends on the event's type. */
+/* ---- all places ---- */
 
 enum { TRIES = 16, PAGE_KEYS = 256 };
 

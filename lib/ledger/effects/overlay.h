@@ -1,13 +1,15 @@
-/* overlay - The state entries that an event would write, and views of the state without and
- * with them. Nothing is written to the store.
+/* overlay - The state entries that an event would write, views of the state without and with
+ * them, and the two answers that a question then has. Nothing is written to the store.
  *
  * Everything lives in the arena of overlay_build(), and belongs to one thread. */
 #ifndef LEDGER_EFFECTS_OVERLAY_H
 #define LEDGER_EFFECTS_OVERLAY_H
 
 #include "formats/record/batch.h"
-#include "governance/state/entry.h"
+#include "governance/eligibility/eligibility.h"
 #include "store/store.h"
+
+struct answer_reads;
 
 struct overlay_write {
     struct entry_key key;
@@ -50,5 +52,30 @@ struct overlay_view {
 };
 /* Read-only entries with the arena and the diagnostic of view->stored. */
 struct entries overlay_entries(struct overlay_view *view);
+
+struct answer_pair {
+    bool computed; /* false: the answers are the same, and are not set */
+    struct tally_answer before, after;
+};
+
+/* Set the first five members, and zero the others. */
+struct answer_pairs {
+    struct store *store;
+    const struct overlay *overlay;
+    struct answer_reads *answer_reads; /* or NULL */
+    struct arena *arena;               /* holds the last pair, and is reset for the next */
+    struct tally_diag *diag;
+    /* The replicas of an endpoint repeat a question, so the last pair is reused. */
+    struct tally_hash question;
+    uint64_t time_ms;
+    struct answer_pair pair;
+};
+
+/* Set pairs->pair for a question that has a root, an environment, a time and perhaps a model.
+ * With `always`, both answers are computed even if they are the same. Errors: those of
+ * consistent_read(); TALLY_E_BUSY also if the overlay is out of date. */
+TALLY_NODISCARD enum tally_err answer_pairs_find(struct answer_pairs *pairs,
+                                                 const struct eligibility_question *question,
+                                                 bool always);
 
 #endif
