@@ -380,20 +380,7 @@ TALLY_NODISCARD enum tally_err ledger_approvals(struct store *store, struct aren
                                                 struct tally_approvals_result *ret_result,
                                                 struct tally_diag *diag);
 
-/* Evaluate an event as a dry run, assuming that all required signers have signed it. This uses
- * the same functions as apply and writes nothing.
- *   event    the encoded event; untrusted
- *   time_ms  the current time; the time of the newest record is used if it is later
- * ret_result->outcome is LEDGER_REPEATED if the event is already recorded, and otherwise
- * LEDGER_RECORDED with index 0. *ret_precondition_failure is true if it would be denied only
- * for precondition failures.
- * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (the state kept changing). */
-TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes event,
-                                          uint64_t time_ms, struct arena *arena,
-                                          struct ledger_event_result *ret_result,
-                                          bool *ret_precondition_failure,
-                                          struct tally_diag *diag);
-
+/* Limits the searches of a dry run. */
 struct ledger_effects_options {
     struct answer_reads *answer_reads; /* from ledger_answer_reads(); NULL: use no cache */
     /* Called now and then; true ends the search with an incomplete result. NULL: no limit. */
@@ -403,6 +390,23 @@ struct ledger_effects_options {
     bool (*ever_deployed)(void *context, const char *endpoint);
     void *context;
 };
+
+/* Evaluate an event as a dry run, assuming that all required signers have signed it. This uses
+ * the same functions as apply and writes nothing.
+ *   event    the encoded event; untrusted
+ *   time_ms  the current time; the time of the newest record is used if it is later
+ *   options  for the search for remarks; may be NULL
+ * ret_result->outcome is LEDGER_REPEATED if the event is already recorded, and otherwise
+ * LEDGER_RECORDED with index 0. *ret_precondition_failure is true if it would be denied only
+ * for precondition failures.
+ * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (the state kept changing). */
+TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes event,
+                                          uint64_t time_ms,
+                                          const struct ledger_effects_options *options,
+                                          struct arena *arena,
+                                          struct ledger_event_result *ret_result,
+                                          bool *ret_precondition_failure,
+                                          struct tally_diag *diag);
 
 /* Find what the event of a dry run would change in the result of ledger_serving(), as
  * tally/effects.h describes. `options` may be NULL. The other parameters and the errors are

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/text/out_values.h"
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
@@ -391,21 +392,60 @@ enum tally_err approval_check_terms(const struct approval_check *checker,
     return approval_terms_make(&checker->govern, &event, checker->facts, ret_terms);
 }
 
+enum tally_err approval_check_lapse(const struct approval_check *checker,
+                                    const struct tally_approval *approval,
+                                    const char **ret_text)
+{
+    const struct entries *entries = &checker->govern.entries;
+    const struct governance *governance = &checker->governance;
+    enum request_end end = REQUEST_END_CLOSED;
+    char time[OUT_TIME_SIZE];
+    struct request request;
+    struct tally_hash name;
+    struct govern later;
+    bool found = false;
+
+    *ret_text = NULL;
+    if (governance->effective_ms <= checker->govern.time_ms) return TALLY_OK;
+    memcpy(name.bytes, approval->request, sizeof name.bytes);
+    enum tally_err err = govern_open(&later);
+
+    if (err != TALLY_OK) return err;
+    later.entries = *entries;
+    later.time_ms = governance->effective_ms;
+    err = in_force_find(entries, governance, later.time_ms, &later.policy);
+    if (err == TALLY_OK) err = request_get(entries, &name, &found, &request);
+    if (err == TALLY_OK && found)
+        err = requests_end(&later, governance->level, approval->version, &request, &end);
+    if (end == REQUEST_END_NONE && !requests_policy_same(&later, &request.policy_digest))
+        end = REQUEST_END_POLICY;
+    govern_close(&later);
+    if (err != TALLY_OK || end != REQUEST_END_POLICY) return err;
+    *ret_text =
+        arena_printf(entries->arena,
+                     "a new policy takes effect at %s, and ends the request with its "
+                     "votes; promote the version before that, or request again afterwards",
+                     out_time_s(governance->effective_ms / 1000, time));
+    return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 enum tally_err approval_check_add_notices(struct approval_check *checker,
                                           struct tally_approval *approval)
 {
     const struct decide_governed *governed = &checker->facts->facts.governed;
     const enum policy_tier tier = checker->facts->view.view.tier;
     const struct tally_warning *warnings = NULL;
+    const char *lapse = NULL;
     char text[1024];
     size_t count = 0;
     enum tally_err err = eligibility_review(&checker->govern.entries, approval->version,
                                             text_bytes(approval->environment),
                                             checker->govern.time_ms, &warnings, &count);
 
+    if (err == TALLY_OK) err = approval_check_lapse(checker, approval, &lapse);
     if (err != TALLY_OK) return err;
     struct tally_demand *demands = arena_zalloc(
-        checker->govern.entries.arena, approval->demands_count + 1 + count, sizeof *demands);
+        checker->govern.entries.arena, approval->demands_count + 2 + count, sizeof *demands);
     if (demands == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < approval->demands_count; i++) demands[i] = approval->demands[i];
     approval->demands = demands;
@@ -414,6 +454,12 @@ enum tally_err approval_check_add_notices(struct approval_check *checker,
                        policy_word_text(POLICY_WORD_TIER, tier));
         demands[approval->demands_count++] =
             (struct tally_demand){keep(checker, text_bytes(text), &err), ""};
+    }
+    if (lapse != NULL) {
+        lapse = arena_printf(checker->govern.entries.arena, NOTICE_WARNING "coming_policy: %s",
+                             lapse);
+        if (lapse == NULL) return TALLY_E_NO_MEMORY;
+        demands[approval->demands_count++] = (struct tally_demand){lapse, ""};
     }
     for (size_t i = 0; i < count; i++) {
         (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", warnings[i].type,

@@ -40,6 +40,12 @@ TALLY_NODISCARD enum tally_err approval_check_try(struct approval_check *checker
 TALLY_NODISCARD enum tally_err approval_check_terms(const struct approval_check *checker,
                                                     struct terms *ret_terms);
 
+/* Describe how a policy that is published but not yet in force will end the open request of
+ * `approval`. *ret_text is NULL if none will, or if the request expires first. */
+TALLY_NODISCARD enum tally_err approval_check_lapse(const struct approval_check *checker,
+                                                    const struct tally_approval *approval,
+                                                    const char **ret_text);
+
 /* After approval_check_try(), append the tier that chooses the gate and the warnings for
  * approvers to the demands (governance/eligibility/notice.h). */
 TALLY_NODISCARD enum tally_err approval_check_add_notices(struct approval_check *checker,

@@ -147,7 +147,8 @@ static enum tally_err check_stable(struct store *store, const struct applied *ap
 /* Evaluate the event as of `applied`. *ret_stable is false after a concurrent flush, of which
  * the evaluation may have seen only a part. Remarks take longer, and tolerate a flush. */
 static enum tally_err ask(struct store *store, const struct batch *batch,
-                          const struct applied *applied, uint64_t time_ms, struct arena *arena,
+                          const struct applied *applied, uint64_t time_ms,
+                          const struct ledger_effects_options *options, struct arena *arena,
                           struct ledger_event_result *result, bool *ret_precondition_failure,
                           bool *ret_stable, struct tally_diag *diag)
 {
@@ -175,7 +176,7 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
         err = remarks_name_inputs(store, &govern, batch->events, facts, result);
     err = check_stable(store, applied, err, ret_stable, diag);
     if (err == TALLY_OK && *ret_stable && result->allowed)
-        err = remarks_find(store, &govern, batch, facts, result);
+        err = remarks_find(store, options, &govern, batch, facts, result);
     govern_close(&govern);
     return err;
 }
@@ -192,7 +193,8 @@ enum tally_err ask_decode(struct store *store, struct bytes bytes, struct arena 
 }
 
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,
-                          struct arena *arena, struct ledger_event_result *ret_result,
+                          const struct ledger_effects_options *options, struct arena *arena,
+                          struct ledger_event_result *ret_result,
                           bool *ret_precondition_failure, struct tally_diag *diag)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
@@ -208,7 +210,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
 
         err = ledger_read_applied(store, &applied, diag);
         if (err == TALLY_OK)
-            err = ask(store, &batch, &applied, time_ms, arena, ret_result,
+            err = ask(store, &batch, &applied, time_ms, options, arena, ret_result,
                       ret_precondition_failure, &stable, diag);
         if (stable) return err;
     }

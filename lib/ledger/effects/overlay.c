@@ -258,6 +258,21 @@ struct reading {
     uint64_t changes_ms; /* of the answer without the event */
 };
 
+/* The root of a version never changes, so only a question that is not cached reads it. */
+static enum tally_err find_root(const struct entries *stored,
+                                struct eligibility_question *question)
+{
+    struct subject_state state;
+    bool found;
+
+    if (question->version == NULL) return TALLY_OK;
+    const enum tally_err err = subject_state_find(stored, question->version,
+                                                  strlen(question->version), &found, &state);
+
+    if (err == TALLY_OK) question->root = state.manifest_root;
+    return err;
+}
+
 static enum tally_err read_pair(const struct entries *stored, const struct applied *applied,
                                 void *context)
 {
@@ -273,13 +288,15 @@ static enum tally_err read_pair(const struct entries *stored, const struct appli
 
     if (reading->question.time_ms < applied->time_ms)
         reading->question.time_ms = applied->time_ms;
-    enum tally_err err = eligibility_answer(&before, &reading->question, &found);
+    enum tally_err err = find_root(stored, &reading->question);
 
+    if (err == TALLY_OK) err = eligibility_answer(&before, &reading->question, &found);
     if (err != TALLY_OK) return err;
     found.answer.check.size = applied->size;
     pair->before = pair->after = found.answer;
     reading->changes_ms = found.changes_ms;
-    if (!reading->before.touched) return TALLY_OK;
+    pair->touched = reading->before.touched;
+    if (!pair->touched) return TALLY_OK;
     err = eligibility_answer(&after, &reading->question, &found);
     found.answer.check.size = applied->size;
     pair->after = found.answer;
@@ -317,19 +334,19 @@ static enum tally_err compute(struct answer_pairs *pairs,
 
 static void identify(const struct eligibility_question *question, struct tally_hash *ret_hash)
 {
+    const char *as = question->version != NULL ? question->version : question->model;
     struct hash_state state;
 
     hash_begin(&state);
     hash_update(&state, question->root.bytes, sizeof question->root.bytes);
     hash_update(&state, question->environment.data, question->environment.size);
     hash_update(&state, "", 1);
-    if (question->model != NULL) hash_update(&state, question->model, strlen(question->model));
+    if (as != NULL) hash_update(&state, as, strlen(as));
     hash_finish(&state, ret_hash);
 }
 
 enum tally_err answer_pairs_find(struct answer_pairs *pairs,
-                                        const struct eligibility_question *question,
-                                        bool always)
+                                 const struct eligibility_question *question, bool always)
 {
     const struct overlay *overlay = pairs->overlay;
     struct tally_hash id;
@@ -340,7 +357,7 @@ enum tally_err answer_pairs_find(struct answer_pairs *pairs,
         return TALLY_OK;
     pairs->question = id;
     pairs->time_ms = question->time_ms;
-    pairs->pair.computed = false;
+    pairs->pair.computed = pairs->pair.touched = false;
     if (!always && (overlay->readable_count == 0 ||
                     (pairs->answer_reads != NULL &&
                      answer_reads_disjoint(pairs->answer_reads, &id, question->time_ms,

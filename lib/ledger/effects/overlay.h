@@ -55,6 +55,7 @@ struct entries overlay_entries(struct overlay_view *view);
 
 struct answer_pair {
     bool computed; /* false: the answers are the same, and are not set */
+    bool touched;  /* the answer reads an entry that the event writes; implies `computed` */
     struct tally_answer before, after;
 };
 
@@ -72,6 +73,7 @@ struct answer_pairs {
 };
 
 /* Set pairs->pair for a question that has a root, an environment, a time and perhaps a model.
+ * A question about a version needs no root.
  * With `always`, both answers are computed even if they are the same. Errors: those of
  * consistent_read(); TALLY_E_BUSY also if the overlay is out of date. */
 TALLY_NODISCARD enum tally_err answer_pairs_find(struct answer_pairs *pairs,

@@ -1,4 +1,5 @@
 /* Remarks on events after which the answer of a check is not the one that their actor wants. */
+#include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -6,7 +7,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
-#include "ledger/effects/place.h"
+#include "ledger/read/read.h"
 #include "ledger/remarks/remarks.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
@@ -329,67 +330,89 @@ enum tally_err remarks_of_stop(struct remarks *remarks)
     return err;
 }
 
-/* ---- ending a yes that the effects do not list ---- */
+/* ---- reviewing an emergency ---- */
 
-struct serving_search {
-    const struct entries *entries;
-    const struct tally_hash *root;
-    struct bytes environment;
-    uint32_t seen;
+enum { FINDING_JUSTIFIED = 1 }; /* Finding in event.proto */
+enum { USES_SCAN_MAX = 512 };   /* records of one type after the emergency was opened */
+
+/* Was the event allowed, and does it name the emergency under review as its cause? */
+static enum tally_err is_use(const struct remarks *remarks, const struct event *event,
+                             bool *ret_used)
+{
+    const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
+    struct event_position position = {.allowed = false};
+    enum tally_err err = TALLY_OK;
     bool found;
-    enum tally_err err;
-};
 
-static bool look_at_place(void *context, struct bytes key, struct bytes value)
-{
-    struct serving_search *search = context;
-    struct entry_key entry;
-    struct place place;
-
-    (void)value;
-    entry_key_make((char)key.data[0], key.data + 1, key.size - 1, &entry);
-    search->err = place_read(search->entries, &entry, &place);
-    if (search->err != TALLY_OK) return false;
-    for (uint32_t i = 0; i < place.served.count; i++)
-        if (hash_equal(&place.served.items[i].manifest_root, search->root) &&
-            bytes_equal(text_bytes(place.environment), search->environment))
-            search->found = true;
-    return !search->found && ++search->seen < REMARKS_SCAN_MAX;
-}
-
-static enum tally_err tell_ended_yes(struct remarks *remarks, struct bytes environment)
-{
-    const char *version = remarks->event->subject;
-    const struct tally_hash *root = &remarks->facts->subject.manifest_root;
-    struct serving_search search = {
-        .entries = &remarks->before, .root = root, .environment = environment};
-    struct tally_check_result check;
-    enum tally_err err = ask(remarks, &remarks->before, root, version, environment, &check);
-
-    if (err != TALLY_OK || check.answer != TALLY_OK) return err;
-    err = ask(remarks, &remarks->after, root, version, environment, &check);
-    if (err != TALLY_OK || check.answer == TALLY_OK) return err;
-    for (const char *tag = place_tags; *tag != '\0' && err == TALLY_OK && !search.found;
-         tag++) {
-        err = remarks_scan(remarks, *tag, text_bytes(""), look_at_place, &search);
-        if (err == TALLY_OK) err = search.err;
-    }
-    if (err == TALLY_OK && !search.found)
-        remarks_add(remarks,
-                    "%s is approved for %.*s, and after this event it may not run there: %s",
-                    version, (int)environment.size, (const char *)environment.data, check.why);
+    if (cause != NULL && hash_equal(&cause->event_hash, &remarks->event->breakglass.opening))
+        err = event_position_get(&remarks->before, &event->hash, &found, &position);
+    *ret_used = position.allowed;
     return err;
 }
 
-enum tally_err remarks_of_own_version(struct remarks *remarks)
+static enum tally_err tell_use(struct remarks *remarks, const struct event *use, uint64_t index)
 {
-    struct stages stages = {.count = 0};
+    struct concerns concerns = {.count = 0};
+    struct registration registration;
+    struct inquiry inquiry;
 
-    if (event_subject_kind(remarks->event->subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
-    enum tally_err err = stages_of(remarks, remarks->event->subject, &stages);
+    if (use->type != EVENT_VERSION_QUARANTINED) {
+        remarks_add(remarks,
+                    "the review does not undo the %s at %s (record %llu); to serve that "
+                    "version again, run 'tally deploy start'",
+                    use->type == EVENT_DEPLOYMENT_RETIRED ? "retirement" : "rollback",
+                    use->subject, (unsigned long long)index);
+        return TALLY_OK;
+    }
+    enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
 
-    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
-        err = tell_ended_yes(remarks, stages.items[i].environment);
+    if (err == TALLY_OK) err = registration_get(&remarks->after, use->subject, &registration);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, use->subject, &registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++) {
+        if (concerns.items[i].finding->index != index) continue;
+        remarks_add(remarks,
+                    "the review does not end the quarantine of %s (record %llu), so that "
+                    "version still may not run; to end it, run 'tally release --version=%s'",
+                    use->subject, (unsigned long long)index, use->subject);
+        break;
+    }
+    return err;
+}
+
+/* The state only counts the uses of an emergency, so they are found among the records. */
+enum tally_err remarks_of_review(struct remarks *remarks)
+{
+    static const enum event_type actions[] = {
+        EVENT_VERSION_QUARANTINED, EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED};
+    const struct event_breakglass *review = &remarks->event->breakglass;
+    struct tally_diag *diag = remarks->before.diag;
+    uint32_t left = remarks->facts->emergency.uses;
+    uint64_t indexes[USES_SCAN_MAX], opened = 0, next;
+    struct arena *scratch = NULL;
+
+    if (review->finding == FINDING_JUSTIFIED || left == 0) return TALLY_OK;
+    enum tally_err err =
+        ledger_read_event_index(remarks->store, &review->opening, &opened, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &scratch);
+    for (size_t i = 0; i < COUNT(actions) && err == TALLY_OK; i++) {
+        uint32_t count = 0;
+
+        err = ledger_read_list(remarks->store, "", actions[i], opened, UINT64_MAX,
+                               USES_SCAN_MAX, indexes, &count, &next, diag);
+        for (uint32_t k = 0; k < count && err == TALLY_OK; k++) {
+            struct event event;
+            bool used = false;
+
+            err = ledger_read_event(remarks->store, indexes[k], scratch, &event, diag);
+            if (err == TALLY_OK) err = is_use(remarks, &event, &used);
+            if (err == TALLY_OK && used) err = tell_use(remarks, &event, indexes[k]);
+            if (used && left > 0) left--;
+        }
+    }
+    arena_close(scratch);
+    if (err == TALLY_OK && left > 0)
+        remarks_add(remarks, "the review does not undo %u further uses of the emergency", left);
     return err;
 }
 

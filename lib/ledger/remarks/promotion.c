@@ -1,8 +1,6 @@
-/* Remarks on requests and votes that cannot lead to a promotion, and on the requests that a new
- * policy ends. A result or a vote that is merely still to come gets no remark. */
+/* Remarks on requests and votes that cannot lead to a promotion, now or after a change that is
+ * already recorded. A result or a vote that is merely still to come gets no remark. */
 #include "base/text/text.h"
-#include "crypto/hash.h"
-#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/policy/policy_text.h"
@@ -11,8 +9,6 @@
 #include "ledger/remarks/remarks.h"
 
 #define NO_PROMOTION "the request cannot lead to a promotion at present: "
-
-enum { PAGES_MAX = 16, VOTERS_TEXT_SIZE = 512 };
 
 /* ---- what the present people could do ---- */
 
@@ -216,6 +212,7 @@ static enum tally_err judge_gate(struct remarks *remarks, const struct request *
                                  .votes = &vote,
                                  .votes_count = event->type == EVENT_APPROVAL_GRANTED,
                                  .stuck = ""};
+    const char *lapse = NULL;
     struct approval_check checker;
     enum tally_err err = approval_check_open(&remarks->after, remarks->govern->index + 1,
                                              remarks->govern->time_ms, NULL, &checker);
@@ -233,8 +230,23 @@ static enum tally_err judge_gate(struct remarks *remarks, const struct request *
     if (err == TALLY_OK && checker.facts->facts.governed.policy != NULL &&
         !checker.facts->facts.governed.too_many)
         err = judge_policy(remarks, &checker);
+    if (err == TALLY_OK) err = approval_check_lapse(&checker, &row, &lapse);
+    if (lapse != NULL) remarks_add(remarks, "%s", lapse);
     approval_check_close(&checker);
     return err;
+}
+
+enum tally_err remarks_obstacle(const struct entries *entries, const char *version,
+                                uint64_t time_ms, const char **ret_text, bool *ret_is_coming)
+{
+    static const uint64_t eventually_ms = UINT64_MAX / 2; /* periods can still be added */
+    bool final;
+    const enum tally_err err =
+        eligibility_obstacle(entries, version, time_ms, ret_text, &final);
+
+    *ret_is_coming = *ret_text == NULL;
+    if (err != TALLY_OK || *ret_text != NULL) return err;
+    return eligibility_obstacle(entries, version, eventually_ms, ret_text, &final);
 }
 
 static enum tally_err judge_history(struct remarks *remarks)
@@ -244,11 +256,14 @@ static enum tally_err judge_history(struct remarks *remarks)
     const struct tally_warning *warnings = NULL;
     const char *obstacle = NULL;
     size_t count = 0;
-    bool final;
+    bool is_coming;
     enum tally_err err =
-        eligibility_obstacle(&remarks->after, event->subject, time_ms, &obstacle, &final);
+        remarks_obstacle(&remarks->after, event->subject, time_ms, &obstacle, &is_coming);
 
-    if (err == TALLY_OK && obstacle != NULL) remarks_add(remarks, NO_PROMOTION "%s", obstacle);
+    if (err == TALLY_OK && obstacle != NULL)
+        remarks_add(remarks, "%s%s",
+                    is_coming ? "a finding will later block the request: " : NO_PROMOTION,
+                    obstacle);
     if (err == TALLY_OK)
         err = eligibility_review(&remarks->after, event->subject,
                                  text_bytes(event->environment), time_ms, &warnings, &count);
@@ -298,45 +313,4 @@ enum tally_err remarks_of_request(struct remarks *remarks)
     remarks_add(remarks,
                 NO_PROMOTION "no policy is in force; publish one, and then request again");
     return TALLY_OK;
-}
-
-/* ---- a new policy ---- */
-
-static void tell_ended(struct remarks *remarks, const struct tally_approval *row)
-{
-    char voters[VOTERS_TEXT_SIZE];
-    struct text text = text_begin(voters, sizeof voters);
-
-    for (size_t i = 0; i < row->votes_count; i++)
-        text_put(&text, "%s%s", i == 0 ? " by " : ", ", row->votes[i].by);
-    remarks_add(remarks,
-                "when the policy takes effect, it ends the open request of %s for %s, with its "
-                "%zu vote%s%s; promote the version before that, or request again afterwards",
-                row->version, row->environment, row->votes_count,
-                row->votes_count == 1 ? "" : "s", voters);
-}
-
-enum tally_err remarks_of_policy(struct remarks *remarks)
-{
-    struct tally_approvals_query query = {.after = NULL};
-    struct tally_approvals_result page = {.next = ""};
-    struct tally_hash digest;
-    enum tally_err err = TALLY_OK;
-
-    policy_digest(remarks->event->policy_published.policy, &digest);
-    if (remarks->facts->governance.level < LEVEL_STATUS_PROOFS &&
-        remarks->govern->policy.version > 0 &&
-        hash_equal(&digest, &remarks->govern->policy.digest))
-        return TALLY_OK;
-    for (int i = 0; i < PAGES_MAX && err == TALLY_OK && (i == 0 || page.next[0] != '\0'); i++) {
-        query.after = page.next;
-        err = ledger_approvals(remarks->store, remarks->before.arena, &query,
-                               remarks->govern->time_ms, &page, remarks->before.diag);
-        for (size_t k = 0; err == TALLY_OK && k < page.approvals_count; k++)
-            if (page.approvals[k].stuck[0] == '\0') tell_ended(remarks, &page.approvals[k]);
-    }
-    if (err == TALLY_OK && page.next[0] != '\0')
-        remarks_add(remarks,
-                    "the policy may end further requests; 'tally pending --all' lists them");
-    return err;
 }

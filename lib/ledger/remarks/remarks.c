@@ -11,7 +11,6 @@
 #include "governance/eligibility/corrected.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/answers/version_inputs.h"
-#include "ledger/effects/overlay.h"
 #include "ledger/storage/codec.h"
 
 /* ---- grants ---------------------------------------------------------------------------- */
@@ -599,6 +598,8 @@ static remarks_of *judge_of(const struct event *event)
     case EVENT_VERSION_RETIRED:
     case EVENT_DATASET_QUARANTINED:
         return remarks_of_stop;
+    case EVENT_BREAKGLASS_REVIEWED:
+        return remarks_of_review;
     case EVENT_DATASET_REGISTERED:
         return remarks_of_data_set;
     case EVENT_VERSION_REGISTERED:
@@ -612,36 +613,34 @@ static remarks_of *judge_of(const struct event *event)
     }
 }
 
-static enum tally_err find(struct remarks *remarks, const struct batch *batch)
+/* TALLY_E_BUSY: a flush has overtaken the overlay, and the caller may start again. */
+static enum tally_err find_remarks(struct remarks *remarks, const struct batch *batch)
 {
     const struct entries *before = &remarks->before;
     remarks_of *judge = judge_of(remarks->event);
     struct overlay overlay = {.count = 0};
-    enum tally_err err = remarks_of_names(remarks);
+
+    remarks->count = 0;
+    arena_reset(before->arena, 0);
+    struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
+    enum tally_err err = view == NULL ? TALLY_E_NO_MEMORY : remarks_of_names(remarks);
 
     if (err == TALLY_OK) err = remarks_of_grant(remarks);
-    if (err == TALLY_OK && remarks->event->type == EVENT_POLICY_PUBLISHED)
-        err = remarks_of_policy(remarks);
-    if (err != TALLY_OK || judge == NULL) return err;
-    err = TALLY_E_BUSY;
-    for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++)
+    if (err == TALLY_OK)
         err = overlay_build(remarks->store, batch, remarks->govern->time_ms, before->arena,
                             &overlay, before->diag);
     if (err != TALLY_OK || overlay.count == 0) return err; /* it may be denied by now */
-    struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
-
-    if (view == NULL) return TALLY_E_NO_MEMORY;
     view->overlay = &overlay;
     view->stored = before;
     view->after = true;
     remarks->after = overlay_entries(view);
-    err = judge(remarks);
-    return err == TALLY_OK ? remarks_of_own_version(remarks) : err;
+    if (judge != NULL) err = judge(remarks);
+    return err == TALLY_OK ? remarks_of_changes(remarks, &overlay) : err;
 }
 
-enum tally_err remarks_find(struct store *store, const struct govern *govern,
-                            const struct batch *batch, const struct facts *facts,
-                            struct ledger_event_result *result)
+enum tally_err remarks_find(struct store *store, const struct ledger_effects_options *options,
+                            const struct govern *govern, const struct batch *batch,
+                            const struct facts *facts, struct ledger_event_result *result)
 {
     struct remarks *remarks = arena_alloc(govern->entries.arena, sizeof *remarks);
 
@@ -651,10 +650,12 @@ enum tally_err remarks_find(struct store *store, const struct govern *govern,
                                 .event = batch->events,
                                 .facts = facts,
                                 .before = govern->entries};
+    if (options != NULL) remarks->options = *options;
     enum tally_err err = arena_open(0, &remarks->before.arena);
 
     if (err != TALLY_OK) return err;
-    err = find(remarks, batch);
+    err = TALLY_E_BUSY;
+    for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++) err = find_remarks(remarks, batch);
     arena_close(remarks->before.arena);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK) /* the decision is still valid */

@@ -1,4 +1,5 @@
-/* remarks - Explains, in a dry run, how an allowed event misses its purpose.
+/* remarks - Explains, in a dry run, how an allowed event misses its purpose, and what it
+ * changes for the versions that are approved or requested.
  *
  * A remark is one sentence for the person who is about to sign. Remarks apply at every feature
  * level and never change a decision. They ask the functions that decide, about the state before
@@ -9,13 +10,16 @@
 
 #include "base/text/text.h"
 #include "governance/rules/govern.h"
+#include "ledger/effects/overlay.h"
 #include "ledger/ledger.h"
 #include "store/store.h"
 
 /* Set result->remarks, in govern's arena. `govern` reads the stored state, and `facts` are
- * those by which it allowed the batch's event. Errors: TALLY_E_NO_MEMORY; any other becomes a
- * remark. */
-TALLY_NODISCARD enum tally_err remarks_find(struct store *store, const struct govern *govern,
+ * those by which it allowed the batch's event. `options` may be NULL. Errors:
+ * TALLY_E_NO_MEMORY; any other becomes a remark. */
+TALLY_NODISCARD enum tally_err remarks_find(struct store *store,
+                                            const struct ledger_effects_options *options,
+                                            const struct govern *govern,
                                             const struct batch *batch,
                                             const struct facts *facts,
                                             struct ledger_event_result *result);
@@ -30,17 +34,18 @@ TALLY_NODISCARD enum tally_err remarks_name_inputs(struct store *store,
 /* ---- shared by the files of this folder ---- */
 
 enum {
-    REMARKS_MAX = 16,
+    REMARKS_MAX = 128,
     REMARKS_SCAN_MAX = 20000, /* keys that one scan of the store visits */
 };
 
 struct remarks {
     struct store *store;
+    struct ledger_effects_options options;
     const struct govern *govern; /* the policy in force and the time */
     const struct event *event;
     const struct facts *facts;
     struct entries before; /* its arena is freed when the remarks are complete */
-    struct entries after;  /* with the event; not for names, grants and policies */
+    struct entries after;  /* with the event */
     uint32_t count;        /* of all remarks, including those that did not fit */
     const char *items[REMARKS_MAX];
     bool out_of_memory;
@@ -55,15 +60,22 @@ TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char 
 
 /* A request or a vote that cannot lead to a promotion (promotion.c). */
 TALLY_NODISCARD enum tally_err remarks_of_request(struct remarks *remarks);
-/* The open requests that a policy ends (promotion.c). */
-TALLY_NODISCARD enum tally_err remarks_of_policy(struct remarks *remarks);
+/* The finding that blocks a new approval, as from eligibility_obstacle(). If there is none, one
+ * that takes effect later; *ret_is_coming is then true (promotion.c). */
+TALLY_NODISCARD enum tally_err remarks_obstacle(const struct entries *entries,
+                                                const char *version, uint64_t time_ms,
+                                                const char **ret_text, bool *ret_is_coming);
+/* What the event changes for approved versions and open requests. Errors: also TALLY_E_BUSY, if
+ * the overlay is out of date (changes.c). */
+TALLY_NODISCARD enum tally_err remarks_of_changes(struct remarks *remarks,
+                                                  const struct overlay *overlay);
 /* An event that should let an artifact run, end a finding, or stop an artifact, and after which
  * the answer says otherwise (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
-/* An event that ends the yes of its own version where that is not serving (answers.c). */
-TALLY_NODISCARD enum tally_err remarks_of_own_version(struct remarks *remarks);
+/* What remains of an emergency that its review does not find justified (answers.c). */
+TALLY_NODISCARD enum tally_err remarks_of_review(struct remarks *remarks);
 /* A monitoring report within the limits that leaves a breach (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
 

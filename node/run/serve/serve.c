@@ -623,7 +623,7 @@ void serve_request(struct run *run, struct client_request *client)
  * records, and costs one decision, without a block, disk write or signature. The search for its
  * effects has a time limit. */
 
-enum { EFFECTS_MS = 2000 };
+enum { EFFECTS_MS = 2000, REMARKS_MS = 1000 };
 
 static bool expired(void *deadline_ms)
 {
@@ -655,8 +655,14 @@ static void serve_ask(struct run *run, struct served_request *request)
     struct rpc_response response = {.kind = request->rpc.kind};
     struct ledger_event_result result = {0};
     struct tally_diag diag = {{0}};
-    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
-                                          request->arena, &result, &response.ask.slip, &diag);
+    uint64_t deadline_ms = clock_monotonic_ms() + REMARKS_MS;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger),
+                                                   .expired = expired,
+                                                   .context = &deadline_ms};
+    const enum tally_err err =
+        ledger_ask(run->store, request->rpc.event, clock_wall_ms(), &options, request->arena,
+                   &result, &response.ask.slip, &diag);
 
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);

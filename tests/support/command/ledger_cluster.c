@@ -267,12 +267,14 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     struct ledger_run *run = &ledger_cluster.run;
     struct tally_ask_result *result = must_alloc(sizeof *result);
     struct ledger_event_result said = {0};
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger)};
 
     (void)client;
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     const enum tally_err err =
-        ledger_ask(run->store, bytes_of(event, event_size), run->chain.time_ms, arena, &said,
-                   &result->slip, diag);
+        ledger_ask(run->store, bytes_of(event, event_size), run->chain.time_ms, &options, arena,
+                   &said, &result->slip, diag);
     if (err != TALLY_OK) return err;
     result->effects = NULL;
     result->why = said.why == NULL ? "" : said.why;

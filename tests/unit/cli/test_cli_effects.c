@@ -247,7 +247,7 @@ START_TEST(a_dry_run_writes_nothing)
     cli_must_print("after:  no: ");
     ck_assert(!cli_run_exists("r") && !cli_run_exists("r.pending") && !cli_run_exists("store"));
     cli_as("author", 0, "annotate --subject=model/m --kind=minutes --file=report --dry-run");
-    cli_must_print("effects    none on what is serving;");
+    cli_must_print("effects    none on what is serving");
     cli_as("author", TALLY_E_DENIED,
            "model create --model=m --owner=author --risk-tier=low --record-denial --dry-run");
     cli_must_print("dry run    the event would be denied");

@@ -1,15 +1,17 @@
-/* Goal: a command that misses its purpose, or names something that is not registered, says so
- * at every feature level, and other commands stay silent. Method: commands against a real
- * ledger in memory under the default policy. */
+/* Goal: a command that misses its purpose, names something that is not registered, or changes
+ * an approval or a request says so at every feature level, and other commands stay silent.
+ * Method: commands against a real ledger in memory under the default policy. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "formats/event/level.h"
+#include "log/cluster.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 
 #define REQUEST "request --version=m/1 --environment=production"
 #define SAFETY  "evaluate --version=m/1 --category=safety --suite=attacks"
@@ -21,6 +23,13 @@ static void remarked(const char *who, const char *line, const char *remark)
     team_do(who, "%s --json", line);
     cli_must_say(remark);
     cli_must_print("\"notes\"");
+    cli_must_print(remark);
+}
+
+/* The same for a dry run, which has the remark only in its JSON. */
+static void foreseen(const char *who, const char *line, const char *remark)
+{
+    team_do(who, "%s --dry-run --json", line);
     cli_must_print(remark);
 }
 
@@ -182,10 +191,133 @@ START_TEST(the_yes_of_an_undeployed_version_ends)
     team_approve("m/1");
     team_do("ria", "quarantine --version=m/1 --cause=safety --dry-run");
     cli_must_say("is approved for production, and after this event it may not run there");
-    cli_must_print("other artifacts were not examined");
+    cli_must_print("none on what is serving");
     remarked("eve", SAFETY " --tests=report --result=failed",
              "after this event it may not run");
     silent("eve", SAFETY " --tests=report --result=failed");
+    team_close();
+}
+END_TEST
+
+#define APPROVED "model/m/version/1 is approved for production, and after this event it "
+#define OPEN     "the open request of model/m/version/1 for production"
+
+START_TEST(an_input_changes_an_undeployed_version)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    foreseen("ria", "dataset withdraw --dataset=d --scope=all",
+             APPROVED "may not run there: dataset/d");
+    foreseen("ria", "dataset withdraw --dataset=d --scope=all --effective=+2d",
+             APPROVED "may run there until ");
+    remarked("ria+rob", "base status --base=b --status=revoked", APPROVED "may not run there");
+    remarked("ria+rob", "override --subject=base/b --file=report",
+             APPROVED "may run there again");
+    remarked("ops", "incident open --incident=1 --severity=low --kind=harm --about=model/m",
+             APPROVED "has a warning there");
+    team_close();
+}
+END_TEST
+
+static bool at_once(void *context)
+{
+    (void)context;
+    return true;
+}
+
+static enum tally_err without_time(struct tally_client *client, const uint8_t *event,
+                                   size_t size, const struct tally_ask_result **ret_result,
+                                   struct tally_diag *diag)
+{
+    static struct tally_ask_result result = {.outcome.allowed = true, .why = ""};
+    struct ledger_run *run = &ledger_cluster.run;
+    struct ledger_event_result said = {0};
+
+    (void)client;
+    ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
+    const enum tally_err err = ledger_ask(run->store, bytes_of(event, size), run->chain.time_ms,
+                                          &(struct ledger_effects_options){.expired = at_once},
+                                          run->fixture.arena, &said, &result.slip, diag);
+
+    result.remarks = said.remarks;
+    result.remarks_count = said.remarks_count;
+    *ret_result = &result;
+    return err;
+}
+
+START_TEST(a_search_without_time_says_so)
+{
+    static struct cluster_calls limited;
+
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    limited = *cluster_calls;
+    limited.effects = without_time;
+    cluster_calls = &limited;
+    foreseen("ria", "dataset withdraw --dataset=d --scope=all", "had no time to examine");
+    foreseen("ria", "quarantine --version=m/1 --cause=safety", APPROVED "may not run there");
+    team_close();
+}
+END_TEST
+
+START_TEST(an_event_changes_an_open_request)
+{
+    open_with_version(_i);
+    team_do("ann", REQUEST);
+    team_do("val", "approve --version=m/1");
+    remarked("ria", "dataset quarantine --dataset=d --cause=privacy", "blocks " OPEN);
+    remarked("ria+rob", "dataset release --dataset=d --report=report",
+             "ends the finding that blocked " OPEN);
+    foreseen(ADMINS, "role revoke --principal=val --role=approver", "takes a vote from " OPEN);
+    foreseen("ann+ria", "model update --model=m --risk-tier=high", OPEN " lacks ");
+    remarked("ria", "dataset withdraw --dataset=d --scope=all --effective=+2d",
+             "will later block " OPEN);
+    foreseen("val", "approve --version=m/1", "a finding will later block");
+    team_register("copy/1", "a", "");
+    remarked("ria+rob", "revoke --version=copy/1 --cause=safety",
+             "ends " OPEN ", with its 1 vote by principal/val");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_policy_is_coming)
+{
+    static const char lapses[] = "a new policy takes effect at ";
+
+    open_with_version(_i);
+    team_do("ann", "request --version=m/1 --environment=staging --expires=10m");
+    silent(ADMINS, "policy publish --policy=pipeline --delay=1h");
+    remarked("ann", REQUEST, lapses);
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1 --json"), 0);
+    cli_must_print("coming_policy");
+    remarked("val", "approve --version=m/1 --environment=production", lapses);
+    team_wait(TEAM_DAY_MS);
+    team_do("ann", REQUEST);
+    ck_assert_ptr_null(strstr(cli_run_err, lapses));
+    team_close();
+}
+END_TEST
+
+START_TEST(a_review_undoes_nothing)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    add_approved("m/2", "b", 2);
+    team_deploy("m/2", "b");
+    team_do("ops", "incident open --incident=1 --severity=low --kind=harm");
+    team_do("ops", "breakglass open --incident=1 --environment=production --uses-max=3 "
+                   "--actions=quarantine,roll-back --expires=4h --review-due=3d");
+    team_do("ops", "deploy rollback --endpoint=e --cause=health --emergency=1");
+    team_do("ops", "quarantine --version=m/1 --cause=safety --emergency=1");
+    team_do("ops", "quarantine --version=m/2 --cause=safety --emergency=1");
+    team_do("ria+rob", "release --version=m/2 --report=report");
+    silent("ria",
+           "breakglass review --incident=1 --finding=justified --report=report --dry-run");
+    remarked("ria", "breakglass review --incident=1 --finding=unjustified --report=report",
+             "does not end the quarantine of model/m/version/1");
+    cli_must_say("does not undo the rollback at endpoint/e");
+    ck_assert_ptr_null(strstr(cli_run_err, "version/2"));
     team_close();
 }
 END_TEST
@@ -204,7 +336,7 @@ START_TEST(a_useless_pass_gets_its_own_cause)
              "still may not run in production: the result lacks the metric auc");
     ck_assert_ptr_null(strstr(cli_run_err, "author"));
     remarked("eli", SAFETY " --tests=report --result=inconclusive", "is inconclusive");
-    silent("eli", SAFETY " --tests=report --metrics=auc=0.9");
+    remarked("eli", SAFETY " --tests=report --metrics=auc=0.9", "may run there again");
     team_close();
 }
 END_TEST
@@ -218,7 +350,7 @@ START_TEST(an_author_does_not_replace_a_retracted_pass)
     team_approve("m/1");
     remarked("eve", "evaluate retract --version=m/1 --cause=mistake", "it may not run there");
     remarked("ann", SAFETY " --tests=report --result=passed", "is by an author");
-    silent("eli", SAFETY " --tests=report --result=passed");
+    remarked("eli", SAFETY " --tests=report --result=passed", "may run there again");
     team_close();
 }
 END_TEST
@@ -363,6 +495,11 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_request_cannot_lead_to_a_promotion, LEVEL_ELIGIBILITY, end);
     tcase_add_loop_test(cases, a_finding_blocks_the_request, LEVEL_ELIGIBILITY, end);
     tcase_add_loop_test(cases, the_yes_of_an_undeployed_version_ends, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, an_input_changes_an_undeployed_version, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, an_event_changes_an_open_request, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, a_policy_is_coming, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, a_review_undoes_nothing, LEVEL_ELIGIBILITY, end);
+    tcase_add_test(cases, a_search_without_time_says_so);
     tcase_add_test(cases, a_useless_pass_gets_its_own_cause);
     tcase_add_test(cases, an_author_does_not_replace_a_retracted_pass);
     tcase_add_test(cases, a_retraction_takes_a_record_number);

@@ -27,7 +27,7 @@ static void teardown(void)
 static enum tally_err ask(struct bytes event)
 {
     ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
-    return ledger_ask(run.store, event, 0, run.fixture.arena, &said, &slip, NULL);
+    return ledger_ask(run.store, event, 0, NULL, run.fixture.arena, &said, &slip, NULL);
 }
 
 static enum tally_err ask_spec(struct fixture_spec spec)
@@ -146,8 +146,8 @@ START_TEST(any_event)
             .signers = signers,
             .signers_count = count};
         const enum tally_err err =
-            ledger_ask(history.run.run.store, fixture_event(fixture, &spec), 0, fixture->arena,
-                       &said, &slip, NULL);
+            ledger_ask(history.run.run.store, fixture_event(fixture, &spec), 0, NULL,
+                       fixture->arena, &said, &slip, NULL);
 
         ck_assert(err == TALLY_OK || err == TALLY_E_MALFORMED || err == TALLY_E_SIGNERS ||
                   err == TALLY_E_UNKNOWN_KEY);

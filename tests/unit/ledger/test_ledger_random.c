@@ -97,7 +97,7 @@ static void ask_and_apply(struct store *store, struct ledger *ledger, struct byt
     ck_assert_int_eq(block_header_decode(block, &header, NULL), TALLY_OK);
     const enum tally_err err =
         event.size == 0 ? TALLY_OK
-                        : ledger_ask(store, event, header.time_ms,
+                        : ledger_ask(store, event, header.time_ms, NULL,
                                      history.run.run.fixture.arena, &said, &slip, NULL);
     ck_assert_int_eq(ledger_apply(ledger, block, false, &result, NULL), TALLY_OK);
     if (event.size == 0) return;

@@ -95,9 +95,7 @@ void effects_print(struct output *output, const json_t *effects)
                  "before and after the event");
         return;
     }
-    if (effects_none(effects))
-        out_line(output, "effects",
-                 "none on what is serving; other artifacts were not examined");
+    if (effects_none(effects)) out_line(output, "effects", "none on what is serving");
     json_array_foreach(items, i, effect) print_effect(output, effect);
     if (total > json_array_size(items))
         out_line(output, "effects", "%llu more are not listed; %llu of all %llu are a new no",
