@@ -230,6 +230,9 @@ def test_silent_log(logs):
         log.change = lambda *_: None
         witness.alert("unreachable")
         expect(witness, logs.request("1"), 200)
+    with static_log(logs, "2") as log, witness_run(folder, log.option) as witness:
+        witness.alert("reachable")
+        until(lambda: logs.note("2").decode() in [a["data"]["note"] for a in witness.alerts("proven")], "proven")
 
 
 def test_tls_and_token(logs):

@@ -256,7 +256,7 @@ enum tally_err witness_alerts_rewind(struct witness_alerts *alerts, uint64_t siz
     return err;
 }
 
-enum tally_err witness_alerts_send(struct witness_alerts *alerts, const json_t *alert,
+enum tally_err witness_alerts_send(struct witness_alerts *alerts, json_t *alert,
                                    struct tally_diag *diag)
 {
     const char *id = out_text_in(alert, "id");
@@ -270,7 +270,15 @@ enum tally_err witness_alerts_send(struct witness_alerts *alerts, const json_t *
         err = delivery_queue_stage(outlet->queue, alert, diag);
         if (err == TALLY_OK) err = commit(alerts, outlet, diag);
     }
+    json_decref(alert);
     return err;
+}
+
+bool witness_alerts_sent_last(const struct witness_alerts *alerts, const char *type)
+{
+    const char *rest = strchr(alerts->outlets[0].last, '-'); /* after the ledger's id */
+
+    return rest != NULL && text_begins(rest + 1, type);
 }
 
 enum tally_err witness_alerts_print(struct witness_alerts *alerts, bool *ret_more,
@@ -341,6 +349,7 @@ static const struct always {
     {EVENT_POLICY_PUBLISHED, "policy", "Policy changed: "},
     {EVENT_LEDGER_UPGRADED, "upgrade", "Feature level changed: "},
     {EVENT_LEDGER_RECOVERED, "recovered", "Ledger recovered: "},
+    {EVENT_RECOVERY_ACKNOWLEDGED, "acknowledged", "Recovery acknowledged: "},
 };
 
 static const struct always *always_of(const struct replay_item *item)

@@ -59,10 +59,12 @@ TALLY_NODISCARD enum tally_err witness_alerts_commit(struct witness_alerts *aler
 TALLY_NODISCARD enum tally_err witness_alerts_rewind(struct witness_alerts *alerts,
                                                      uint64_t size, struct tally_diag *diag);
 /* Commits one alert that is not about a record, unless the previous such alert had its id.
- * Nothing may be staged. `alert` is borrowed, and NULL means that memory ran out. */
+ * Nothing may be staged. It takes ownership of `alert`, and NULL means that memory ran out. */
 TALLY_NODISCARD enum tally_err witness_alerts_send(struct witness_alerts *alerts,
-                                                   const struct json_t *alert,
+                                                   struct json_t *alert,
                                                    struct tally_diag *diag);
+/* Has the last such alert this type? It may be from before a restart. */
+bool witness_alerts_sent_last(const struct witness_alerts *alerts, const char *type);
 /* Prints some of the committed alerts as JSON lines. *ret_more tells whether others wait. */
 TALLY_NODISCARD enum tally_err witness_alerts_print(struct witness_alerts *alerts,
                                                     bool *ret_more, struct tally_diag *diag);

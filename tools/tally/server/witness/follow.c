@@ -74,22 +74,25 @@ static bool is_full(const struct witness *witness)
     return total >= WITNESS_UNPROVEN_MAX;
 }
 
-static enum tally_err send_alert(struct witness_follower *follower, const char *id,
+/* Alerts that the log does not serve the records of a note or, with `proven`, that it now has. */
+static enum tally_err alert_note(struct witness_follower *follower, bool proven, const char *id,
                                  const struct export_checkpoint *note, struct tally_diag *diag)
 {
-    char line[256];
+    char line[DELIVERY_TEXT_SIZE];
+    struct text text = text_begin(line, sizeof line);
 
-    (void)snprintf(line, sizeof line,
-                   "Unproven checkpoint: the members signed %" PRIu64
-                   " records, but the log does not serve them; the note is kept as unproven/%s",
-                   note->checkpoint.size, id);
-    json_t *alert = witness_alert_new(
-        follower->witness, "unproven", id, line,
-        json_pack("{s:s%}", "note", (const char *)note->note.data, note->note.size));
-    const enum tally_err err = witness_alerts_send(follower->alerts, alert, diag);
+    text_put(&text, "%s checkpoint: the members signed %" PRIu64 " records, ",
+             proven ? "Proven" : "Unproven", note->checkpoint.size);
+    if (proven)
+        text_put(&text, "and the log has now served them");
+    else
+        text_put(&text, "but the log does not serve them; the note is kept as unproven/%s", id);
+    json_t *data = json_pack("{s:s%}", "note", (const char *)note->note.data, note->note.size);
 
-    json_decref(alert);
-    return err;
+    return witness_alerts_send(
+        follower->alerts,
+        witness_alert_new(follower->witness, proven ? "proven" : "unproven", id, line, data),
+        diag);
 }
 
 /* Keeps a note whose tiles are missing, and alerts once it has been kept for long enough.
@@ -118,7 +121,7 @@ static enum tally_err witness_unproven_keep(struct witness_follower *follower,
         (uint64_t)status.st_mtim.tv_sec * 1000 + (uint64_t)status.st_mtim.tv_nsec / 1000000;
 
     if (!alerted && clock_wall_ms() < stored_ms + follower->patience_ms) return TALLY_OK;
-    enum tally_err err = alerted ? TALLY_OK : send_alert(follower, id, note, diag);
+    enum tally_err err = alerted ? TALLY_OK : alert_note(follower, false, id, note, diag);
 
     if (err == TALLY_OK)
         err = export_file_write_synced(witness->folder, unproven, note->note, diag);
@@ -187,6 +190,8 @@ static enum tally_err examine_folder(struct witness_follower *follower,
 
         witness_unlock(witness);
         if (usable) err = examine(follower, copy, &note, &settled, diag);
+        if (err == TALLY_OK && settled && strcmp(folder, "unproven") == 0)
+            err = alert_note(follower, true, entries[i]->d_name, &note, diag);
         if (err == TALLY_OK && settled) err = disk_remove(path, diag);
     }
     free_list(entries, count);
@@ -664,10 +669,21 @@ static void report_trouble(struct witness_follower *follower, enum tally_err err
     tally_diag_set(&follower->trouble, "%s", err == TALLY_OK ? "" : cause);
 }
 
-static enum tally_err check_reached(struct witness_follower *follower, struct tally_diag *diag)
+static enum tally_err alert_contact(struct witness_follower *follower, const char *type,
+                                    const char *line, json_t *data, struct tally_diag *diag)
+{
+    char id[32];
+
+    (void)snprintf(id, sizeof id, "%" PRIu64, clock_wall_ms());
+    return witness_alerts_send(
+        follower->alerts, witness_alert_new(follower->witness, type, id, line, data), diag);
+}
+
+static enum tally_err alert_if_silent(struct witness_follower *follower,
+                                      struct tally_diag *diag)
 {
     const uint64_t silent_ms = clock_monotonic_ms() - follower->reached_ms;
-    char line[DELIVERY_TEXT_SIZE], id[32];
+    char line[DELIVERY_TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
 
     if (follower->unreachable || silent_ms < follower->patience_ms) return TALLY_OK;
@@ -675,14 +691,19 @@ static enum tally_err check_reached(struct witness_follower *follower, struct ta
     text_put(&text, "Log unreachable: the witness could not follow it for %" PRIu64 " s",
              silent_ms / 1000);
     delivery_put_quoted(&text, ", because ", follower->trouble.text);
-    (void)snprintf(id, sizeof id, "%" PRIu64, clock_wall_ms());
-    json_t *alert =
-        witness_alert_new(follower->witness, "unreachable", id, line,
-                          json_pack("{s:o}", "seconds", out_json_number(silent_ms / 1000)));
-    const enum tally_err err = witness_alerts_send(follower->alerts, alert, diag);
+    return alert_contact(follower, "unreachable", line,
+                         json_pack("{s:o}", "seconds", out_json_number(silent_ms / 1000)),
+                         diag);
+}
 
-    json_decref(alert);
-    return err;
+/* The alert `unreachable` may also be from before a restart. */
+static enum tally_err alert_if_back(struct witness_follower *follower, struct tally_diag *diag)
+{
+    if (!follower->unreachable && !witness_alerts_sent_last(follower->alerts, "unreachable"))
+        return TALLY_OK;
+    follower->unreachable = false;
+    return alert_contact(follower, "reachable", "Log reachable: the witness follows it again",
+                         json_object(), diag);
 }
 
 /* The copy is audited even if the log cannot be reached. */
@@ -706,9 +727,8 @@ static enum tally_err run_round(struct witness_follower *follower, bool *ret_mor
                     tile_folder_directory(witness->copy));
     if (witness->halted) return TALLY_OK;
     report_trouble(follower, err != TALLY_OK ? err : polled, err != TALLY_OK ? diag : &why);
-    if (err != TALLY_OK || polled != TALLY_OK) return check_reached(follower, diag);
-    follower->unreachable = false;
-    return TALLY_OK;
+    return err == TALLY_OK && polled == TALLY_OK ? alert_if_back(follower, diag)
+                                                 : alert_if_silent(follower, diag);
 }
 
 /* Waits until the next poll is due, or a request needs one. */
@@ -755,7 +775,7 @@ enum tally_err witness_follow(struct witness_follower *follower, struct tally_di
             witness_verifier_close(&follower->verifier);
             output_note(witness->output, "stopped signing: %s",
                         out_text_in(witness->stopped, "text"));
-            err = witness_alerts_send(follower->alerts, witness->stopped, diag);
+            err = witness_alerts_send(follower->alerts, json_incref(witness->stopped), diag);
         }
         if (err == TALLY_OK) err = witness_alerts_print(follower->alerts, &alerts, diag);
         if (err == TALLY_OK && !records && !alerts) pause_round(follower);
