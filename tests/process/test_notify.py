@@ -321,14 +321,19 @@ def check_types(messages):
     check(len({m["id"] for m in messages}) == len(messages), "a message was repeated")
 
 
-def check_mail_and_chat(messages):
+def check_mail_and_chat():
+    """Targets are delivered independently, so each attempt reads both of them again."""
+
+    def chat_agrees():
+        wanted = [m for m in lines("all.out") if m["type"] not in ("denial", "governance")]
+        expected = [{"text": f"{m['text']} {m['link']}"} for m in wanted]
+        return [json.loads(p[2]) for p in Hook.posts if TOKEN in p[0]] == expected
+
     until(lambda: len(Smtp.mails) == 4, "a test mail and three requests")
-    for mail, message in zip(Smtp.mails[1:], of_type(messages, "request"), strict=True):
+    for mail, message in zip(Smtp.mails[1:], of_type(lines("all.out"), "request"), strict=True):
         check(mail["Subject"] == message["text"] and mail["To"] == "bob@example.com", mail)
         check(message["link"] in mail.get_content() and message["id"] in mail["Message-ID"], mail)
-    wanted = [m for m in messages if m["type"] != "denial"]
-    expected = [{"text": f"{m['text']} {m['link']}"} for m in wanted]
-    until(lambda: [json.loads(p[2]) for p in Hook.posts if TOKEN in p[0]] == expected, "the chat")
+    until(chat_agrees, "the chat")
 
 
 def deliveries():
@@ -342,14 +347,17 @@ def deliveries():
     tally("notify --config=notify.yaml --test=bob")
     tally("notify --config=notify.yaml --test=moved", status=None, says="redirects are not followed")
 
-    def announced():
-        return {m["data"]["what"] for m in of_type(lines("all.out"), "deadline")}
+    def announced(field="what"):
+        return {m["data"][field] for m in of_type(lines("all.out"), "deadline")}
 
     with notifier("notify.yaml", end=signal.SIGKILL):
         tally("notify --config=notify.yaml", status=9, says="another process")
         another_target_may_share_the_folder()
         record_requests()
-        until(lambda: len(of_type(lines("all.out"), "request")) == 3 and announced(), "requests")
+        until(lambda: len(of_type(lines("all.out"), "request")) == 3, "requests")
+        # A kill may repeat a message that is being delivered, or find it queued for only some targets.
+        # Deadlines come from a later scan, so the last one must have arrived too.
+        until(lambda: announced("subject") >= {"model/scorer/version/1", "model/scorer/version/2"}, "deadlines")
         until(lambda: metric('lag_seconds{target="down"}') > 0, "the lag")
         until(lambda: "was killed" in Path("notify.log").read_text(), "the time limit")
         check(metric('failures_total{target="down"}') > 0, "no failure is counted")
@@ -365,8 +373,8 @@ def deliveries():
     events = [int(record.get("index", 0)) for record in log if "event" in record]
     with notifier("notify.yaml"):
         until(lambda: len(verified("/down")) >= len(events), "all records")
-        until(lambda: "was revoked" in lines("all.out")[-1]["text"], "the revocation")
-        check_mail_and_chat(lines("all.out"))
+        until(lambda: any("was revoked" in m["text"] for m in lines("all.out")), "the revocation")
+        check_mail_and_chat()
     check([m["data"]["record"]["index"] for m in verified("/down")] == events, "the order")
     check_types(lines("all.out"))
     check(not lines("alice.out") and len(lines("some.out")) == 2, "the filters")
