@@ -23,6 +23,40 @@ void disclosure_put_effects(struct driver *driver, struct bytes event)
     }
 }
 
+void disclosure_put_remarks(struct driver *driver, struct bytes event)
+{
+    const struct ledger_run *run = &driver->run;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger)};
+    struct ledger_event_result result = {0};
+    bool slip;
+
+    driver_must(driver, ledger_ask(run->store, event, run->chain.time_ms, &options,
+                                   driver->scratch, &result, &slip, &driver->diag));
+    for (size_t i = 0; i < result.remarks_count; i++) printf("%s\t", result.remarks[i]);
+}
+
+void disclosure_put_requests(struct driver *driver)
+{
+    struct tally_approvals_result page;
+
+    driver_must(driver, ledger_approvals(driver->run.store, driver->scratch,
+                                         &(struct tally_approvals_query){.after = NULL},
+                                         driver->run.chain.time_ms, &page, &driver->diag));
+    for (size_t i = 0; i < page.approvals_count; i++) {
+        const struct tally_approval *row = &page.approvals[i];
+        size_t lost = 0;
+
+        if (row->stuck[0] != '\0') continue;
+        printf("%s for %s", row->version, row->environment);
+        for (size_t k = 0; k < row->votes_count; k++) lost += row->votes[k].lost[0] != '\0';
+        printf("|%zu", lost);
+        for (size_t k = 0; k < row->demands_count; k++)
+            if (row->demands[k].lacks[0] != '\0') printf("|%s", row->demands[k].text);
+        printf("\t");
+    }
+}
+
 static enum tally_err put_change(void *context, const struct answer_change *change)
 {
     const struct answer_item *item = change->item;
@@ -31,7 +65,7 @@ static enum tally_err put_change(void *context, const struct answer_change *chan
     (void)context;
     bytes_hex(item->root.bytes, TALLY_HASH_BYTES, root);
     printf("%s%s %s %s %s;", item->endpoint, item->alias, item->environment, root,
-           change->answer->reason);
+           change->answer->check.answer == TALLY_OK ? "yes" : change->answer->reason);
     return TALLY_OK;
 }
 

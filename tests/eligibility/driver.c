@@ -310,9 +310,13 @@ static void decide_event(struct driver *driver, const char *verb, char *request)
         disclosure_put_effects(driver, event);
         return;
     }
+    if (strcmp(verb, "remarks") == 0) {
+        disclosure_put_remarks(driver, event);
+        return;
+    }
     if (strcmp(verb, "dry") == 0) {
-        driver_must(driver, ledger_ask(run->store, event, run->chain.time_ms, driver->scratch,
-                                       &result, &slip, &driver->diag));
+        driver_must(driver, ledger_ask(run->store, event, run->chain.time_ms, NULL,
+                                       driver->scratch, &result, &slip, &driver->diag));
         put_decision(&result);
         return;
     }
@@ -354,8 +358,10 @@ static void reply(struct driver *driver, char *request)
     struct tally_hash id;
 
     if (strcmp(verb, "event") == 0 || strcmp(verb, "dry") == 0 ||
-        strcmp(verb, "effects") == 0) {
+        strcmp(verb, "effects") == 0 || strcmp(verb, "remarks") == 0) {
         decide_event(driver, verb, request);
+    } else if (strcmp(verb, "open-requests") == 0) {
+        disclosure_put_requests(driver);
     } else if (strcmp(verb, "notices") == 0) {
         disclosure_put_notices(driver);
     } else if (strcmp(verb, "sign") == 0) {

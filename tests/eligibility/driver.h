@@ -58,6 +58,11 @@ void surfaces_put_item(const struct tally_serving *item, const struct tally_answ
 void disclosure_put_effects(struct driver *driver, struct bytes event);
 /* Print "ENDPOINT_OR_ALIAS ENVIRONMENT ROOT REASON;" for each new no. */
 void disclosure_put_notices(struct driver *driver);
+/* The remarks of the event's dry run, each followed by a tab. */
+void disclosure_put_remarks(struct driver *driver, struct bytes event);
+/* Each request that can still succeed, as "VERSION for ENVIRONMENT|LOST VOTES|UNMET DEMAND|..."
+ * and a tab. */
+void disclosure_put_requests(struct driver *driver);
 void disclosure_close(struct driver *driver);
 
 /* Reply to `export`, `tally` or `http`. False: `verb` is none of them. */

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from random import Random
 from typing import NamedTuple
 
+from properties_announcement import announcement
 from properties_authors import derivation, independence, refusals
 from properties_impact import impact
 from properties_ledger import LEVEL, Trial, Violation
@@ -38,6 +39,7 @@ PROPERTIES = {
     "Derivation": Property(derivation, at("request"), 0.15),
     "Independence": Property(independence, refusals, 0.3),
     "Disclosure": Property(disclosure, at("deploy start", "observe", "alias set"), 0.2),
+    "Announcement": Property(announcement, at("request"), 0.2),
     "Agreement": Property(agreement, lambda trace, position: trace[position].answers, 0.08),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
 }
@@ -56,7 +58,7 @@ def check(session: Session, seed: int, only: str = "") -> None:
         if name != only if only else random.random() >= each.share:
             continue
         found = positions(session, name)
-        if name != "Disclosure":  # which covers all later steps
+        if name not in ("Disclosure", "Announcement"):  # which cover all later steps
             Random(seed).shuffle(found)
         for position in found[:TRIES]:
             if (significant := each.check(Trial(session, name, position))) is not None:

@@ -64,8 +64,13 @@ def require_named(trial: Trial, step: Step, before: dict[Item, Any], after: dict
 
 
 def require_reported(trial: Trial, step: Step, before: dict[Item, Any], after: dict[Item, Any], reply: str) -> bool:
-    """The notifier must report every yes that becomes a no, and nothing but a no. Return whether there was one."""
-    notices = {(place.partition("@")[0], *rest[:2]) for place, *rest in map(str.split, reply.split(";")[:-1])}
+    """The notifier must report every yes that becomes a no and the reverse. Return whether there was a no."""
+    told = [((place.partition("@")[0], *rest[:2]), rest[2]) for place, *rest in map(str.split, reply.split(";")[:-1])]
+    notices = {each for each, reason in told if reason != "yes"}
+    cleared = [item for item in before if before[item].reason and is_yes(after.get(item))]
+    again = {(item.place, item.environment, item.root) for item in cleared}
+    if missed := again - {each for each, reason in told if reason == "yes"}:
+        raise trial.violation(f"the notifier misses a yes after {step.command}", f"step {step.id}, {min(missed)}")
     refused = {item: (item.place, item.environment, item.root) for item in after if after[item].reason}
     new = {refused[item] for item in refused if is_yes(before.get(item))}
     if missed := new - notices:

@@ -38,7 +38,7 @@ def received(name: str) -> list[dict[str, Any]]:
         message = json.loads(line)
         check(first.setdefault(message["id"], message) == message, f"another message has the id of {message}")
     # The order of the answers that one record ends depends on where the notifier last started.
-    groups = itertools.groupby(first.values(), lambda m: m["timestamp"] if m["type"] == "ineligible" else m["id"])
+    groups = itertools.groupby(first.values(), lambda m: m["timestamp"] if "eligible" in m["type"] else m["id"])
     return [one for _, group in groups for one in sorted(group, key=lambda one: one["id"])]
 
 

@@ -380,8 +380,8 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
         return differs(diag, "the Config or the StateRoot that completes the recovery");
     replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
     err = replay_void_run(replay, item, diag);
-    if (err == TALLY_OK && replay->pending_count == 0 && replay->observer.before != NULL)
-        err = replay->observer.before(replay->observer.context, item->record.time_ms);
+    if (err == TALLY_OK && replay->observer.before != NULL)
+        err = replay->observer.before(replay->observer.context, item);
     if (err != TALLY_OK) return err;
     if (replay->pending_count == 0) replay->ledger->applied.time_ms = item->record.time_ms;
     err = event ? replay_event(replay, item, diag) : push_single(replay, item, diag);

@@ -89,9 +89,9 @@ void replay_close(struct ledger_replay *replay); /* NULL is accepted */
 /* Follows the changes of the state. Both functions are called from replay_push(). */
 struct replay_observer {
     void *context;
-    /* The next batch or other record has this time, and has not taken effect yet. The state may
-     * be read. replay_push() returns its error. */
-    enum tally_err (*before)(void *context, uint64_t time_ms);
+    /* This record is next, and its batch has not taken effect yet. The state may be read.
+     * replay_push() returns its error. */
+    enum tally_err (*before)(void *context, const struct replay_item *item);
     /* The entry with this key of ENTRY_STATE was written. The state must not be read. */
     void (*written)(void *context, struct bytes key);
 };

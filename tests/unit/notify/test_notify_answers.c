@@ -1,4 +1,4 @@
-/* Goal: the notifier finds each answer of a serving artifact that turns to no, once, whatever
+/* Goal: the notifier finds each answer of a serving artifact that changes, once, whatever
  * the cause, and evaluates only the answers that a record concerns. Method: command lines on a
  * ledger in memory, whose leaves are then replayed. */
 #include <check.h>
@@ -36,7 +36,9 @@ static enum tally_err on_change(void *context, const struct answer_change *chang
 
     if (feed_lacks(context, change))
         (void)snprintf(told + at, sizeof told - at, "%s%s %s %s%s;", change->item->endpoint,
-                       change->item->alias, change->version, change->answer->reason,
+                       change->item->alias, change->version,
+                       change->answer->check.answer == TALLY_OK ? "yes"
+                                                                : change->answer->reason,
                        change->record == NULL ? " by time" : "");
     return TALLY_OK;
 }
@@ -140,7 +142,9 @@ START_TEST(expiry)
     ck_assert_str_eq(told_from(size, start_ms, 101 * DAY_MS), expired);
     cli_fleet_wait(102);
     cli_fleet_approve("a/1");
-    ck_assert_str_eq(told_from(0, 0, 0), expired);
+    ck_assert_str_eq(told_from(0, 0, 0),
+                     "endpoint/e model/a/version/1 approval_expired by time;"
+                     "endpoint/e model/a/version/1 yes;");
     cli_people_close();
 }
 END_TEST

@@ -312,7 +312,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
         err = timer_add(answers, (struct timer){found.changes_ms, number});
     followed->changes_ms = found.changes_ms;
     followed->is_no = found.answer.check.answer != TALLY_OK;
-    if (err != TALLY_OK || was_no || !followed->is_no) return err;
+    if (err != TALLY_OK || was_no == followed->is_no) return err;
     const struct answer_change change = {
         .item = item,
         .version =
@@ -514,9 +514,14 @@ void answers_add_place(struct answers *answers, struct bytes key)
     on_written(answers, key);
 }
 
-static enum tally_err on_before(void *context, uint64_t time_ms)
+static enum tally_err on_before(void *context, const struct replay_item *item)
 {
-    return answers_advance(context, time_ms);
+    struct answers *answers = context;
+    const struct answers_options *options = &answers->options;
+    const enum tally_err err = answers_advance(answers, item->record.time_ms);
+
+    return err == TALLY_OK && options->before != NULL ? options->before(options->context, item)
+                                                      : err;
 }
 
 static int compare_numbers(const void *a, const void *b)

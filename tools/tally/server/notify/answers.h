@@ -1,5 +1,5 @@
 /* answers - Follows the eligibility of everything that serves through a replay, and reports
- * each answer that turns to no.
+ * each answer that turns to no, or back to yes.
  *
  * It has no list of the events that can change an answer. It evaluates an answer again when the
  * replay writes an entry that the answer read (read_sets.h), or when the answer's `changes_ms`
@@ -23,7 +23,7 @@ struct answer_item {
     struct tally_hash root;
 };
 
-/* An item may no longer run, or began to serve although it may not run. */
+/* An item may no longer run, may run again, or began to serve although it may not run. */
 struct answer_change {
     const struct answer_item *item;
     const char *version; /* as deployed, or else as in the answer; "" if it has none */
@@ -32,12 +32,14 @@ struct answer_change {
     const struct replay_item *record;
     uint64_t size;    /* the number of records that had taken effect */
     uint64_t basis;   /* the same, when a record last concerned the answer */
-    uint64_t time_ms; /* of `record`, or at which the yes ended */
+    uint64_t time_ms; /* of `record`, or at which the answer changed */
 };
 
 struct answers_options {
     /* The change is valid during the call. The visitor must not read the replay's state. */
     enum tally_err (*visit)(void *context, const struct answer_change *change);
+    /* Is called like `before` of a struct replay_observer. May be NULL. */
+    enum tally_err (*before)(void *context, const struct replay_item *item);
     void *context;
     /* Nothing is evaluated until the log has this many records, or a recovery. The first
      * evaluation visits every no. */

@@ -181,10 +181,13 @@ static enum tally_err on_mismatch(void *context, const struct notify_topic *topi
 /* The filter `subjects` may name the version or the place at which it serves. */
 static bool wants_change(const struct notify_target *target, const struct answer_change *change)
 {
-    const struct notify_topic version = {NOTIFY_INELIGIBLE, "", change->version},
-                              endpoint = {NOTIFY_INELIGIBLE, "", change->item->endpoint};
+    const enum notify_type type =
+        change->answer->check.answer == TALLY_OK ? NOTIFY_ELIGIBLE : NOTIFY_INELIGIBLE;
+    const struct notify_topic version = {type, "", change->version},
+                              endpoint = {type, "", change->item->endpoint};
 
-    return notify_wants(target, &version) || notify_wants(target, &endpoint);
+    return notify_wants_any(target, version, NOTIFY_BIT(INELIGIBLE)) ||
+           notify_wants_any(target, endpoint, NOTIFY_BIT(INELIGIBLE));
 }
 
 static enum tally_err on_change(void *context, const struct answer_change *change)
@@ -197,17 +200,25 @@ static enum tally_err on_change(void *context, const struct answer_change *chang
         struct feed *feed = &follow->options.feeds[i];
 
         if (!feed_lacks(feed, change) || !wants_change(feed->target, change)) continue;
-        if (message == NULL) message = notify_message_ineligible(&follow->log, change);
+        if (message == NULL) message = notify_message_change(&follow->log, change);
         err = stage(follow, feed, message);
     }
     json_decref(message);
     return err;
 }
 
+static enum tally_err before_record(void *context, const struct replay_item *item)
+{
+    struct follow *follow = context;
+
+    return protections_prepare(&follow->log.protections, follow->replay, item, diag_of(follow));
+}
+
 static enum tally_err take(struct follow *follow, const struct replay_item *item)
 {
     struct notify_log *log = &follow->log;
     struct notify_topic topic = {.subject = NULL};
+    struct announcement how = {.words = NULL};
     json_t *message = NULL;
     enum tally_err err = notify_log_learn(log, item);
 
@@ -219,9 +230,9 @@ static enum tally_err take(struct follow *follow, const struct replay_item *item
 
         if (!feed_advance(feed, item, log->report.replay) || item->record.kind != RECORD_EVENT)
             continue;
-        if (topic.subject == NULL) err = notify_topic_of(log, item, &topic);
-        if (err != TALLY_OK || !notify_wants(feed->target, &topic)) continue;
-        if (message == NULL) err = notify_message_of(log, item, &topic, &message);
+        if (topic.subject == NULL) err = notify_topic_of(log, item, &topic, &how);
+        if (err != TALLY_OK || !notify_wants_any(feed->target, topic, how.also)) continue;
+        if (message == NULL) err = notify_message_of(log, item, &topic, how.words, &message);
         const json_t *waiting =
             json_object_get(json_object_get(message, "data"), "waiting_for");
 
@@ -313,7 +324,8 @@ static enum tally_err begin(struct follow *follow)
                                 follow->reader);
     for (size_t i = 0; i < follow->feeds_count; i++)
         feed_restart(&follow->options.feeds[i], size);
-    const struct answers_options answers = {on_change, follow, earliest_next(follow), diag};
+    const struct answers_options answers = {on_change, before_record, follow,
+                                            earliest_next(follow), diag};
 
     err = resume_each(follow->reader, EVENT_LEDGER_RECOVERED, size, rewind_feeds, follow, diag);
     const uint64_t next = earliest_next(follow), first = next < size ? next : size;

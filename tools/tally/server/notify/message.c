@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
@@ -103,37 +102,6 @@ static enum tally_err notify_discussion(struct notify_log *log, const struct eve
 
 /* ---- message --------------------------------------------------------------------------- */
 
-enum { ATTESTATION_FAILED = 3, OUTCOME_BREACH = 3 }; /* proto/event.proto */
-
-/* The events that are findings, and the words that follow their subject. */
-static const struct {
-    enum event_type type;
-    const char *words;
-} findings[] = {
-    {EVENT_VERSION_REVOKED, " was revoked"},
-    {EVENT_VERSION_QUARANTINED, " was quarantined"},
-    {EVENT_VERSION_DEPRECATED, " was deprecated"},
-    {EVENT_BASE_MODEL_STATUS, " was given a new status"},
-    {EVENT_DATASET_QUARANTINED, " was quarantined"},
-    {EVENT_DATASET_CONSENT_WITHDRAWN, " had consent withdrawn"},
-    {EVENT_APPROVAL_REJECTED, " was rejected"},
-    {EVENT_APPROVAL_WITHDRAWN, " had a request, vote or approval withdrawn"},
-    {EVENT_RECIPE_WITHDRAWN, " was withdrawn"},
-    {EVENT_DEPLOYMENT_ROLLED_BACK, " was rolled back"},
-    {EVENT_INCIDENT_OPENED, " was opened"},
-    {EVENT_BREAKGLASS_OPENED, " had an emergency opened"},
-    {EVENT_KEY_REVOKED, " had a key revoked"},
-    {EVENT_DELEGATION_REVOKED, " had a delegation revoked"},
-    {EVENT_PRINCIPAL_SUSPENDED, " was suspended"},
-};
-
-static const char *finding_words(enum event_type type)
-{
-    for (size_t i = 0; i < COUNT(findings); i++)
-        if (findings[i].type == type) return findings[i].words;
-    return NULL;
-}
-
 enum tally_err notify_log_open(struct output *output, const struct notify_settings *settings,
                                struct notify_log *ret_log)
 {
@@ -147,6 +115,7 @@ void notify_log_close(struct notify_log *log)
 {
     if (log->settings != NULL) report_close(&log->report);
     json_decref(log->principals);
+    protections_close(&log->protections);
     *log = (struct notify_log){.settings = NULL};
 }
 
@@ -163,7 +132,10 @@ enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item
         for (uint32_t i = 0; i < event->genesis.principals_count; i++)
             status |= json_array_append_new(
                 log->principals, json_sprintf("principal/%s", event->genesis.principals[i].id));
-    return status == 0 ? report_learn(&log->report, item) : TALLY_E_NO_MEMORY;
+    if (status != 0) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = protections_learn(&log->protections, event);
+
+    return err == TALLY_OK ? report_learn(&log->report, item) : err;
 }
 
 /* A request that repeats an open one asks nobody for anything new. */
@@ -182,7 +154,7 @@ static enum tally_err is_repetition(struct notify_log *log, const struct event *
 }
 
 enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item *item,
-                               struct notify_topic *ret_topic)
+                               struct notify_topic *ret_topic, struct announcement *ret_how)
 {
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
@@ -191,6 +163,7 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
 
     *ret_topic =
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
+    *ret_how = (struct announcement){.words = NULL};
     if (!report_allowed(item)) return TALLY_OK;
     enum tally_err err = judgement_of(&log->report, event, item->record.index, &judgement);
 
@@ -202,15 +175,14 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
             event_ref(event, REL_CAUSED_BY) == NULL ? NOTIFY_QUESTION : NOTIFY_ANSWER;
     else if (event->type == EVENT_LEDGER_RECOVERED)
         ret_topic->type = NOTIFY_RECOVERY;
-    else if (event->type == EVENT_MONITORING_REPORTED)
-        ret_topic->type = judgement.adverse || event->monitoring.outcome == OUTCOME_BREACH
-                              ? NOTIFY_BREACH
-                              : NOTIFY_RECORD;
-    else if (judgement.adverse || (event->type == EVENT_ATTESTATION_ATTACHED &&
-                                   event->judged.verdict == ATTESTATION_FAILED))
-        ret_topic->type = NOTIFY_FAILURE;
-    else
-        ret_topic->type = finding_words(event->type) != NULL ? NOTIFY_FINDING : NOTIFY_RECORD;
+    else if (judgement.adverse || protections_is_adverse(event))
+        ret_topic->type =
+            event->type == EVENT_MONITORING_REPORTED ? NOTIFY_BREACH : NOTIFY_FAILURE;
+    else if (err == TALLY_OK) {
+        err = protections_classify(&log->protections, log->report.replay, item, ret_how,
+                                   &log->report.refusal);
+        ret_topic->type = ret_how->type;
+    }
     return err;
 }
 
@@ -331,8 +303,11 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
 }
 
 static void describe_other(const struct event *event, const struct notify_topic *topic,
-                           const json_t *record, struct text *text)
+                           const char *words, const json_t *record, struct text *text)
 {
+    static const char *const headings[NOTIFY_TYPES] = {[NOTIFY_FINDING] = "Finding: ",
+                                                       [NOTIFY_GOVERNANCE] = "Governance: ",
+                                                       [NOTIFY_REVERSAL] = "Reversal: "};
     const char *status = out_text_in(json_object_get(record, "details"), "status");
 
     if (topic->type == NOTIFY_RECOVERY) {
@@ -340,9 +315,9 @@ static void describe_other(const struct event *event, const struct notify_topic 
                  "Recovery: the ledger was recovered with its first %" PRIu64
                  " records, and any later ones are lost",
                  event->recovered.size);
-    } else if (topic->type == NOTIFY_FINDING) {
-        delivery_put_quoted(text, "Finding: ", event->subject);
-        text_put(text, "%s", finding_words(event->type));
+    } else if (words != NULL) {
+        delivery_put_quoted(text, headings[topic->type], event->subject);
+        text_put(text, "%s", words);
         if (status[0] != '\0') delivery_put_quoted(text, ", ", status);
     } else {
         text_put(text, topic->type == NOTIFY_DENIAL ? "Denied: " : "Recorded: ");
@@ -358,7 +333,8 @@ static void describe_other(const struct event *event, const struct notify_topic 
 }
 
 enum tally_err notify_message_of(struct notify_log *log, const struct replay_item *item,
-                                 const struct notify_topic *topic, json_t **ret_message)
+                                 const struct notify_topic *topic, const char *words,
+                                 json_t **ret_message)
 {
     char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], leaf[OUT_HEX_SIZE];
     char discussed[LIMIT_NAME_SIZE + 1] = ""; /* the environment of a comment's request */
@@ -375,7 +351,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     else if (topic->type == NOTIFY_FAILURE || topic->type == NOTIFY_BREACH)
         err = describe_result(log, item, &text, data);
     else
-        describe_other(&item->event, topic, record, &text);
+        describe_other(&item->event, topic, words, record, &text);
     if (err != TALLY_OK) {
         json_decref(data);
         return err;
@@ -406,7 +382,8 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
 /* ---- answers ---- */
 
 /* The id names the cause and the item. It does not depend on when the change was noticed. */
-static void put_change_id(const struct answer_change *change, char id[NOTIFY_ID_SIZE])
+static void put_change_id(const struct answer_change *change, enum notify_type type,
+                          char id[NOTIFY_ID_SIZE])
 {
     const struct answer_item *item = change->item;
     char line[4 * LIMIT_SUBJECT_SIZE], hex[OUT_HEX_SIZE];
@@ -418,16 +395,17 @@ static void put_change_id(const struct answer_change *change, char id[NOTIFY_ID_
     if (change->record != NULL)
         text_put(&text, " %s", out_hex(change->record->hash.bytes, hex));
     hash_leaf((const uint8_t *)line, strlen(line), &hash);
-    (void)snprintf(id, NOTIFY_ID_SIZE, "ineligible-%" PRIu64 "-%.32s",
+    (void)snprintf(id, NOTIFY_ID_SIZE, "%s-%" PRIu64 "-%.32s", notify_type_names[type],
                    change->record != NULL ? change->size - 1 : change->time_ms,
                    out_hex(hash.bytes, hex));
 }
 
-json_t *notify_message_ineligible(const struct notify_log *log,
-                                  const struct answer_change *change)
+json_t *notify_message_change(const struct notify_log *log, const struct answer_change *change)
 {
     const struct answer_item *item = change->item;
     const struct tally_answer *answer = change->answer;
+    const bool may_run = answer->check.answer == TALLY_OK;
+    const enum notify_type type = may_run ? NOTIFY_ELIGIBLE : NOTIFY_INELIGIBLE;
     const char *place = item->endpoint[0] != '\0' ? item->endpoint : item->alias;
     char line[DELIVERY_TEXT_SIZE], why[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE],
         root[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
@@ -437,8 +415,8 @@ json_t *notify_message_ineligible(const struct notify_log *log,
     /* As for a missed threshold, the text may end within a character. */
     (void)inert_copy(bytes_of(answer->check.why, strnlen(answer->check.why, sizeof why - 1)),
                      false, why);
-    delivery_put_quoted(&text,
-                        "May not run: ", change->version[0] != '\0' ? change->version : root);
+    delivery_put_quoted(&text, may_run ? "May run again: " : "May not run: ",
+                        change->version[0] != '\0' ? change->version : root);
     delivery_put_quoted(&text, " in ", item->environment);
     delivery_put_quoted(&text, ", which ", place);
     delivery_put_sentence(&text, " serves, because ", why);
@@ -446,9 +424,9 @@ json_t *notify_message_ineligible(const struct notify_log *log,
         text_put(&text, "; record %" PRIu64, change->size - 1);
     else
         text_put(&text, "; since %s", out_time_s(change->time_ms / 1000, time));
-    put_change_id(change, id);
+    put_change_id(change, type, id);
     const struct notify_head head = {.id = id,
-                                     .type = NOTIFY_INELIGIBLE,
+                                     .type = type,
                                      .time_ms = change->time_ms,
                                      .text = line,
                                      .subject =

@@ -5,7 +5,7 @@
 
 #include "report/report.h"
 #include "server/notify/answers.h"
-#include "server/notify/settings.h"
+#include "server/notify/protections.h"
 
 enum { NOTIFY_ID_SIZE = 128 };
 
@@ -16,6 +16,7 @@ struct notify_log {
     struct report report;
     struct mirror_reader *reader; /* of the replay */
     struct json_t *principals;    /* the list of all principal/<id> */
+    struct protections protections;
 };
 
 /* Set report.replay and `reader` afterwards. Close the log even after an error. Errors, here
@@ -28,19 +29,22 @@ void notify_log_close(struct notify_log *log); /* a zeroed struct is accepted */
 TALLY_NODISCARD enum tally_err notify_log_learn(struct notify_log *log,
                                                 const struct replay_item *item);
 
-/* Classifies the record of an event. The topic borrows from the item. */
+/* Classifies the record of an event. The topic borrows from the item. *ret_how has `words`
+ * only for a row of protections.h. */
 TALLY_NODISCARD enum tally_err notify_topic_of(struct notify_log *log,
                                                const struct replay_item *item,
-                                               struct notify_topic *ret_topic);
+                                               struct notify_topic *ret_topic,
+                                               struct announcement *ret_how);
 /* Builds the message about that record as a new reference. */
 TALLY_NODISCARD enum tally_err notify_message_of(struct notify_log *log,
                                                  const struct replay_item *item,
                                                  const struct notify_topic *topic,
+                                                 const char *words,
                                                  struct json_t **ret_message);
 
-/* Returns a new message of the type `ineligible`, or NULL without memory. */
-struct json_t *notify_message_ineligible(const struct notify_log *log,
-                                         const struct answer_change *change);
+/* Returns a new message of the type `ineligible` or `eligible`, or NULL without memory. */
+struct json_t *notify_message_change(const struct notify_log *log,
+                                     const struct answer_change *change);
 
 /* The members that every message has. */
 struct notify_head {

@@ -95,9 +95,11 @@ static enum tally_err learn_names(void *context, const struct replay_item *item)
 
 static enum tally_err resume_names(const struct resuming *resuming)
 {
-    static const enum event_type types[] = {EVENT_LEDGER_GENESIS, EVENT_PRINCIPAL_REGISTERED,
-                                            EVENT_ROOT_ROTATED,   EVENT_KEY_ENROLLED,
-                                            EVENT_KEY_ROTATED,    EVENT_POLICY_PUBLISHED};
+    static const enum event_type types[] = {
+        EVENT_LEDGER_GENESIS,         EVENT_PRINCIPAL_REGISTERED, EVENT_ROOT_ROTATED,
+        EVENT_KEY_ENROLLED,           EVENT_KEY_ROTATED,          EVENT_POLICY_PUBLISHED,
+        EVENT_APPROVAL_REJECTED,      EVENT_APPROVAL_WITHDRAWN,   EVENT_RECIPE_WITHDRAWN,
+        EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_KEY_REVOKED,          EVENT_DELEGATION_REVOKED};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)

@@ -14,8 +14,9 @@
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 
 const char *const notify_type_names[NOTIFY_TYPES] = {
-    "request",  "finding",    "failure",  "breach", "mismatch",  "denial", "deadline",
-    "recovery", "ineligible", "question", "answer", "signature", "record"};
+    "request",    "finding",  "failure",    "breach",   "mismatch", "denial",
+    "deadline",   "recovery", "ineligible", "question", "answer",   "signature",
+    "governance", "reversal", "eligible",   "record"};
 
 static const char *const starts[] = {"now", "beginning", NULL};
 
@@ -82,6 +83,16 @@ bool notify_wants(const struct notify_target *target, const struct notify_topic 
     for (uint32_t i = 0; i < target->subjects.count && !covered; i++)
         covered = role_covers(text_bytes(target->subjects.items[i].text), topic->subject);
     return covered && (target->events.count == 0 || lists(&target->events, topic->event));
+}
+
+bool notify_wants_any(const struct notify_target *target, struct notify_topic topic,
+                      uint32_t also)
+{
+    const uint32_t types = also | UINT32_C(1) << topic.type;
+
+    for (topic.type = 0; topic.type < NOTIFY_TYPES; topic.type++)
+        if ((types >> topic.type & 1) != 0 && notify_wants(target, &topic)) return true;
+    return false;
 }
 
 bool notify_wants_request(const struct notify_target *target, const json_t *principals)
@@ -153,7 +164,8 @@ static void check_target(struct config *config, const struct notify_settings *se
                          name->text);
     check_each(config, &target->types, is_type,
                "is not a message type; use request, finding, failure, breach, mismatch, "
-               "denial, deadline, recovery, ineligible, question, answer or record");
+               "denial, deadline, recovery, ineligible, question, answer, signature, "
+               "governance, reversal, eligible or record");
     check_each(config, &target->events, is_event,
                "is not an event type; run 'tally events' to list the types");
     check_each(config, &target->subjects, notify_is_prefix,

@@ -24,9 +24,13 @@ enum notify_type {
     NOTIFY_QUESTION,
     NOTIFY_ANSWER,
     NOTIFY_SIGNATURE,
+    NOTIFY_GOVERNANCE,
+    NOTIFY_REVERSAL,
+    NOTIFY_ELIGIBLE,
     NOTIFY_RECORD, /* an event of none of the other types */
     NOTIFY_TYPES,
 };
+#define NOTIFY_BIT(name) (UINT32_C(1) << NOTIFY_##name)
 extern const char *const notify_type_names[NOTIFY_TYPES];
 
 struct notify_target {
@@ -78,6 +82,9 @@ struct notify_topic {
 bool notify_wants_type(const struct notify_target *target, enum notify_type type);
 /* Applies the filters `types`, `events` and `subjects`. */
 bool notify_wants(const struct notify_target *target, const struct notify_topic *topic);
+/* The same for a message that the types in the set `also` select as well as its own. */
+bool notify_wants_any(const struct notify_target *target, struct notify_topic topic,
+                      uint32_t also);
 /* Applies the filter `waiting_for` to the JSON list of principals that a message is for. */
 bool notify_wants_request(const struct notify_target *target, const struct json_t *principals);
 
