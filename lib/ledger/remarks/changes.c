@@ -85,8 +85,10 @@ static void compare_answers(struct search *search)
         return;
     }
     if (after->valid_until_ms != before->valid_until_ms && after->valid_until_ms != 0)
-        tell_approved(search, false, "may run there until ",
-                      out_time_s(after->valid_until_ms / 1000, time));
+        tell_approved(search,
+                      before->valid_until_ms == 0 ||
+                          after->valid_until_ms < before->valid_until_ms,
+                      "may run there until ", out_time_s(after->valid_until_ms / 1000, time));
     else if (after->valid_until_ms != before->valid_until_ms)
         tell_approved(search, false, "may run there without an end date", "");
     tell_warnings(search, after, before, "has a warning there, which fails a strict check: ");
@@ -107,10 +109,11 @@ static enum tally_err find_answers(struct search *search, uint64_t time_ms)
 static enum tally_err examine_approval(struct search *search)
 {
     const uint64_t later_ms = search->pairs.overlay->later_ms;
-    const uint32_t stops = search->stops;
+    const struct answer_pair *pair = &search->pairs.pair;
 
     compare_answers(search);
-    if (later_ms == 0 || search->stops > stops) return TALLY_OK;
+    if (later_ms == 0 || (pair->touched && pair->after.check.answer != TALLY_OK))
+        return TALLY_OK;
     const enum tally_err err = find_answers(search, later_ms);
 
     if (err == TALLY_OK) compare_answers(search);
@@ -316,7 +319,7 @@ static enum tally_err scan_all(struct search *search)
     if (search->unlisted > 0)
         remarks_add(remarks,
                     "%u more changes for approved or requested versions are not listed; %u of "
-                    "all %u end a yes",
+                    "all %u end or shorten a yes",
                     search->unlisted, search->stops, search->changes);
     if (search->expired)
         remarks_add(remarks, "the event may change more, because the node had no time to "

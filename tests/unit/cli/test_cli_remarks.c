@@ -206,7 +206,7 @@ START_TEST(an_input_changes_an_undeployed_version)
 {
     open_with_version(_i);
     team_approve("m/1");
-    foreseen("ria", "dataset withdraw --dataset=d --scope=all",
+    foreseen("ria", "dataset withdraw --dataset=d --scope=all --effective=-1h",
              APPROVED "may not run there: dataset/d");
     foreseen("ria", "dataset withdraw --dataset=d --scope=all --effective=+2d",
              APPROVED "may run there until ");

@@ -162,6 +162,8 @@ START_TEST(each_protection_has_its_reversal)
     ck_assert_int_eq(cli_run("keygen --name=ci --out=new"), 0);
     team_do(ADMINS, "principal register --principal=ci --kind=service");
     team_do(ADMINS, "principal update --principal=ci --responsible=ann");
+    team_do(ADMINS, "role grant --principal=ria --role=auditor");
+    team_do(ADMINS, "role grant --principal=rob --role=auditor");
     team_adapter("a", 1, "");
     team_adapter("b", 2, "");
     team_adapter("c", 3, "");
