@@ -1,4 +1,7 @@
-/* Evaluates a client's event against the rules as a dry run. */
+/* Evaluates a client's event against the rules as a dry run.
+ *
+ * The decision comes from the functions that apply uses, and nothing is written. It reads the
+ * store while blocks are flushed, so it is repeated until no flush came between its reads. */
 #include "ledger/answers/ask.h"
 
 #include "base/fail.h"
@@ -73,7 +76,7 @@ static const char *why_of(const struct facts *all, const struct decide_verdict *
         verdict->failed[verdict->failed_count - 1] > RULES_OF_POLICY &&
         !put_causes(&text, joined, &facts->governed, arena))
         return NULL;
-    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+    return arena_strdup(arena, joined);
 }
 
 /* Tell whether a threshold makes an allowed event a failure or a breach. Returns "" if none
@@ -107,7 +110,7 @@ static const char *overruling_of(const struct event *event, const struct facts *
                  threshold_miss_text(&miss, missed));
     else
         return "";
-    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+    return arena_strdup(arena, joined);
 }
 
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,

@@ -13,9 +13,10 @@
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
 
 /* `as` limits the question to a version or a model; it may be NULL. */
-static enum tally_err ask(const struct remarks *remarks, const struct entries *entries,
-                          const struct tally_hash *root, const char *as,
-                          struct bytes environment, struct tally_check_result *ret_check)
+static enum tally_err find_answer(const struct remarks *remarks, const struct entries *entries,
+                                  const struct tally_hash *root, const char *as,
+                                  struct bytes environment,
+                                  struct tally_check_result *ret_check)
 {
     const bool is_model = as != NULL && event_subject_kind(as, NULL) == SUBJECT_MODEL;
     const struct eligibility_question question = {.root = *root,
@@ -135,7 +136,7 @@ enum tally_err remarks_of_start(struct remarks *remarks)
     const char *model = subject_top(remarks->before.arena, version); /* as an endpoint asks */
     const enum tally_err err =
         model == NULL ? TALLY_E_NO_MEMORY
-                      : ask(remarks, &remarks->after, root, model, environment, &check);
+                      : find_answer(remarks, &remarks->after, root, model, environment, &check);
 
     if (err != TALLY_OK) return err;
     if (check.answer != TALLY_OK)
@@ -185,9 +186,11 @@ static enum tally_err tell_refused(struct remarks *remarks, const char *version,
     err = subject_state_find(&remarks->before, version, strlen(version), &flag, &state);
     if (err != TALLY_OK || (state.ended && strcmp(version, remarks->event->subject) != 0))
         return err;
-    err = ask(remarks, &remarks->before, &state.manifest_root, version, environment, &before);
+    err = find_answer(remarks, &remarks->before, &state.manifest_root, version, environment,
+                      &before);
     if (err != TALLY_OK || before.answer == TALLY_OK) return err;
-    err = ask(remarks, &remarks->after, &state.manifest_root, version, environment, &after);
+    err = find_answer(remarks, &remarks->after, &state.manifest_root, version, environment,
+                      &after);
     if (err == TALLY_OK && after.answer != TALLY_OK)
         remarks_add(remarks, "%s still may not run in %.*s: %s%s", version,
                     (int)environment.size, (const char *)environment.data,
@@ -306,7 +309,8 @@ static enum tally_err tell_running(struct remarks *remarks, const char *version,
         subject_state_find(&remarks->before, version, strlen(version), &found, &state);
 
     if (err == TALLY_OK)
-        err = ask(remarks, &remarks->after, &state.manifest_root, NULL, environment, &check);
+        err = find_answer(remarks, &remarks->after, &state.manifest_root, NULL, environment,
+                          &check);
     if (err == TALLY_OK && check.answer == TALLY_OK)
         remarks_add(
             remarks,

@@ -1,6 +1,5 @@
 /* Remarks on requests and votes that cannot lead to a promotion, now or after a change that is
  * already recorded. A result or a vote that is merely still to come gets no remark. */
-#include "base/text/text.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/policy/policy_text.h"
@@ -22,13 +21,10 @@ struct people {
 static bool add_id(void *context, struct bytes key, struct bytes value)
 {
     struct people *people = context;
-    char id[LIMIT_SUBJECT_SIZE + 1];
-    struct text text = text_begin(id, sizeof id);
+    const char *copy = arena_printf(people->arena, "principal/%.*s", (int)key.size - 1,
+                                    (const char *)key.data + 1);
 
     (void)value;
-    text_put(&text, "principal/%.*s", (int)key.size - 1, (const char *)key.data + 1);
-    const char *copy = (const char *)arena_copy(people->arena, text_bytes(id)).data;
-
     people->ids = arena_grow(people->arena, people->ids, people->count, sizeof *people->ids);
     people->complete = copy != NULL && people->ids != NULL && people->count < REMARKS_SCAN_MAX;
     if (people->complete) people->ids[people->count++] = copy;

@@ -1,3 +1,9 @@
+/* Collects the remarks of a dry run, and makes those about grants, names and inputs.
+ *
+ * Grants and names are judged by the stored state. The event is then applied to an overlay, one
+ * function for its type judges the state after it, and changes.c compares the two states. If a
+ * flush overtakes the overlay, the collection starts again. A remark never changes a decision,
+ * so a failure of the search becomes a remark too. Each scan and the list have a limit. */
 #include "ledger/remarks/remarks.h"
 
 #include <stdarg.h>
@@ -13,11 +19,9 @@
 #include "ledger/answers/version_inputs.h"
 #include "ledger/storage/codec.h"
 
-/* ---- grants ---------------------------------------------------------------------------- */
+/* ---- roles, holds, erasures and recipes that achieve nothing ---- */
 
-/* Remarks on roles, holds, erasures and recipes that do not achieve what they are for. */
-
-static void tell_ended(struct remarks *remarks, const char *what, uint64_t until_ms)
+static void tell_if_ended(struct remarks *remarks, const char *what, uint64_t until_ms)
 {
     if (until_ms != 0 && until_ms <= remarks->govern->time_ms)
         remarks_add(remarks, "%s ends at a time that has already passed, so it has no effect",
@@ -66,23 +70,22 @@ static enum tally_err tell_unerasable(struct remarks *remarks)
     return err;
 }
 
-/* Roles, holds, erasures and recipes that achieve nothing (grants.c). */
 static enum tally_err remarks_of_grant(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
 
     switch (event->type) {
     case EVENT_ROLE_GRANTED:
-        tell_ended(remarks, "the role", event->role.expires_ms);
+        tell_if_ended(remarks, "the role", event->role.expires_ms);
         break;
     case EVENT_ROLE_REVOKED:
         tell_role_kept(remarks);
         break;
     case EVENT_HOLD_PLACED:
-        tell_ended(remarks, "the hold", event->hold_placed.until_ms);
+        tell_if_ended(remarks, "the hold", event->hold_placed.until_ms);
         break;
     case EVENT_RETENTION_SET:
-        tell_ended(remarks, "the retention period", event->retention_set.keep_until_ms);
+        tell_if_ended(remarks, "the retention period", event->retention_set.keep_until_ms);
         break;
     case EVENT_ERASURE_REQUESTED:
         return tell_unerasable(remarks);
@@ -98,14 +101,12 @@ static enum tally_err remarks_of_grant(struct remarks *remarks)
     return TALLY_OK;
 }
 
-/* ---- names ----------------------------------------------------------------------------- */
+/* ---- names that are not registered ---- */
 
-/* Remarks on names that are not registered. The rules allow them, because a subject may be
- * registered later, but most of them are typing mistakes. */
+/* The rules allow such names, because a subject may be registered later, but most of them are
+ * typing mistakes. */
 
 enum { PATH_SIZE = 2 * LIMIT_SUBJECT_SIZE, TYPO_STEPS = 2 };
-
-/* ---- searching the registered subjects ---- */
 
 struct search {
     const char *path; /* that is looked for */
@@ -117,7 +118,7 @@ struct search {
     char nearest[PATH_SIZE];
 };
 
-static bool look_at(void *context, struct bytes key, struct bytes value)
+static bool visit_subject(void *context, struct bytes key, struct bytes value)
 {
     struct search *search = context;
     struct subject_state state = {.registered = true};
@@ -143,17 +144,17 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
 
 /* Visit the subjects that begin with `prefix`. Principals have entries of their own, which
  * include those of the genesis. */
-static enum tally_err scan(const struct remarks *remarks, struct bytes prefix,
-                           struct search *search)
+static enum tally_err scan_subjects(const struct remarks *remarks, struct bytes prefix,
+                                    struct search *search)
 {
     const bool principals = bytes_begin_with(prefix, text_bytes("principal/"));
 
     search->stem = principals ? "principal/" : "";
-    if (!principals) return remarks_scan(remarks, 's', prefix, look_at, search);
+    if (!principals) return remarks_scan(remarks, 's', prefix, visit_subject, search);
     return remarks_scan(
         remarks, 'p',
         bytes_of(prefix.data + PRINCIPAL_PREFIX_SIZE, prefix.size - PRINCIPAL_PREFIX_SIZE),
-        look_at, search);
+        visit_subject, search);
 }
 
 static enum tally_err is_registered(const struct remarks *remarks, const char *path,
@@ -189,7 +190,7 @@ static enum tally_err covers_any(const struct remarks *remarks, const char *path
     *ret_covers = false;
     if (size > LIMIT_SUBJECT_SIZE) return TALLY_OK;
     if (path[size - 1] == '*') {
-        const enum tally_err err = scan(remarks, bytes_of(path, size - 1), &search);
+        const enum tally_err err = scan_subjects(remarks, bytes_of(path, size - 1), &search);
 
         *ret_covers = search.found || path[size - 2] == '/';
         return err;
@@ -206,22 +207,22 @@ static enum tally_err covers_any(const struct remarks *remarks, const char *path
     return is_registered(remarks, other, ret_covers);
 }
 
-/* Append "; did you mean ...?" if a registered subject resembles `path` (names.c). */
-static enum tally_err remarks_put_nearest(const struct remarks *remarks, const char *path,
-                                          struct text *text)
+/* Append "; did you mean ...?" if a registered subject resembles `path`. */
+static enum tally_err put_nearest(const struct remarks *remarks, const char *path,
+                                  struct text *text)
 {
     struct search search = {.path = path, .steps = TYPO_STEPS + 1};
     const size_t kind_size = strcspn(path, "/");
     enum tally_err err = TALLY_OK;
 
     if (kind_size < LIMIT_SUBJECT_SIZE && path[kind_size] == '/')
-        err = scan(remarks, bytes_of(path, kind_size + 1), &search);
+        err = scan_subjects(remarks, bytes_of(path, kind_size + 1), &search);
     if (search.nearest[0] != '\0') text_put(text, "; did you mean %s?", search.nearest);
     return err;
 }
 
 /* `what` says in which capacity the event names `path`. */
-static enum tally_err check(struct remarks *remarks, const char *what, const char *path)
+static enum tally_err check_name(struct remarks *remarks, const char *what, const char *path)
 {
     char nearest[PATH_SIZE + 32];
     struct text text = text_begin(nearest, sizeof nearest);
@@ -229,7 +230,7 @@ static enum tally_err check(struct remarks *remarks, const char *what, const cha
     enum tally_err err = path[0] == '\0' ? TALLY_OK : covers_any(remarks, path, &covers);
 
     if (err != TALLY_OK || covers) return err;
-    err = remarks_put_nearest(remarks, path, &text);
+    err = put_nearest(remarks, path, &text);
     remarks_add(remarks, "%s: %s %s, so the name has no effect at present%s", what, path,
                 strchr(path, '*') == NULL ? "is not registered"
                                           : "matches nothing that is registered",
@@ -237,13 +238,13 @@ static enum tally_err check(struct remarks *remarks, const char *what, const cha
     return err;
 }
 
-static enum tally_err check_in(struct remarks *remarks, const char *what, const char *kind,
-                               const char *name)
+static enum tally_err check_name_in(struct remarks *remarks, const char *what, const char *kind,
+                                    const char *name)
 {
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/%s", kind, name);
-    return check(remarks, what, path);
+    return check_name(remarks, what, path);
 }
 
 /* ---- the names in an event ---- */
@@ -253,7 +254,8 @@ static enum tally_err check_subject(struct remarks *remarks)
     struct subject_state state = remarks->facts->subject;
 
     subjects_change_state(remarks->event, remarks->govern->index, &state);
-    return state.registered ? TALLY_OK : check(remarks, "subject", remarks->event->subject);
+    return state.registered ? TALLY_OK
+                            : check_name(remarks, "subject", remarks->event->subject);
 }
 
 /* Every single field that holds a subject or a scope. */
@@ -272,11 +274,11 @@ static enum tally_err check_fields(struct remarks *remarks)
         if (field->form != FORM_SUBJECT && field->form != FORM_SCOPE) continue;
         for (uint32_t k = 0; k < count && err == TALLY_OK; k++)
             if (strcmp(values[k].name, field->name) == 0 && values[k].text != NULL)
-                err = check(remarks, field->name, values[k].text);
+                err = check_name(remarks, field->name, values[k].text);
     }
     if (err != TALLY_OK || event->environment == NULL || event->environment[0] == '\0')
         return err;
-    return check_in(remarks, "environment", "environment", event->environment);
+    return check_name_in(remarks, "environment", "environment", event->environment);
 }
 
 static enum tally_err check_recipe(struct remarks *remarks, const struct recipe *recipe)
@@ -284,15 +286,15 @@ static enum tally_err check_recipe(struct remarks *remarks, const struct recipe 
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < recipe->models.count && err == TALLY_OK; i++)
-        err = check_in(remarks, "models", "model", recipe->models.items[i]);
+        err = check_name_in(remarks, "models", "model", recipe->models.items[i]);
     /* A pattern for data sets is meant for those that will be registered. */
     for (uint32_t i = 0; i < recipe->datasets.count && err == TALLY_OK; i++)
         if (strpbrk(recipe->datasets.items[i], "{*") == NULL)
-            err = check_in(remarks, "datasets", "dataset", recipe->datasets.items[i]);
+            err = check_name_in(remarks, "datasets", "dataset", recipe->datasets.items[i]);
     for (uint32_t i = 0; i < recipe->registrars.count && err == TALLY_OK; i++)
-        err = check(remarks, "registrars", recipe->registrars.items[i]);
+        err = check_name(remarks, "registrars", recipe->registrars.items[i]);
     for (uint32_t i = 0; i < recipe->suites_count && err == TALLY_OK; i++)
-        err = check(remarks, "evaluator", recipe->suites[i].evaluator);
+        err = check_name(remarks, "evaluator", recipe->suites[i].evaluator);
     return err;
 }
 
@@ -312,14 +314,14 @@ static enum tally_err check_policy(struct remarks *remarks)
 
     for (uint32_t i = 0; err == TALLY_OK && i < policy.environments_count; i++)
         if (!is_environment_kind(policy.environments[i]))
-            err = check_in(remarks, "the policy's environments", "environment",
-                           policy.environments[i]);
+            err = check_name_in(remarks, "the policy's environments", "environment",
+                                policy.environments[i]);
     for (uint32_t i = 0; err == TALLY_OK && i < policy.rules_count; i++) {
         const struct policy_rule *rule = &policy.rules[i];
 
         (void)snprintf(what, sizeof what, "the subjects of the rule %s", rule->name);
         for (uint32_t k = 0; k < rule->match.subjects_count && err == TALLY_OK; k++)
-            err = check(remarks, what, rule->match.subjects[k]);
+            err = check_name(remarks, what, rule->match.subjects[k]);
     }
     return err;
 }
@@ -348,7 +350,6 @@ static void check_suite(struct remarks *remarks, const char *suite)
                     suite, near);
 }
 
-/* Names that are not registered (names.c). */
 static enum tally_err remarks_of_names(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
@@ -363,13 +364,11 @@ static enum tally_err remarks_of_names(struct remarks *remarks)
     if (event->type == EVENT_EVALUATION_RECORDED) check_suite(remarks, event->judged.suite);
     if (event->type != EVENT_DELEGATION_GRANTED) return TALLY_OK;
     for (uint32_t i = 0; i < event->delegation_granted.scopes_count && err == TALLY_OK; i++)
-        err = check(remarks, "scope", event->delegation_granted.scopes[i]);
+        err = check_name(remarks, "scope", event->delegation_granted.scopes[i]);
     return err;
 }
 
-/* ---- inputs ---------------------------------------------------------------------------- */
-
-/* Names the inputs that an event inherits a finding from, or is denied for. */
+/* ---- inputs with findings ---- */
 
 static void tell_inherited(struct remarks *remarks, const struct concerns *concerns,
                            const struct concern *concern)
@@ -394,7 +393,7 @@ static void tell_inherited(struct remarks *remarks, const struct concerns *conce
         finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
 }
 
-/* The findings that a new data set or version inherits from its inputs (inputs.c). */
+/* The findings that a new data set or version inherits from its inputs. */
 static enum tally_err remarks_of_data_set(struct remarks *remarks)
 {
     const char *subject = remarks->event->subject;
@@ -410,8 +409,6 @@ static enum tally_err remarks_of_data_set(struct remarks *remarks)
             tell_inherited(remarks, &concerns, &concerns.items[i]);
     return err;
 }
-
-/* ---- versions and runs ---- */
 
 /* Describe the first quarantine or withdrawal of an input that is in effect. *ret_text is NULL
  * if there is none. */
@@ -450,7 +447,7 @@ static enum tally_err remarks_of_version(struct remarks *remarks)
     return err;
 }
 
-/* ---- denials ---- */
+/* ---- the inputs for which an event is denied ---- */
 
 static enum tally_err put_unusable(const struct remarks *remarks, struct text *text)
 {
@@ -481,7 +478,7 @@ static enum tally_err put_unknown(const struct remarks *remarks,
         err = registration_get(&remarks->before, named->items[i], &data);
         if (err != TALLY_OK || data.index != 0) continue;
         text_put(text, "%s%s is not registered", text->at == 0 ? "" : "; ", named->items[i]);
-        err = remarks_put_nearest(remarks, named->items[i], text);
+        err = put_nearest(remarks, named->items[i], text);
     }
     return err;
 }
@@ -508,11 +505,11 @@ enum tally_err remarks_name_inputs(struct store *store, const struct govern *gov
     }
     if (err != TALLY_OK || text.at == 0) return err;
     if (result->why[0] != '\0') text_put(&text, "; %s", result->why);
-    result->why = (const char *)arena_copy(govern->entries.arena, text_bytes(joined)).data;
+    result->why = arena_strdup(govern->entries.arena, joined);
     return result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- remarks --------------------------------------------------------------------------- */
+/* ---- collecting ---- */
 
 enum { REMARK_SIZE = 960, TRIES = 8 };
 enum { STATUS_REVOKED = 3, OUTCOME_BREACH = 3 }; /* BaseStatus, MonitoringOutcome */

@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "client/gate/result.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
@@ -26,16 +27,6 @@ struct tally_gate_result answer_of_node(const struct tally_answer *answer)
 {
     return (struct tally_gate_result){
         .answer = answer, .unverified = "no status proof was requested", .warning = ""};
-}
-
-static bool is_automatic(const struct tally_answer *answer)
-{
-    return answer->recipe != NULL && answer->recipe[0] != '\0';
-}
-
-static bool is_hosted(const struct tally_answer *answer)
-{
-    return answer->hosted != NULL && answer->hosted[0] != '\0';
 }
 
 static bool asks_hosted(const struct tally_question *question)
@@ -84,11 +75,11 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
                   answer->model, "base", input_json(&answer->base), "inputs", inputs,
                   "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
                   "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
-    const bool automatic = is_automatic(answer);
+    const bool automatic = text_or_null(answer->recipe) != NULL;
     failed |=
         json_object_update_new(object, json_pack("{s:b, s:s}", "automatic", automatic, "recipe",
                                                  automatic ? answer->recipe : ""));
-    if (is_hosted(answer))
+    if (text_or_null(answer->hosted) != NULL)
         failed |= json_object_set_new(object, "hosted", json_string(answer->hosted));
     if (failed == 0) return object;
     json_decref(object);
@@ -102,6 +93,14 @@ static json_t *ignored_json(const struct tally_manifest *manifest)
     for (size_t i = 0; manifest != NULL && i < manifest->ignored_count; i++)
         (void)json_array_append_new(paths, json_string(manifest->ignored[i]));
     return paths;
+}
+
+/* Adds the members of `more`, and takes ownership of it. Returns NULL without memory. */
+static json_t *extend(json_t *object, json_t *more)
+{
+    if (json_object_update_new(object, more) == 0) return object;
+    json_decref(object);
+    return NULL;
 }
 
 json_t *answer_json(const struct tally_gate_result *found, const struct answer_extras *extras)
@@ -123,39 +122,30 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
                   out_json_hex(result->manifest_root, 32), "version", result->version,
                   "approvers", approvers, "same_weights", same->version),
         answer);
-    if (object != NULL && same->differences[0] != '\0')
+    if (same->differences[0] != '\0')
         (void)json_object_set_new(object, "differences", json_string(same->differences));
-    if (object != NULL && result->index > 0) {
-        (void)json_object_set_new(object, "index", out_json_number(result->index));
-        (void)json_object_set_new(object, "time", out_json_time(result->time_ms));
-        (void)json_object_set_new(object, "policy_version",
-                                  out_json_number(result->policy_version));
-    }
-    if (object != NULL && status != NULL) {
-        (void)json_object_set_new(object, "as_of", out_json_time(status->time_ms));
-        (void)json_object_set_new(object, "as_of_ms", out_json_number(status->time_ms));
-        (void)json_object_set_new(object, "config_version",
-                                  out_json_number(status->config_version));
-        (void)json_object_set_new(object, "policy_in_force",
-                                  out_json_number(status->policy_version));
-        (void)json_object_set_new(object, "policy_digest",
-                                  out_json_hex(status->policy_digest, 32));
-    }
-    if (object != NULL && extras->files != NULL) {
-        (void)json_object_set_new(object, "ignored", ignored_json(extras->files));
-        (void)json_object_set_new(object, "base_ignored", ignored_json(extras->base_files));
-    }
-    if (object != NULL && extras->has_cache) {
-        (void)json_object_set_new(object, "cached", json_boolean(found->cached));
-        (void)json_object_set_new(object, "age_ms", out_json_number(found->age_ms));
-    }
-    if ((extras->base_by_name &&
-         json_object_set_new(object, "base_by_name", json_true()) != 0) ||
-        (asks_any_prompt(found->question) &&
-         json_object_set_new(object, "any_prompt", json_true()) != 0)) {
-        json_decref(object);
-        return NULL;
-    }
+    if (result->index > 0)
+        object =
+            extend(object, json_pack("{s:o, s:o, s:o}", "index", out_json_number(result->index),
+                                     "time", out_json_time(result->time_ms), "policy_version",
+                                     out_json_number(result->policy_version)));
+    if (status != NULL)
+        object =
+            extend(object, json_pack("{s:o, s:o, s:o, s:o, s:o}", "as_of",
+                                     out_json_time(status->time_ms), "as_of_ms",
+                                     out_json_number(status->time_ms), "config_version",
+                                     out_json_number(status->config_version), "policy_in_force",
+                                     out_json_number(status->policy_version), "policy_digest",
+                                     out_json_hex(status->policy_digest, 32)));
+    if (extras->files != NULL)
+        object = extend(object, json_pack("{s:o, s:o}", "ignored", ignored_json(extras->files),
+                                          "base_ignored", ignored_json(extras->base_files)));
+    if (extras->has_cache)
+        object = extend(object, json_pack("{s:b, s:o}", "cached", found->cached, "age_ms",
+                                          out_json_number(found->age_ms)));
+    if (extras->base_by_name) object = extend(object, json_pack("{s:b}", "base_by_name", 1));
+    if (asks_any_prompt(found->question))
+        object = extend(object, json_pack("{s:b}", "any_prompt", 1));
     return object;
 }
 
@@ -218,6 +208,7 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
 {
     const struct tally_answer *answer = found->answer;
     const struct tally_check_result *result = &answer->check;
+    const bool automatic = text_or_null(answer->recipe) != NULL;
     char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
 
     out_line(output, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
@@ -228,7 +219,7 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         out_line(output, "weights", "same as those of %s", same->version);
     if (same->differences[0] != '\0') out_line(output, "files", "%s", same->differences);
     out_line(output, "where", "environment/%s", result->environment);
-    if (is_hosted(answer)) print_hosted(output, answer->hosted);
+    if (text_or_null(answer->hosted) != NULL) print_hosted(output, answer->hosted);
     if (asks_any_prompt(found->question))
         out_line(output, "prompts", "not compared; the answer is about the identifier alone");
     else
@@ -244,11 +235,16 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         out_line(output, "since", "%s, record %llu, under version %llu of the policy",
                  out_time_ms(result->time_ms, time), (unsigned long long)result->index,
                  (unsigned long long)result->policy_version);
-    if (is_automatic(answer)) out_line(output, "recipe", "%s, approved by", answer->recipe);
+    if (automatic) out_line(output, "recipe", "%s, approved by", answer->recipe);
     for (size_t i = 0; i < result->approvers_count; i++)
-        out_line(output, i == 0 && !is_automatic(answer) ? "votes" : "", "%s",
-                 result->approvers[i]);
+        out_line(output, i == 0 && !automatic ? "votes" : "", "%s", result->approvers[i]);
 }
+
+static const char do_not_serve[] =
+    "do not serve the artifact; 'tally report live' lists where it is running";
+static const char roll_back[] =
+    "do not serve the artifact, and roll back if it is live; 'tally "
+    "report live' lists where it is running";
 
 /* The remedy for each negative answer. The first matching row is used. A row without a reason
  * matches every answer with its code, including answers from older nodes. */
@@ -280,19 +276,13 @@ static const struct {
      "to clear the failure, record a newer passing result of the same suite on the same tests "
      "with 'tally evaluate'; from feature level 5 on, an author cannot clear what someone else "
      "found"},
-    {TALLY_E_REVOKED, NULL,
-     "do not serve the artifact; 'tally report live' lists where it is running"},
+    {TALLY_E_REVOKED, NULL, do_not_serve},
     {TALLY_E_WITHDRAWN, "data_quarantined",
      "do not serve the artifact until the data set is released from quarantine; 'tally report "
      "live' lists where it is running"},
-    {TALLY_E_WITHDRAWN, NULL,
-     "do not serve the artifact; 'tally report live' lists where it is running"},
-    {TALLY_E_BLOCKED, NULL,
-     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
-     "it is running"},
-    {TALLY_E_IN_DOUBT, NULL,
-     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
-     "it is running"},
+    {TALLY_E_WITHDRAWN, NULL, do_not_serve},
+    {TALLY_E_BLOCKED, NULL, roll_back},
+    {TALLY_E_IN_DOUBT, NULL, roll_back},
     {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
 };
 

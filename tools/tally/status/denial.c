@@ -15,37 +15,47 @@
 
 enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
 
+/* The failed rules are in ascending order, and those of a policy have the highest ids. */
+static bool policy_denies(const struct tally_outcome *outcome)
+{
+    const size_t count = outcome->failed_rules_count;
+
+    return count > 0 && outcome->failed_rules[count - 1] > RULES_OF_POLICY;
+}
+
 /* Fetches the policy if one of its rules failed. `is_any` is false if the policy is not needed
  * or cannot be fetched. */
 static struct history_policy policy_of(struct tally_client *client, struct arena *arena,
                                        const struct tally_outcome *outcome)
 {
-    const size_t count = outcome->failed_rules_count;
     struct history_policy policy = {0};
     struct tally_diag diag = {""};
 
-    if (count == 0 || outcome->failed_rules[count - 1] <= RULES_OF_POLICY ||
-        history_policy(cluster_of(client), outcome->policy_version, arena, &policy, &diag) !=
-            TALLY_OK)
+    if (!policy_denies(outcome) || history_policy(cluster_of(client), outcome->policy_version,
+                                                  arena, &policy, &diag) != TALLY_OK)
         policy.is_any = false;
     return policy;
+}
+
+/* Returns NULL for a built-in rule, or without the policy. */
+static const struct policy_rule *rule_of(const struct history_policy *policy, uint16_t id)
+{
+    return policy->is_any ? policy_rule_of(&policy->policy, id) : NULL;
 }
 
 /* Formats a policy rule's requirements: "2 approvals ...; and ...". Returns `to`. */
 static const char *rule_text(const struct policy *policy, const struct policy_rule *rule,
                              char to[POLICY_TEXT_SIZE])
 {
+    const bool forbids = rule->effect == POLICY_EFFECT_FORBID;
+    struct text text = text_begin(to, POLICY_TEXT_SIZE);
     char clause[POLICY_TEXT_SIZE];
-    size_t at =
-        (size_t)snprintf(to, POLICY_TEXT_SIZE, "the policy %s",
-                         rule->effect == POLICY_EFFECT_FORBID ? "forbids it" : "requires ");
 
-    for (uint32_t i = 0; i < rule->clauses_count && at < POLICY_TEXT_SIZE; i++)
-        at += (size_t)snprintf(to + at, POLICY_TEXT_SIZE - at, "%s%s",
-                               i > 0                                  ? "; and "
-                               : rule->effect == POLICY_EFFECT_FORBID ? " when there is "
-                                                                      : "",
-                               policy_text_clause(policy, &rule->clauses[i], clause));
+    text_put(&text, "the policy %s", forbids ? "forbids it" : "requires ");
+    if (forbids && rule->clauses_count > 0) text_put(&text, " when there is ");
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        text_put(&text, "%s%s", i > 0 ? "; and " : "",
+                 policy_text_clause(policy, &rule->clauses[i], clause));
     return to;
 }
 
@@ -84,28 +94,26 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
     return NULL;
 }
 
-/* Like out_decision(), with the policy's names for its rules, and the event's subjects.
- * `policy` and `event` may be NULL. */
-static const char *put_decision(const struct policy *policy, const struct event *event,
+/* Like out_decision(), with the policy's names for its rules, and the event's subjects. `event`
+ * may be NULL. */
+static const char *put_decision(const struct history_policy *policy, const struct event *event,
                                 const struct tally_outcome *outcome, char *to, size_t size)
 {
-    char text[POLICY_TEXT_SIZE];
-    size_t at = 0;
+    struct text text = text_begin(to, size);
+    char builtin[POLICY_TEXT_SIZE];
 
     if (outcome->allowed || outcome->failed_rules_count == 0)
         return out_decision(outcome->allowed, outcome->failed_rules,
                             outcome->failed_rules_count, to, size);
-    at = (size_t)snprintf(to, size, "denied (");
-    for (size_t i = 0; i < outcome->failed_rules_count && at < size; i++) {
+    for (size_t i = 0; i < outcome->failed_rules_count; i++) {
         const uint16_t id = outcome->failed_rules[i];
-        const struct policy_rule *rule = policy == NULL ? NULL : policy_rule_of(policy, id);
+        const struct policy_rule *rule = rule_of(policy, id);
 
-        at += (size_t)snprintf(to + at, size - at, "%s%s%s%s", i == 0 ? "" : "; ",
-                               rule == NULL ? rule_name(id) : rule->name,
-                               rule == NULL ? ": " : "",
-                               rule == NULL ? builtin_text(event, id, text) : "");
+        text_put(&text, "%s%s", i == 0 ? "denied (" : "; ",
+                 rule == NULL ? rule_name(id) : rule->name);
+        if (rule == NULL) text_put(&text, ": %s", builtin_text(event, id, builtin));
     }
-    if (at < size) (void)snprintf(to + at, size - at, ")");
+    text_put(&text, ")");
     return to;
 }
 
@@ -115,29 +123,25 @@ const char *denial_decision(struct tally_client *client, struct arena *arena,
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
 
-    return put_decision(policy.is_any ? &policy.policy : NULL, event, outcome, to, size);
+    return put_decision(&policy, event, outcome, to, size);
 }
 
 const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
                             size_t size)
 {
     const struct record_decision *decision = &record->event.decision;
-    const uint32_t count = decision->failed_rules_count;
     const struct tally_outcome outcome = {.time_ms = record->time_ms,
                                           .allowed = decision->allowed,
                                           .failed_rules = decision->failed_rules,
-                                          .failed_rules_count = count,
+                                          .failed_rules_count = decision->failed_rules_count,
                                           .policy_version = decision->policy_version};
 
-    if (count == 0 || decision->failed_rules[count - 1] <= RULES_OF_POLICY)
-        return put_decision(NULL, NULL, &outcome, to, size);
-    if (names->asked != decision->policy_version) {
+    if (policy_denies(&outcome) && names->asked != decision->policy_version) {
         names->asked = decision->policy_version;
         arena_reset(names->arena, POLICIES_SIZE_MAX);
         names->policy = policy_of(names->client, names->arena, &outcome);
     }
-    return put_decision(names->policy.is_any ? &names->policy.policy : NULL, NULL, &outcome, to,
-                        size);
+    return put_decision(&names->policy, NULL, &outcome, to, size);
 }
 
 /* Returns the sentences that explain a failure of rule 46, or NULL for any other rule. */
@@ -156,8 +160,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
 
     for (size_t i = 0; i < outcome->failed_rules_count; i++) {
         const uint16_t id = outcome->failed_rules[i];
-        const struct policy_rule *rule =
-            policy.is_any ? policy_rule_of(&policy.policy, id) : NULL;
+        const struct policy_rule *rule = rule_of(&policy, id);
         const char *remedy = remedy_of(rule, id);
 
         if (rule != NULL)
@@ -186,8 +189,7 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
 
     for (size_t i = 0; i < outcome->failed_rules_count; i++) {
         const uint16_t id = outcome->failed_rules[i];
-        const struct policy_rule *rule =
-            policy.is_any ? policy_rule_of(&policy.policy, id) : NULL;
+        const struct policy_rule *rule = rule_of(&policy, id);
 
         (void)json_array_append_new(
             list, json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",

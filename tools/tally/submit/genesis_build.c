@@ -130,8 +130,7 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
     *ret_policy = NULL;
     if (policy == NULL) return TALLY_E_NO_MEMORY;
     if (path->text == NULL || path->text[0] == '\0') return TALLY_OK;
-    const char *slash = strrchr(path->text, '/');
-    const char *name = slash == NULL ? path->text : slash + 1;
+    const char *name = text_last_segment(path->text);
     err = disk_exists(path->text) || builtin_policy_text(name, level).data == NULL
               ? config_open(path->text, &yaml, &diag)
               : config_open_text(name, builtin_policy_text(name, level), &yaml, &diag);

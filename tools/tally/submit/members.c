@@ -86,16 +86,14 @@ enum tally_err members_find(struct submit *submit, struct members *members, cons
                             struct ledger_member **ret_member)
 {
     const struct ledger_member *found = ledger_config_named(&members->config, name);
-    struct tally_diag diag = {""};
 
-    if (found != NULL) {
-        *ret_member = &members->config.members[found - members->config.members];
-        return TALLY_OK;
-    }
-    tally_diag_set(
-        &diag, "the ledger has no member named '%s'; 'tally cluster status' lists the members",
-        name);
-    return output_fail(submit->output, TALLY_E_NOT_FOUND, &diag);
+    if (found == NULL)
+        return output_failf(
+            submit->output, TALLY_E_NOT_FOUND,
+            "the ledger has no member named '%s'; 'tally cluster status' lists the members",
+            name);
+    *ret_member = &members->config.members[found - members->config.members];
+    return TALLY_OK;
 }
 
 /* Asks a member at the client URL that the ledger records for it, if there is one. */
@@ -184,7 +182,6 @@ static void wait_log_key(struct submit *submit)
 enum tally_err members_wait_config(struct submit *submit, uint64_t version)
 {
     const uint64_t until = cluster_now_ms() + submit->options.change_timeout_ms;
-    struct tally_diag diag = {""};
 
     if (submit->options.no_wait) return TALLY_OK;
     while (cluster_now_ms() < until) {
@@ -208,11 +205,11 @@ enum tally_err members_wait_config(struct submit *submit, uint64_t version)
         if (done) return TALLY_OK;
         members_pause();
     }
-    tally_diag_set(&diag,
-                   "the membership change was recorded but has not taken effect after %llu s; "
-                   "check 'tally cluster status'",
-                   (unsigned long long)submit->options.change_timeout_ms / 1000);
-    return output_fail(submit->output, TALLY_E_TIMEOUT, &diag);
+    return output_failf(
+        submit->output, TALLY_E_TIMEOUT,
+        "the membership change was recorded but has not taken effect after %llu s; "
+        "check 'tally cluster status'",
+        (unsigned long long)submit->options.change_timeout_ms / 1000);
 }
 
 /* Returns the member's lag in blocks according to the leader, or UINT64_MAX if it is

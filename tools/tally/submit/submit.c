@@ -1,3 +1,10 @@
+/* Takes one event from its draft to the node: the dry run, the signatures, OUT.pending and the
+ * append. submit_receipt.c continues with the response.
+ *
+ * The order makes every interruption safe. Nothing is signed or stored before the dry run has
+ * passed the preconditions; the documents are stored before the event can be recorded; and
+ * OUT.pending holds the event before it is sent, so a rerun sends the same bytes. Creating that
+ * file also reserves OUT among concurrent commands. */
 #include "submit/submit.h"
 
 #include <jansson.h>
@@ -5,6 +12,7 @@
 
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
@@ -15,20 +23,15 @@
 #include "status/effects.h"
 #include "submit/submit_receipt.h"
 
-/* ---- preview --------------------------------------------------------------------------- */
+enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
-enum { TEXT_SIZE = 2048 };
+/* ---- printing a dry run ---- */
 
 /* Returns an object of effects_json(). The effects that an event had when it was recorded
  * earlier are unknown. NULL: out of memory. */
 static json_t *preview_effects(const struct tally_ask_result *result)
 {
     return effects_json(result->outcome.repeated ? NULL : result->effects);
-}
-
-static const char *why_of(const struct tally_ask_result *result)
-{
-    return result->why == NULL || result->why[0] == '\0' ? NULL : result->why;
 }
 
 /* NULL if there are no remarks. */
@@ -48,7 +51,7 @@ json_t *preview_json(const struct preview *preview)
 
     return json_pack("{s:s, s:b, s:s*, s:o, s:o, s:o*}", "verdict",
                      outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated, "why",
-                     why_of(result), "failed_rules",
+                     text_or_null(result->why), "failed_rules",
                      denial_json(preview->client, preview->arena, preview->event, outcome),
                      "effects", preview_effects(result), "notes", notes_of(result));
 }
@@ -65,7 +68,8 @@ enum tally_err preview_print(struct output *output, const struct preview *previe
                  (unsigned long long)outcome->index, decision);
     else
         out_line(output, "dry run", "the event would be %s", decision);
-    if (why_of(preview->result) != NULL) out_line(output, "", "%s", preview->result->why);
+    if (text_or_null(preview->result->why) != NULL)
+        out_line(output, "", "%s", preview->result->why);
     for (size_t i = 0; i < preview->result->remarks_count; i++)
         output_note(output, "%s", preview->result->remarks[i]);
     if (outcome->repeated || !outcome->allowed) return TALLY_OK;
@@ -87,9 +91,10 @@ enum tally_err preview_status(struct output *output, const struct preview *previ
     return TALLY_E_DENIED;
 }
 
-/* ---- ask ------------------------------------------------------------------------------- */
+/* ---- the dry run before signing ---- */
 
-static enum tally_err refuse(struct submit *submit, const struct tally_outcome *outcome)
+static enum tally_err refuse_precondition(struct submit *submit,
+                                          const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
     char decision[TEXT_SIZE];
@@ -137,26 +142,21 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
-static void tell_remarks(struct submit *submit, const struct tally_ask_result *result)
-{
-    for (size_t i = 0; i < result->remarks_count; i++) {
-        output_note(submit->output, "%s", result->remarks[i]);
-        if (submit->notes == NULL) submit->notes = json_array();
-        (void)json_array_append_new(submit->notes, json_string(result->remarks[i]));
-    }
-}
-
-static enum tally_err take_result(struct submit *submit, const struct tally_ask_result *result)
+static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
-    if (result->why != NULL && result->why[0] != '\0') {
+    if (text_or_null(result->why) != NULL) {
         output_note(submit->output, "%s", result->why);
         submit->causes = arena_strdup(submit->arena, result->why);
     }
-    tell_remarks(submit, result);
-    return result->slip && !submit->options.record_denial ? refuse(submit, &result->outcome)
-                                                          : TALLY_OK;
+    for (size_t i = 0; i < result->remarks_count; i++)
+        output_note(submit->output, "%s", result->remarks[i]);
+    json_decref(submit->notes);
+    submit->notes = notes_of(result);
+    return result->slip && !submit->options.record_denial
+               ? refuse_precondition(submit, &result->outcome)
+               : TALLY_OK;
 }
 
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
@@ -166,7 +166,7 @@ static enum tally_err take_result(struct submit *submit, const struct tally_ask_
  *
  * With options.dry_run, it prints the result and returns that of preview_status(), or the
  * reported error of the request. */
-static enum tally_err submit_ask(struct submit *submit)
+static enum tally_err run_dry(struct submit *submit)
 {
     const struct bytes event = submit->pending.event.bytes;
     const struct tally_ask_result *result = NULL;
@@ -188,14 +188,14 @@ static enum tally_err submit_ask(struct submit *submit)
         err = asked == TALLY_OK ? tell_dry_run(submit, result)
                                 : cluster_fail(submit->output, asked, &diag);
     else if (asked == TALLY_OK)
-        err = take_result(submit, result);
+        err = take_dry_run(submit, result);
     if (asked == TALLY_OK) cluster_calls->free_result(result);
     submit->unasked = asked != TALLY_OK;
     return err;
 }
 
 /* Prints the effects of an event that is expected to be allowed, unless there are none. */
-static void submit_print_effects(struct submit *submit)
+static void print_effects(struct submit *submit)
 {
     if (submit->output->json || submit->effects_told || submit->unasked ||
         submit->expects_denial || submit->expects_repeat)
@@ -205,26 +205,7 @@ static void submit_print_effects(struct submit *submit)
     (void)fflush(submit->output->out);
 }
 
-enum tally_err submit_settle_effects(struct submit *submit, const struct tally_outcome *outcome)
-{
-    static const struct tally_effects none = {.complete = true};
-    struct output *output = submit->output;
-
-    if (outcome->allowed && !submit->unasked && !submit->expects_denial) return TALLY_OK;
-    json_decref(submit->effects);
-    submit->effects = effects_json(outcome->allowed ? NULL : &none);
-    if (submit->effects == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);
-    if (outcome->allowed && !output->json)
-        output_note(output, "the event's effects are unknown, because the dry run did not "
-                            "report them; check 'tally status'");
-    return TALLY_OK;
-}
-
-/* ---- submit ---------------------------------------------------------------------------- */
-
-enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
-
-/* ---- opening ------------------------------------------------------------------------- */
+/* ---- opening ---- */
 
 static enum tally_err open_trust(struct submit *submit, const char *path)
 {
@@ -362,10 +343,10 @@ enum tally_err submit_ledger(struct submit *submit)
     return TALLY_OK;
 }
 
-/* ---- the event ----------------------------------------------------------------------- */
+/* ---- the event ---- */
 
 /* The command's event must be identical to the one in OUT.pending. */
-static enum tally_err same_event(struct submit *submit, struct bytes event)
+static enum tally_err require_same_event(struct submit *submit, struct bytes event)
 {
     if (bytes_equal(event, submit->pending.event.bytes)) return TALLY_OK;
     if (submit->may_pass_over && tally_event_is_stop(event.data, event.size)) {
@@ -457,7 +438,7 @@ static enum tally_err store_documents(struct submit *submit)
  * a denial is expected. An event with several signers may be sent later, and may then pass. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
 {
-    enum tally_err err = submit_ask(submit);
+    enum tally_err err = run_dry(submit);
 
     if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
         err = store_documents(submit);
@@ -494,7 +475,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     err = draft_encode(draft, &fill, submit->arena, &event, &diag);
     if (err != TALLY_OK) return output_fail(submit->output, err, &diag);
     if (submit->has_pending) {
-        err = same_event(submit, event);
+        err = require_same_event(submit, event);
         return err == TALLY_OK ? ask_and_sign(submit, false) : err;
     }
     err = pending_new(event, submit->arena, &submit->pending, &diag);
@@ -514,7 +495,7 @@ enum tally_err submit_file(struct submit *submit, struct bytes file)
 
     if (err != TALLY_OK) return output_fail(submit->output, err, &diag);
     if (submit->has_pending) {
-        err = same_event(submit, pending.event.bytes);
+        err = require_same_event(submit, pending.event.bytes);
         if (err != TALLY_OK) return err;
     }
     if (submit->has_trust && !hash_equal(&submit->ledger_id, &pending.event.ledger_id))
@@ -552,7 +533,7 @@ struct json_t *submit_json_missing(const struct pending *pending)
     return list;
 }
 
-/* ---- sending ------------------------------------------------------------------------- */
+/* ---- sending ---- */
 
 /* Prints the error and the remedy after a failed append. */
 static enum tally_err send_failed(struct submit *submit, enum tally_err err,
@@ -612,7 +593,7 @@ enum tally_err submit_send(struct submit *submit)
     struct tally_diag diag = {""};
     const uint64_t deadline_ms = cluster_now_ms() + submit->options.cluster.timeout_ms;
 
-    submit_print_effects(submit);
+    print_effects(submit);
     if (pending_missing(&submit->pending, missing) > 0) {
         struct record record;
 

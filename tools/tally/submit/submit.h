@@ -94,7 +94,7 @@ TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 
 /* Completes and signs a draft, or resumes it from OUT.pending. Fails if that file holds a
  * different event. TALLY_E_DENIED: a precondition would fail, and nothing was recorded. With
- * options.dry_run, it never returns TALLY_OK: see submit_ask(). */
+ * options.dry_run, it prints the dry run, and returns as preview_status() does. */
 TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t *draft);
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
@@ -110,21 +110,7 @@ TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 void submit_print_missing(struct output *output, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
 
-/* ---- ask ------------------------------------------------------------------------------- */
-
-/* Checks an event's preconditions and finds its effects with a dry run, before it
- * is signed. */
-
-/* Corrects submit->effects if the dry run failed or the record has another decision. Errors,
- * reported: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err submit_settle_effects(struct submit *submit,
-                                                     const struct tally_outcome *outcome);
-
-/* ---- preview --------------------------------------------------------------------------- */
-
-/* Prints the result of a dry run: the decision and the effects. */
-
-struct json_t;
+/* ---- printing the result of a dry run ---- */
 
 /* All members are borrowed. */
 struct preview {

@@ -1,3 +1,9 @@
+/* Completes a submission once a node has responded.
+ *
+ * The receipt is verified before it is written, and OUT.pending is removed last: after the
+ * receipt, the documents of an erasure and the wait for outside witnesses. A rerun can therefore
+ * finish any of those steps. No file is replaced that may be a key, a trust file or the receipt
+ * of another record. */
 #include "submit/submit_receipt.h"
 
 #include <jansson.h>
@@ -19,9 +25,10 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "status/denial.h"
+#include "status/effects.h"
 #include "submit/submit.h"
 
-/* ---- file ------------------------------------------------------------------------------ */
+/* ---- files that must not be replaced ---- */
 
 enum content { REPLACEABLE, SAME_RECORD, MUST_STAY };
 
@@ -39,7 +46,7 @@ static bool is_key_or_trust_file(const char *text)
 }
 
 /* A status proof is not a receipt: a newer one must replace it, above all if it says no. */
-static enum content compare(const char *path, struct bytes proof)
+static enum content classify_file(const char *path, struct bytes proof)
 {
     struct proof_extra there, ours;
     enum content content = REPLACEABLE;
@@ -62,7 +69,7 @@ static enum content compare(const char *path, struct bytes proof)
     return content;
 }
 
-static enum tally_err refuse(const char *path, struct tally_diag *diag)
+static enum tally_err refuse_to_replace(const char *path, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_CONFLICT,
                 "'%.90s' already exists and may be a key, a trust file or another record's "
@@ -79,9 +86,9 @@ static enum tally_err receipt_file_create(const char *path, struct bytes receipt
     const enum tally_err err = file_create(path, receipt, 0644, diag);
 
     if (err != TALLY_E_CONFLICT) return err;
-    const enum content content = compare(path, receipt);
+    const enum content content = classify_file(path, receipt);
     if (content == REPLACEABLE) return file_write(path, receipt, 0644, diag);
-    return content == SAME_RECORD ? TALLY_OK : refuse(path, diag);
+    return content == SAME_RECORD ? TALLY_OK : refuse_to_replace(path, diag);
 }
 
 enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
@@ -91,21 +98,21 @@ enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
         disk_exists(path) ? TALLY_E_CONFLICT : file_create(path, proof, 0644, diag);
 
     if (err != TALLY_E_CONFLICT) return err;
-    return compare(path, proof) == MUST_STAY ? refuse(path, diag)
-                                             : file_write(path, proof, 0644, diag);
+    return classify_file(path, proof) == MUST_STAY ? refuse_to_replace(path, diag)
+                                                   : file_write(path, proof, 0644, diag);
 }
 
 bool receipt_file_must_stay(const char *path)
 {
-    return disk_exists(path) && compare(path, bytes_of("", 0)) == MUST_STAY;
+    return disk_exists(path) && classify_file(path, bytes_of("", 0)) == MUST_STAY;
 }
 
 bool receipt_file_holds(const char *path, struct bytes proof)
 {
-    return compare(path, proof) == SAME_RECORD;
+    return classify_file(path, proof) == SAME_RECORD;
 }
 
-/* ---- submit receipt -------------------------------------------------------------------- */
+/* ---- verifying ---- */
 
 enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 
@@ -132,9 +139,10 @@ static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof
 }
 
 /* Requests a proof with one more cosignature. */
-static enum tally_err ask_again(struct tally_client *client, uint64_t index, uint32_t cosigners,
-                                uint64_t left_ms, struct arena *arena, struct bytes *ret_proof,
-                                struct tally_diag *diag)
+static enum tally_err request_cosignature(struct tally_client *client, uint64_t index,
+                                          uint32_t cosigners, uint64_t left_ms,
+                                          struct arena *arena, struct bytes *ret_proof,
+                                          struct tally_diag *diag)
 {
     const uint32_t want = cosigners < LIMIT_MEMBERS ? cosigners + 1 : LIMIT_MEMBERS;
     const uint32_t wait_ms = left_ms < WAIT_MS_MAX ? (uint32_t)left_ms : WAIT_MS_MAX;
@@ -176,8 +184,8 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
         struct tally_diag why = {""};
 
         if (now_ms >= deadline_ms) break;
-        const enum tally_err asked =
-            ask_again(client, index, cosigners, deadline_ms - now_ms, arena, proof, &why);
+        const enum tally_err asked = request_cosignature(
+            client, index, cosigners, deadline_ms - now_ms, arena, proof, &why);
         if (asked == TALLY_E_QUORUM) continue; /* none arrived while the node waited */
         if (asked != TALLY_OK && err == TALLY_E_SIGNATURE) break;
         if (asked != TALLY_OK) {
@@ -236,7 +244,7 @@ enum tally_err submit_status(const struct submit *submit, enum tally_err err)
     return err == TALLY_OK && submit->unwitnessed ? TALLY_E_QUORUM : err;
 }
 
-/* ---- output -------------------------------------------------------------------------- */
+/* ---- printing and storing ---- */
 
 static bool has_next(const struct submit *submit, const struct tally_outcome *outcome)
 {
@@ -273,11 +281,27 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     return out_json(submit->output, object);
 }
 
-static enum tally_err tell(struct submit *submit, const struct tally_outcome *outcome)
+/* Corrects submit->effects if the dry run failed or the record has another decision. */
+static enum tally_err settle_effects(struct submit *submit, const struct tally_outcome *outcome)
+{
+    static const struct tally_effects none = {.complete = true};
+    struct output *output = submit->output;
+
+    if (outcome->allowed && !submit->unasked && !submit->expects_denial) return TALLY_OK;
+    json_decref(submit->effects);
+    submit->effects = effects_json(outcome->allowed ? NULL : &none);
+    if (submit->effects == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);
+    if (outcome->allowed && !output->json)
+        output_note(output, "the event's effects are unknown, because the dry run did not "
+                            "report them; check 'tally status'");
+    return TALLY_OK;
+}
+
+static enum tally_err print_outcome(struct submit *submit, const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
     char time[OUT_TIME_SIZE], decision[TEXT_SIZE];
-    enum tally_err err = submit_settle_effects(submit, outcome);
+    enum tally_err err = settle_effects(submit, outcome);
 
     if (err != TALLY_OK) return err;
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
@@ -310,7 +334,7 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
 }
 
 /* Writes OUT.files. A failure is only a warning, because the receipt is valid without it. */
-static void write_files(struct submit *submit)
+static void write_file_list(struct submit *submit)
 {
     char path[DISK_PATH_MAX];
     struct tally_diag diag = {""};
@@ -333,7 +357,7 @@ static void write_files(struct submit *submit)
 
 /* Deletes the documents of an allowed erasure. OUT.pending still exists, so that the same
  * command can resume the deletion. */
-static enum tally_err erase(struct submit *submit, const struct tally_outcome *outcome)
+static enum tally_err delete_erased(struct submit *submit, const struct tally_outcome *outcome)
 {
     const struct event *event = &submit->pending.event;
     struct workflow_run run = {.context = submit->options.workflow,
@@ -365,8 +389,8 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
             "the node's response does not contain exactly one result for the submitted event");
     const struct tally_outcome *outcome = &result->outcomes[0];
     if (submit->out == NULL) {
-        err = erase(submit, outcome);
-        return err == TALLY_OK ? tell(submit, outcome) : err;
+        err = delete_erased(submit, outcome);
+        return err == TALLY_OK ? print_outcome(submit, outcome) : err;
     }
 
     struct bytes proof = bytes_of(result->proofs[0].data, result->proofs[0].size);
@@ -393,8 +417,8 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
                     (unsigned long long)outcome->index, outcome->allowed ? "allowed" : "denied",
                     submit->pending_path);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
-    write_files(submit);
-    err = erase(submit, outcome);
+    write_file_list(submit);
+    err = delete_erased(submit, outcome);
     if (err != TALLY_OK) return err;
     if (submit->unwitnessed) { /* an interrupted wait resumes from OUT.pending */
         err = submit_await_witnesses(output, submit->trust, proof, submit->out, deadline_ms,
@@ -404,10 +428,10 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     }
     err = disk_remove(submit->pending_path, &diag);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
-    return tell(submit, outcome);
+    return print_outcome(submit, outcome);
 }
 
-/* ---- an event that someone else has submitted ---------------------------------------- */
+/* ---- an event that someone else has submitted ---- */
 
 bool submit_find_record(struct submit *submit, struct record *ret_record)
 {

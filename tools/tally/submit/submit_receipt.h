@@ -49,7 +49,7 @@ TALLY_NODISCARD enum tally_err submit_await_witnesses(struct output *output, str
                                                       uint64_t deadline_ms,
                                                       struct arena *arena);
 
-/* ---- file ------------------------------------------------------------------------------ */
+/* ---- output files ---- */
 
 /* Writes output files without replacing another record's receipt, a key or
  * a trust file.
