@@ -1,3 +1,9 @@
+/* A durable queue of messages, and the thread that delivers them.
+ *
+ * Offsets count the bytes of all messages that the queue has ever held, so they survive the
+ * emptying of the file: base <= delivered <= end <= staged. Staged lines lie in the file beyond
+ * `end`, and mean nothing until the file `committed` is replaced. The cursor moves only after a
+ * delivery, so a crash can repeat a message but never lose one. */
 #include "server/delivery/courier.h"
 
 #include <errno.h>
@@ -12,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -21,7 +28,7 @@
 #include "base/text/out_values.h"
 #include "server/runtime/metrics.h"
 
-/* ---- queue ----------------------------------------------------------------------------- */
+/* ---- opening a queue ---- */
 
 enum { STATE_SIZE_MAX = 256 * 1024 * 1024, READ_SIZE = 4096 };
 
@@ -40,7 +47,7 @@ struct delivery_queue {
     struct point end, delivered;
 };
 
-static enum tally_err failed(const char *action, const char *path, struct tally_diag *diag)
+static enum tally_err io_failed(const char *action, const char *path, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_IO, "cannot %s '%s': %s", action, path, strerror(errno));
 }
@@ -80,8 +87,8 @@ static enum tally_err write_json(const char *path, json_t *value, struct tally_d
     return err;
 }
 
-static enum tally_err load(struct delivery_queue *queue, json_t **ret_position,
-                           struct tally_diag *diag)
+static enum tally_err load_state(struct delivery_queue *queue, json_t **ret_position,
+                                 struct tally_diag *diag)
 {
     json_t *committed = NULL, *cursor = NULL, *position = NULL;
     enum tally_err err = read_json(queue->committed, &committed, diag);
@@ -124,10 +131,10 @@ enum tally_err delivery_queue_open(const char *folder, struct delivery_queue **r
     if (snprintf(queue->committed, PATH_MAX, "%s/committed", folder) >= PATH_MAX ||
         snprintf(queue->messages, PATH_MAX, "%s/messages", folder) >= PATH_MAX ||
         snprintf(queue->cursor, PATH_MAX, "%s/cursor", folder) >= PATH_MAX)
-        return failed("create the folder", folder, diag);
+        return io_failed("create the folder", folder, diag);
     const enum tally_err err = state_folder_lock(folder, "messages", &queue->fd, diag);
 
-    return err == TALLY_OK ? load(queue, ret_position, diag) : err;
+    return err == TALLY_OK ? load_state(queue, ret_position, diag) : err;
 }
 
 void delivery_queue_close(struct delivery_queue *queue)
@@ -155,7 +162,7 @@ enum tally_err delivery_queue_stage(struct delivery_queue *queue, const json_t *
     line[size - 1] = '\n';
     if (lseek(queue->fd, queue->staged.offset - queue->base, SEEK_SET) < 0 ||
         !file_write_on(queue->fd, bytes_of(line, size)))
-        err = failed("write", queue->messages, diag);
+        err = io_failed("write", queue->messages, diag);
     free(line);
     if (err != TALLY_OK) return err;
     queue->staged.offset += (json_int_t)size;
@@ -181,8 +188,9 @@ enum tally_err delivery_queue_commit(struct delivery_queue *queue, json_t *posit
     (void)pthread_mutex_unlock(&queue->mutex);
     const json_int_t base = empty ? queue->staged.offset : queue->base;
 
+    ASSERT(base <= queue->end.offset && queue->end.offset <= queue->staged.offset);
     if (delivery_queue_staged(queue) > 0 && fdatasync(queue->fd) != 0)
-        return failed("write", queue->messages, diag);
+        return io_failed("write", queue->messages, diag);
     const enum tally_err err = write_json(queue->committed,
                                           json_pack("{s:I, s:I, s:I, s:O}", "base", base,
                                                     "offset", queue->staged.offset, "count",
@@ -193,7 +201,7 @@ enum tally_err delivery_queue_commit(struct delivery_queue *queue, json_t *posit
     queue->base = base;
     queue->end = queue->staged;
     (void)pthread_mutex_unlock(&queue->mutex);
-    if (empty && ftruncate(queue->fd, 0) != 0) return failed("empty", queue->messages, diag);
+    if (empty && ftruncate(queue->fd, 0) != 0) return io_failed("empty", queue->messages, diag);
     return TALLY_OK;
 }
 
@@ -261,7 +269,7 @@ struct delivery_counts delivery_queue_counts(struct delivery_queue *queue)
     return counts;
 }
 
-/* ---- courier --------------------------------------------------------------------------- */
+/* ---- the courier ---- */
 
 enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 5 * 60 * 1000, RETRY_AFTER_MAX_S = 60 * 60 };
 
@@ -279,13 +287,11 @@ struct courier {
 
 uint64_t courier_pause_ms(uint64_t failures, uint32_t retry_after_s)
 {
-    const uint64_t asked_s =
-        retry_after_s < RETRY_AFTER_MAX_S ? retry_after_s : RETRY_AFTER_MAX_S;
     uint64_t pause_ms = PAUSE_FIRST_MS;
 
     for (; failures > 1 && pause_ms < PAUSE_MAX_MS; failures--) pause_ms *= 2;
-    if (pause_ms > PAUSE_MAX_MS) pause_ms = PAUSE_MAX_MS;
-    return pause_ms > asked_s * 1000 ? pause_ms : asked_s * 1000;
+    return max_u64(min_u64(pause_ms, PAUSE_MAX_MS),
+                   min_u64(retry_after_s, RETRY_AFTER_MAX_S) * 1000);
 }
 
 /* Waits for the pause and for a message. Returns false if the courier must stop. */
@@ -319,7 +325,7 @@ static enum tally_err deliver_oldest(struct courier *courier, uint32_t *ret_retr
     return err;
 }
 
-static void *run(void *context)
+static void *run_courier(void *context)
 {
     struct courier *courier = context;
     const char *name = courier->target->name.text;
@@ -344,7 +350,7 @@ static void *run(void *context)
     return NULL;
 }
 
-static void release(struct courier *courier)
+static void free_courier(struct courier *courier)
 {
     (void)pthread_cond_destroy(&courier->changed);
     (void)pthread_mutex_destroy(&courier->mutex);
@@ -360,8 +366,8 @@ enum tally_err courier_open(struct output *output, const struct delivery_target 
     *courier = (struct courier){.output = output, .target = target, .queue = queue};
     (void)pthread_mutex_init(&courier->mutex, NULL);
     clock_condition_init(&courier->changed);
-    if (pthread_create(&courier->thread, NULL, run, courier) != 0) {
-        release(courier);
+    if (pthread_create(&courier->thread, NULL, run_courier, courier) != 0) {
+        free_courier(courier);
         return TALLY_E_NO_MEMORY;
     }
     *ret_courier = courier;
@@ -389,7 +395,7 @@ void courier_close(struct courier *courier)
     if (courier == NULL) return;
     courier_stop(courier);
     (void)pthread_join(courier->thread, NULL);
-    release(courier);
+    free_courier(courier);
 }
 
 void courier_metrics(FILE *out, const char *prefix, struct courier *const *couriers,

@@ -1,10 +1,9 @@
-/* courier - A thread that delivers the messages of one queue to one target.
+/* courier - A durable queue of messages, and a thread that delivers them to one target.
  *
- * It delivers them in order and at least once. After a failure it tries the same message again,
- * with a pause that doubles from one second to five minutes, or as long as the receiver
- * asks, up to an hour. It never skips a message. Failures
- * are reported with output_note(). The functions are thread-safe, except that nothing else may
- * run during courier_close(). */
+ * The thread delivers them in order and at least once, and never skips one. After a failure,
+ * which it reports with output_note(), it tries the same message again. The pause doubles from
+ * one second to five minutes, or is as long as the receiver asks, up to an hour. The courier's
+ * functions are thread-safe, except that nothing else may run during courier_close(). */
 #ifndef DELIVERY_COURIER_H
 #define DELIVERY_COURIER_H
 
@@ -15,7 +14,7 @@
 #include "output/output.h"
 #include "server/delivery/target.h"
 
-/* ---- queue ----------------------------------------------------------------------------- */
+/* ---- the queue ---- */
 
 /* A durable first-in, first-out queue of messages in a folder.
  *
@@ -70,7 +69,7 @@ struct delivery_counts {
 };
 struct delivery_counts delivery_queue_counts(struct delivery_queue *queue);
 
-/* ---- courier --------------------------------------------------------------------------- */
+/* ---- the courier ---- */
 
 struct courier;
 

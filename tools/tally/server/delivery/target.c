@@ -1,3 +1,9 @@
+/* Checks a target's settings, formats a message, and makes one attempt to deliver it.
+ *
+ * A command runs without a shell, and gets the message only as its input. A webhook gets a POST
+ * request with the headers and the HMAC-SHA256 signature of the Standard Webhooks specification.
+ * Its secrets are read for each attempt and wiped afterwards, and every text that a receiver
+ * returns is stripped of them before it enters a diagnostic. */
 #include "server/delivery/target.h"
 
 #include <errno.h>
@@ -24,11 +30,16 @@
 #include "wire/http/client.h"
 #include "wire/http/url.h"
 
-/* ---- command --------------------------------------------------------------------------- */
+static uint32_t timeout_of(const struct delivery_target *target)
+{
+    const uint64_t seconds = target->timeout.value;
 
-/* Delivers a message by running a command, without a shell, with the message as its input. */
+    return (uint32_t)(seconds == 0 ? DELIVERY_TIMEOUT_S : seconds) * 1000;
+}
 
-static void delivery_command_check(struct config *config, const struct delivery_target *target)
+/* ---- commands ---- */
+
+static void check_command(struct config *config, const struct delivery_target *target)
 {
     const struct config_text *program = &target->command.items[0];
 
@@ -48,12 +59,12 @@ static void delivery_command_check(struct config *config, const struct delivery_
                      strerror(errno));
 }
 
-static enum tally_err delivery_command_send(const struct delivery_target *target,
-                                            struct bytes input, struct tally_diag *diag)
+static enum tally_err run_command(const struct delivery_target *target, struct bytes input,
+                                  struct tally_diag *diag)
 {
     const char *program = target->command.items[0].text;
     const char *argv[DELIVERY_ARGUMENTS_MAX + 1] = {program};
-    const uint32_t timeout_ms = delivery_timeout_ms(target);
+    const uint32_t timeout_ms = timeout_of(target);
     int status = 0;
 
     for (uint32_t i = 1; i < target->command.count; i++)
@@ -75,10 +86,7 @@ static enum tally_err delivery_command_send(const struct delivery_target *target
     return err == TALLY_OK ? TALLY_E_IO : err;
 }
 
-/* ---- webhook --------------------------------------------------------------------------- */
-
-/* Delivers a message by HTTP POST, with the headers and the HMAC-SHA256 signature of the
- * Standard Webhooks specification. */
+/* ---- a webhook's secrets ---- */
 
 #define SECRET_PREFIX "whsec_"
 #define SPACE         " \t\r\n"
@@ -108,8 +116,6 @@ struct secrets {
     size_t sizes[KEYS_MAX], count;
 };
 
-/* ---- secrets ---- */
-
 /* The diag does not repeat a value that looks like the secret itself instead of a path. */
 static enum tally_err read_secret(const char *key, const char *path, size_t size_max,
                                   char *ret_text, struct tally_diag *diag)
@@ -133,14 +139,12 @@ static enum tally_err read_secret(const char *key, const char *path, size_t size
 
 static bool parse_keys(struct secrets *secrets)
 {
-    const size_t prefix = strlen(SECRET_PREFIX);
     char *rest = NULL;
 
     for (const char *word = strtok_r(secrets->text, SPACE, &rest); word != NULL;
          word = strtok_r(NULL, SPACE, &rest)) {
-        if (secrets->count == KEYS_MAX || strncmp(word, SECRET_PREFIX, prefix) != 0)
-            return false;
-        const char *digits = word + prefix;
+        if (secrets->count == KEYS_MAX || !text_begins(word, SECRET_PREFIX)) return false;
+        const char *digits = word + strlen(SECRET_PREFIX);
         const size_t size = base64_decoded_size(digits, strlen(digits));
 
         if (size < KEY_SIZE_MIN || size > KEY_SIZE_MAX ||
@@ -258,8 +262,8 @@ static enum tally_err load_headers(const struct delivery_target *target,
 }
 
 /* The caller wipes *ret_secrets, even after an error. */
-static enum tally_err load(const struct delivery_target *target, struct secrets *ret_secrets,
-                           struct tally_diag *diag)
+static enum tally_err load_secrets(const struct delivery_target *target,
+                                   struct secrets *ret_secrets, struct tally_diag *diag)
 {
     memset(ret_secrets, 0, sizeof *ret_secrets);
     enum tally_err err = load_url(target, ret_secrets, diag);
@@ -279,17 +283,17 @@ static struct http_call call_of(const struct delivery_target *target,
                               .body = body,
                               .ca_file = target->ca_file.text,
                               .proxy = target->proxy.text,
-                              .timeout_ms = delivery_timeout_ms(target)};
+                              .timeout_ms = timeout_of(target)};
 }
 
-static void delivery_webhook_check(struct config *config, const struct delivery_target *target)
+static void check_webhook(struct config *config, const struct delivery_target *target)
 {
     const struct config_text *ca = &target->ca_file;
     struct tally_diag diag = {"out of memory"};
     struct secrets secrets;
     uint8_t *data = NULL;
     size_t size = 0;
-    const enum tally_err err = load(target, &secrets, &diag);
+    const enum tally_err err = load_secrets(target, &secrets, &diag);
     const struct http_call call = call_of(target, &secrets, bytes_of("", 0));
 
     if (err != TALLY_OK || http_call_check(&call, &diag) != TALLY_OK)
@@ -305,8 +309,9 @@ static void delivery_webhook_check(struct config *config, const struct delivery_
 /* ---- requests ---- */
 
 /* Writes "v1,BASE64" for each key, separated by spaces. They sign "ID.TIMESTAMP.BODY". */
-static enum tally_err sign(const struct secrets *secrets, const char *id, const char *timestamp,
-                           struct bytes body, char ret_signatures[SIGNATURES_SIZE])
+static enum tally_err sign_request(const struct secrets *secrets, const char *id,
+                                   const char *timestamp, struct bytes body,
+                                   char ret_signatures[SIGNATURES_SIZE])
 {
     struct text text = text_begin(ret_signatures, SIGNATURES_SIZE);
     const size_t head = strlen(id) + strlen(timestamp) + 2;
@@ -328,8 +333,8 @@ static enum tally_err sign(const struct secrets *secrets, const char *id, const 
 }
 
 /* `secrets` has only the configured headers. */
-static void explain(const struct delivery_target *target, const struct secrets *secrets,
-                    const struct http_reply *reply, struct tally_diag *diag)
+static void explain_refusal(const struct delivery_target *target, const struct secrets *secrets,
+                            const struct http_reply *reply, struct tally_diag *diag)
 {
     const char *hidden[DELIVERY_HEADERS_MAX + OWN_HEADERS + 4] = {
         strpbrk(strstr(secrets->url, "://") + strlen("://"), "/?"), secrets->credentials,
@@ -351,19 +356,18 @@ static void explain(const struct delivery_target *target, const struct secrets *
                    quotes ? reason : "", quotes ? ")" : "", remedy);
 }
 
-static enum tally_err delivery_webhook_send(const struct delivery_target *target,
-                                            const char *id, struct bytes body,
-                                            uint32_t *ret_retry_after_s,
-                                            struct tally_diag *diag)
+static enum tally_err post_webhook(const struct delivery_target *target, const char *id,
+                                   struct bytes body, uint32_t *ret_retry_after_s,
+                                   struct tally_diag *diag)
 {
     char timestamp[24], signatures[SIGNATURES_SIZE];
     struct http_reply reply = {.body = NULL};
     struct secrets secrets;
-    enum tally_err err = load(target, &secrets, diag);
+    enum tally_err err = load_secrets(target, &secrets, diag);
     const size_t configured = secrets.headers_count;
 
     (void)snprintf(timestamp, sizeof timestamp, "%" PRIu64, clock_wall_ms() / 1000);
-    if (err == TALLY_OK) err = sign(&secrets, id, timestamp, body, signatures);
+    if (err == TALLY_OK) err = sign_request(&secrets, id, timestamp, body, signatures);
     if (!has_header(&secrets, "Content-Type"))
         add_header(&secrets, "Content-Type", "application/json");
     add_header(&secrets, "webhook-id", id);
@@ -374,7 +378,7 @@ static enum tally_err delivery_webhook_send(const struct delivery_target *target
     if (err == TALLY_OK) err = http_call(&call, &reply, diag);
     if (err == TALLY_OK && reply.status / 100 != 2) {
         secrets.headers_count = configured;
-        explain(target, &secrets, &reply, diag);
+        explain_refusal(target, &secrets, &reply, diag);
         if (ret_retry_after_s != NULL) *ret_retry_after_s = reply.retry_after_s;
         err = TALLY_E_IO;
     }
@@ -383,7 +387,7 @@ static enum tally_err delivery_webhook_send(const struct delivery_target *target
     return err;
 }
 
-/* ---- target ---------------------------------------------------------------------------- */
+/* ---- settings ---- */
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -395,8 +399,6 @@ static bool has_format(const struct delivery_target *target, const char *format)
 {
     return strcmp(target->format.text == NULL ? "json" : target->format.text, format) == 0;
 }
-
-/* ---- settings ---- */
 
 static void check_address(struct config *config, const struct config_text *address)
 {
@@ -438,13 +440,13 @@ void delivery_target_check(struct config *config, const struct delivery_target *
         config_fault(config, target->location,
                      "a target needs exactly one of 'url', 'url_file' and 'command'");
     } else if (runs) {
-        delivery_command_check(config, target);
+        check_command(config, target);
     } else {
         if (has_format(target, "json") && target->secret_file.text == NULL)
             config_fault(config, target->location,
                          "a webhook needs a 'secret_file' to sign its messages, unless it has "
                          "'format: chat'");
-        delivery_webhook_check(config, target);
+        check_webhook(config, target);
     }
 }
 
@@ -523,9 +525,9 @@ enum tally_err delivery_send(const struct delivery_target *target, const json_t 
 
     if (fclose(out) == 0 && whole)
         err = target->command.count > 0
-                  ? delivery_command_send(target, bytes_of(body, size), diag)
-                  : delivery_webhook_send(target, out_text_in(message, "id"),
-                                          bytes_of(body, size), ret_retry_after_s, diag);
+                  ? run_command(target, bytes_of(body, size), diag)
+                  : post_webhook(target, out_text_in(message, "id"), bytes_of(body, size),
+                                 ret_retry_after_s, diag);
     free(body);
     return err;
 }

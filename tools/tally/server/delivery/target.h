@@ -64,13 +64,4 @@ TALLY_NODISCARD enum tally_err delivery_send(const struct delivery_target *targe
                                              uint32_t *ret_retry_after_s,
                                              struct tally_diag *diag);
 
-/* ---- the two transports, for target.c ---- */
-
-static inline uint32_t delivery_timeout_ms(const struct delivery_target *target)
-{
-    const uint64_t seconds = target->timeout.value;
-
-    return (uint32_t)(seconds == 0 ? DELIVERY_TIMEOUT_S : seconds) * 1000;
-}
-
 #endif

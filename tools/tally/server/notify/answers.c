@@ -1,9 +1,17 @@
+/* Follows the answers of everything that serves, with work in proportion to what changes.
+ *
+ * Each evaluation records the keys that it reads. A write of the replay marks the readers of its
+ * key as outdated, and they are evaluated after the batch. A heap of timers has the next time at
+ * which each answer can change by itself. Both may name too many items, but never too few. Items
+ * keep their numbers for ever, which gives the changes of one record a stable order. */
 #include "server/notify/answers.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
+#include "base/assert.h"
 #include "crypto/hash.h"
 #include "governance/state/entry.h"
 #include "governance/state/governance.h"
@@ -12,14 +20,9 @@
 #include "output/out.h"
 #include "report/report.h"
 
-/* ---- read sets ------------------------------------------------------------------------- */
+/* ---- the readers of each key ---- */
 
-/* An index from the keys of the state to the readers that have read them.
- *
- * A reader is a small number. Its set only grows, and keys are stored as 64-bit hashes, so the
- * index can name too many readers but never too few. Errors: TALLY_E_NO_MEMORY. One thread. */
-
-struct read_sets;
+/* A reader is a small number. Its set only grows, and keys are stored as 64-bit hashes. */
 
 /* The index's part of a reader. The caller stores it, and sets `newest` to 0 at first. */
 struct read_set {
@@ -52,30 +55,6 @@ struct read_sets {
     uint32_t reading;
 };
 
-static enum tally_err read_sets_open(struct read_sets **ret_sets)
-{
-    struct read_sets *sets = calloc(1, sizeof *sets);
-
-    if (sets != NULL) sets->slots = calloc(SLOTS_FIRST, sizeof *sets->slots);
-    if (sets == NULL || sets->slots == NULL) {
-        free(sets);
-        return TALLY_E_NO_MEMORY;
-    }
-    sets->slots_count = SLOTS_FIRST;
-    sets->links_count = 1;
-    *ret_sets = sets;
-    return TALLY_OK;
-}
-
-/* NULL is accepted */
-static void read_sets_close(struct read_sets *sets)
-{
-    if (sets == NULL) return;
-    free(sets->slots);
-    free(sets->links);
-    free(sets);
-}
-
 static uint64_t hash_of(struct bytes key)
 {
     struct tally_hash hash;
@@ -87,7 +66,7 @@ static uint64_t hash_of(struct bytes key)
 }
 
 /* Returns the slot of the key, or the free one where it belongs. */
-static struct slot *find(const struct read_sets *sets, uint64_t key)
+static struct slot *find_slot(const struct read_sets *sets, uint64_t key)
 {
     for (size_t at = key;; at++) {
         struct slot *slot = &sets->slots[at & (sets->slots_count - 1)];
@@ -97,17 +76,11 @@ static struct slot *find(const struct read_sets *sets, uint64_t key)
 }
 
 /* Makes room for one more key and one more link. */
-static bool reserve(struct read_sets *sets)
+static bool reserve_link(struct read_sets *sets)
 {
-    if (sets->links_count >= sets->links_capacity) {
-        const size_t capacity = 2 * sets->links_count;
-        struct link *links =
-            capacity > UINT32_MAX ? NULL : realloc(sets->links, capacity * sizeof *links);
-
-        if (links == NULL) return false;
-        sets->links = links;
-        sets->links_capacity = capacity;
-    }
+    if (sets->links_count >= UINT32_MAX ||
+        !ARRAY_RESERVE(sets->links, sets->links_capacity, sets->links_count + 1))
+        return false;
     if (2 * sets->keys_count < sets->slots_count) return true;
     struct slot *old = sets->slots, *slots = calloc(2 * sets->slots_count, sizeof *slots);
     const size_t count = sets->slots_count;
@@ -116,17 +89,17 @@ static bool reserve(struct read_sets *sets)
     sets->slots = slots;
     sets->slots_count = 2 * count;
     for (size_t i = 0; i < count; i++)
-        if (old[i].newest != 0) *find(sets, old[i].key) = old[i];
+        if (old[i].newest != 0) *find_slot(sets, old[i].key) = old[i];
     free(old);
     return true;
 }
 
-static bool add(struct read_sets *sets, const struct entry_key *entry_key)
+static bool note_read(struct read_sets *sets, const struct entry_key *entry_key)
 {
     const uint64_t key = hash_of(bytes_of(entry_key->data, entry_key->size));
 
-    if (!reserve(sets)) return false;
-    struct slot *slot = find(sets, key);
+    if (!reserve_link(sets)) return false;
+    struct slot *slot = find_slot(sets, key);
     const uint32_t number = (uint32_t)sets->links_count;
 
     if (slot->reading == sets->reading) return true;
@@ -138,12 +111,13 @@ static bool add(struct read_sets *sets, const struct entry_key *entry_key)
     return true;
 }
 
-static enum tally_err get(void *context, const struct entry_key *key, struct arena *arena,
-                          struct bytes *ret_value, struct tally_diag *diag)
+static enum tally_err get_recorded(void *context, const struct entry_key *key,
+                                   struct arena *arena, struct bytes *ret_value,
+                                   struct tally_diag *diag)
 {
     struct read_sets *sets = context;
 
-    if (!add(sets, key)) return TALLY_E_NO_MEMORY;
+    if (!note_read(sets, key)) return TALLY_E_NO_MEMORY;
     return sets->from.get(sets->from.context, key, arena, ret_value, diag);
 }
 
@@ -153,7 +127,7 @@ static enum tally_err get_subject(void *context, const struct entry_key *key, bo
 {
     struct read_sets *sets = context;
 
-    if (!add(sets, key)) return TALLY_E_NO_MEMORY;
+    if (!note_read(sets, key)) return TALLY_E_NO_MEMORY;
     return sets->from.subject(sets->from.context, key, ret_found, ret_subject_state, diag);
 }
 
@@ -169,8 +143,8 @@ static struct entries read_sets_record(struct read_sets *sets, struct read_set *
     sets->from = *from;
     sets->set = set;
     for (uint32_t at = set->newest; at != 0; at = sets->links[at].older_of_reader)
-        find(sets, sets->links[at].key)->reading = sets->reading;
-    return (struct entries){.get = get,
+        find_slot(sets, sets->links[at].key)->reading = sets->reading;
+    return (struct entries){.get = get_recorded,
                             .subject = get_subject,
                             .context = sets,
                             .arena = from->arena,
@@ -180,7 +154,7 @@ static struct entries read_sets_record(struct read_sets *sets, struct read_set *
 /* Has any reader read this key? */
 static bool read_sets_have(const struct read_sets *sets, struct bytes key)
 {
-    return sets->keys_count > 0 && find(sets, hash_of(key))->newest != 0;
+    return sets->keys_count > 0 && find_slot(sets, hash_of(key))->newest != 0;
 }
 
 /* Calls `visit` for each reader of the key. */
@@ -188,12 +162,12 @@ static void read_sets_each(const struct read_sets *sets, struct bytes key,
                            void (*visit)(void *context, uint32_t reader), void *context)
 {
     if (sets->keys_count == 0) return;
-    for (uint32_t at = find(sets, hash_of(key))->newest; at != 0;
+    for (uint32_t at = find_slot(sets, hash_of(key))->newest; at != 0;
          at = sets->links[at].older_of_key)
         visit(context, sets->links[at].reader);
 }
 
-/* ---- answers --------------------------------------------------------------------------- */
+/* ---- the followed items ---- */
 
 enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };
 
@@ -215,10 +189,10 @@ struct answers {
     struct ledger_replay *replay;
     struct answers_options options;
     struct arena *arena; /* the texts of the items */
-    struct read_sets *read_sets;
+    struct read_sets read_sets;
     struct followed *items; /* including those that no longer serve */
     uint32_t *outdated;     /* the numbers of the items with that flag */
-    size_t count, capacity, outdated_count;
+    size_t count, capacity, outdated_count, outdated_capacity;
     struct timer *timers; /* a binary heap, the earliest first */
     size_t timers_count, timers_capacity;
     /* These objects have keys of the state, with a space for each zero byte. */
@@ -238,14 +212,8 @@ static bool is_earlier(struct timer a, struct timer b)
 
 static enum tally_err timer_add(struct answers *answers, struct timer timer)
 {
-    if (answers->timers_count == answers->timers_capacity) {
-        const size_t capacity = 2 * answers->timers_capacity + 64;
-        struct timer *grown = realloc(answers->timers, capacity * sizeof *grown);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        answers->timers = grown;
-        answers->timers_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(answers->timers, answers->timers_capacity, answers->timers_count + 1))
+        return TALLY_E_NO_MEMORY;
     size_t at = answers->timers_count++;
 
     for (; at > 0 && is_earlier(timer, answers->timers[(at - 1) / 2]); at = (at - 1) / 2)
@@ -270,7 +238,7 @@ static struct timer timer_take(struct answers *answers)
     return first;
 }
 
-/* ---- answers ---- */
+/* ---- evaluating ---- */
 
 static const struct entries *entries_of(const struct answers *answers)
 {
@@ -283,6 +251,7 @@ static void outdate(void *context, uint32_t number)
     struct followed *followed = &answers->items[number];
 
     if (followed->outdated || !followed->serves) return;
+    ASSERT(answers->outdated_count < answers->count);
     followed->outdated = true;
     answers->outdated[answers->outdated_count++] = number;
 }
@@ -302,7 +271,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
 
     if (!followed->serves) return TALLY_OK;
     const struct entries entries =
-        read_sets_record(answers->read_sets, &followed->reads, entries_of(answers));
+        read_sets_record(&answers->read_sets, &followed->reads, entries_of(answers));
     enum tally_err err = eligibility_answer(&entries, &question, &found);
 
     if (err != TALLY_OK) return err;
@@ -344,12 +313,12 @@ enum tally_err answers_advance(struct answers *answers, uint64_t time_ms)
 
 /* ---- what serves ---- */
 
-static const char *keep(struct answers *answers, struct bytes text)
+static const char *copy_text(struct answers *answers, const char *text)
 {
-    const struct bytes copy = arena_copy(answers->arena, text);
+    const char *copy = arena_strdup(answers->arena, text);
 
-    answers->no_memory |= copy.data == NULL;
-    return copy.data == NULL ? "" : (const char *)copy.data;
+    answers->no_memory |= copy == NULL;
+    return copy == NULL ? "" : copy;
 }
 
 /* Returns the number of the new item, or NULL without memory. */
@@ -358,25 +327,16 @@ static json_t *add_item(struct answers *answers, const struct answer_item *item,
 {
     const uint32_t number = (uint32_t)answers->count;
 
-    if (answers->count == answers->capacity) {
-        const size_t capacity = 2 * answers->capacity + 64;
-        struct followed *items = realloc(answers->items, capacity * sizeof *items);
-
-        if (items == NULL) return NULL;
-        answers->items = items;
-        uint32_t *outdated = realloc(answers->outdated, capacity * sizeof *outdated);
-
-        if (outdated == NULL) return NULL;
-        answers->outdated = outdated;
-        answers->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(answers->items, answers->capacity, answers->count + 1) ||
+        !ARRAY_RESERVE(answers->outdated, answers->outdated_capacity, answers->count + 1))
+        return NULL;
     answers->items[answers->count++] =
-        (struct followed){.item = {.endpoint = keep(answers, text_bytes(item->endpoint)),
-                                   .alias = keep(answers, text_bytes(item->alias)),
-                                   .environment = keep(answers, text_bytes(item->environment)),
-                                   .model = keep(answers, text_bytes(item->model)),
+        (struct followed){.item = {.endpoint = copy_text(answers, item->endpoint),
+                                   .alias = copy_text(answers, item->alias),
+                                   .environment = copy_text(answers, item->environment),
+                                   .model = copy_text(answers, item->model),
                                    .root = item->root},
-                          .version = keep(answers, text_bytes(version)),
+                          .version = copy_text(answers, version),
                           .reads = {.reader = number},
                           .serves = true};
     outdate(answers, number);
@@ -401,13 +361,9 @@ static enum tally_err read_place(const struct entries *entries, const char *text
     *ret_item = (struct answer_item){
         .endpoint = place.subject, .alias = "", .environment = place.environment};
     if (place.alias == NULL) return TALLY_OK;
-    char *name = arena_alloc(entries->arena, key.size);
-
-    if (name == NULL) return TALLY_E_NO_MEMORY;
-    (void)snprintf(name, key.size, "%s@%s", place.subject, place.alias);
     ret_item->endpoint = "";
-    ret_item->alias = name;
-    return TALLY_OK;
+    ret_item->alias = arena_printf(entries->arena, "%s@%s", place.subject, place.alias);
+    return ret_item->alias == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* Adds the items that a place has begun to serve, and ends those that it no longer serves. */
@@ -437,8 +393,7 @@ static enum tally_err follow_place(struct answers *answers, const char *key)
         if (number == NULL)
             number = add_item(answers, &item, one->version);
         else if (strcmp(answers->items[report_number(number)].version, one->version) != 0)
-            answers->items[report_number(number)].version =
-                keep(answers, text_bytes(one->version));
+            answers->items[report_number(number)].version = copy_text(answers, one->version);
         status = json_object_set_new(now, name, number);
     }
     json_object_foreach(before, old, number)
@@ -487,7 +442,7 @@ static enum tally_err follow_summary(struct answers *answers, const char *key)
 
     if (err != TALLY_OK) return err;
     if (!json_equal(summary, json_object_get(answers->summaries, key)))
-        read_sets_each(answers->read_sets, text_bytes(key), outdate, answers);
+        read_sets_each(&answers->read_sets, text_bytes(key), outdate, answers);
     return json_object_set_new(answers->summaries, key, summary) == 0 ? TALLY_OK
                                                                       : TALLY_E_NO_MEMORY;
 }
@@ -499,8 +454,8 @@ static void on_written(void *context, struct bytes key)
     const bool summarised = tag == TAG_SUBJECT || (tag == TAG_GOVERNANCE && key.size == 1);
     char text[sizeof(struct entry_key)];
 
-    if (!summarised) read_sets_each(answers->read_sets, key, outdate, answers);
-    if (summarised ? !read_sets_have(answers->read_sets, key)
+    if (!summarised) read_sets_each(&answers->read_sets, key, outdate, answers);
+    if (summarised ? !read_sets_have(&answers->read_sets, key)
                    : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
         return;
     for (size_t i = 0; i < key.size; i++)
@@ -580,10 +535,12 @@ enum tally_err answers_open(struct ledger_replay *replay, const struct answers_o
                                 .options = *options,
                                 .written = json_object(),
                                 .places = json_object(),
-                                .summaries = json_object()};
+                                .summaries = json_object(),
+                                .read_sets = {.slots = calloc(SLOTS_FIRST, sizeof(struct slot)),
+                                              .slots_count = SLOTS_FIRST,
+                                              .links_count = 1}};
     if (answers->written == NULL || answers->places == NULL || answers->summaries == NULL ||
-        arena_open(0, &answers->arena) != TALLY_OK ||
-        read_sets_open(&answers->read_sets) != TALLY_OK) {
+        arena_open(0, &answers->arena) != TALLY_OK || answers->read_sets.slots == NULL) {
         answers_close(answers);
         return TALLY_E_NO_MEMORY;
     }
@@ -596,7 +553,8 @@ void answers_close(struct answers *answers)
 {
     if (answers == NULL) return;
     arena_close(answers->arena);
-    read_sets_close(answers->read_sets);
+    free(answers->read_sets.slots);
+    free(answers->read_sets.links);
     free(answers->items);
     free(answers->outdated);
     free(answers->timers);

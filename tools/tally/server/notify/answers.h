@@ -2,7 +2,7 @@
  * each answer that turns to no, or back to yes.
  *
  * It has no list of the events that can change an answer. It evaluates an answer again when the
- * replay writes an entry that the answer read (read_sets.h), or when the answer's `changes_ms`
+ * replay writes an entry that the answer read, or when the answer's `changes_ms`
  * is reached. The work for a record therefore depends on the artifacts that it concerns. Only a
  * change of the ledger-wide state, such as a policy or the feature level, concerns them all.
  *

@@ -1,3 +1,9 @@
+/* Replays the mirror's new records, and stages their messages in the feeds that want them.
+ *
+ * One replay serves all feeds, and each feed skips the records that it has had. The records of
+ * a batch are examined together, because the state exists only after the last one. A round ends
+ * with what time has caused, and then commits each feed's messages with its position. After an
+ * error the staged messages are discarded, so every message is queued exactly once. */
 #include "server/notify/follow.h"
 
 #include <inttypes.h>
@@ -16,14 +22,12 @@
 #include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
 
-/* ---- signatures ------------------------------------------------------------------------ */
-
-/* Builds the message about an event that waits for a signature. One thread. */
+/* ---- signature requests ---- */
 
 /* Returns a new message about an entry of server/signatures/signature_requests.h, or NULL
  * without memory. Its id depends only on the event. The topic borrows from the entry. */
-static json_t *notify_signature_request(const struct notify_log *log, const json_t *entry,
-                                        uint64_t now_ms, struct notify_topic *ret_topic)
+static json_t *signature_message(const struct notify_log *log, const json_t *entry,
+                                 uint64_t now_ms, struct notify_topic *ret_topic)
 {
     const json_t *waiting = json_object_get(entry, "waiting_for");
     char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
@@ -48,10 +52,7 @@ static json_t *notify_signature_request(const struct notify_log *log, const json
     return notify_message_new(log, &head, data);
 }
 
-/* ---- unknown names --------------------------------------------------------------------- */
-
-/* Warns about filters of targets that match nothing in the ledger, because a
- * misspelt name would suppress messages silently. One thread. */
+/* ---- filters that match nothing ---- */
 
 /* The principals of the genesis need not have a record of their own. */
 static bool is_founder(struct mirror_reader *reader, const char *subject, struct arena *arena)
@@ -85,11 +86,10 @@ static bool is_known(struct mirror_reader *reader, const char *subject, struct a
            is_founder(reader, subject, arena);
 }
 
-/* Prints a note for each such entry of `subjects` and `waiting_for`. A name that cannot be
- * looked up is skipped. */
-static void notify_report_unknown_names(struct output *output,
-                                        const struct notify_settings *settings,
-                                        struct mirror_reader *reader)
+/* Warns of each entry of `subjects` and `waiting_for` that the ledger does not know, because a
+ * misspelt name would suppress messages silently. A name that cannot be looked up is skipped. */
+static void warn_of_unknown_names(struct output *output, const struct notify_settings *settings,
+                                  struct mirror_reader *reader)
 {
     struct arena *arena = NULL;
 
@@ -117,7 +117,7 @@ static void notify_report_unknown_names(struct output *output,
     arena_close(arena);
 }
 
-/* ---- follow ---------------------------------------------------------------------------- */
+/* ---- the state of the rounds ---- */
 
 enum {
     SCAN_EVERY_MS = 1000,
@@ -154,7 +154,8 @@ static enum tally_err of_feed(struct follow *follow, enum tally_err err)
     return err;
 }
 
-static enum tally_err stage(struct follow *follow, struct feed *feed, const json_t *message)
+static enum tally_err stage_message(struct follow *follow, struct feed *feed,
+                                    const json_t *message)
 {
     return of_feed(follow, message == NULL
                                ? TALLY_E_NO_MEMORY
@@ -173,7 +174,7 @@ static enum tally_err on_mismatch(void *context, const struct notify_topic *topi
         struct feed *feed = &follow->options.feeds[i];
 
         if (index >= feed->next && !feed->diverged && notify_wants(feed->target, topic))
-            err = stage(follow, feed, message);
+            err = stage_message(follow, feed, message);
     }
     return err;
 }
@@ -201,7 +202,7 @@ static enum tally_err on_change(void *context, const struct answer_change *chang
 
         if (!feed_lacks(feed, change) || !wants_change(feed->target, change)) continue;
         if (message == NULL) message = notify_message_change(&follow->log, change);
-        err = stage(follow, feed, message);
+        err = stage_message(follow, feed, message);
     }
     json_decref(message);
     return err;
@@ -214,7 +215,7 @@ static enum tally_err before_record(void *context, const struct replay_item *ite
     return protections_prepare(&follow->log.protections, follow->replay, item, diag_of(follow));
 }
 
-static enum tally_err take(struct follow *follow, const struct replay_item *item)
+static enum tally_err announce_record(struct follow *follow, const struct replay_item *item)
 {
     struct notify_log *log = &follow->log;
     struct notify_topic topic = {.subject = NULL};
@@ -237,7 +238,7 @@ static enum tally_err take(struct follow *follow, const struct replay_item *item
             json_object_get(json_object_get(message, "data"), "waiting_for");
 
         if (err == TALLY_OK && (waiting == NULL || notify_wants_request(feed->target, waiting)))
-            err = stage(follow, feed, message);
+            err = stage_message(follow, feed, message);
     }
     json_decref(message);
     return err == TALLY_OK
@@ -259,7 +260,7 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
         err = mismatches_learn(&follow->mismatches, follow->batch[i]);
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
-        err = take(follow, follow->batch[i]);
+        err = announce_record(follow, follow->batch[i]);
     follow->batch_count = 0;
     return err == TALLY_OK ? answers_follow(follow->answers, item) : err;
 }
@@ -311,7 +312,7 @@ static enum tally_err resume(struct follow *follow, struct arena *arena)
     return err == TALLY_OK ? answers_follow(follow->answers, &last) : err;
 }
 
-static enum tally_err begin(struct follow *follow)
+static enum tally_err start_replay(struct follow *follow)
 {
     struct tally_diag *diag = diag_of(follow);
     struct arena *arena = NULL;
@@ -320,8 +321,7 @@ static enum tally_err begin(struct follow *follow)
     if (err != TALLY_OK) return err;
     const uint64_t size = mirror_reader_size(follow->reader);
 
-    notify_report_unknown_names(follow->options.output, follow->options.settings,
-                                follow->reader);
+    warn_of_unknown_names(follow->options.output, follow->options.settings, follow->reader);
     for (size_t i = 0; i < follow->feeds_count; i++)
         feed_restart(&follow->options.feeds[i], size);
     const struct answers_options answers = {on_change, before_record, follow,
@@ -362,7 +362,7 @@ static enum tally_err on_deadline(void *context, const struct notify_topic *topi
 static enum tally_err announce_request(struct follow *follow, const json_t *entry)
 {
     struct notify_topic topic;
-    json_t *message = notify_signature_request(&follow->log, entry, follow->now_ms, &topic);
+    json_t *message = signature_message(&follow->log, entry, follow->now_ms, &topic);
     enum tally_err err = message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     for (size_t i = 0; i < follow->feeds_count && err == TALLY_OK; i++) {
@@ -406,7 +406,7 @@ static enum tally_err scan(struct follow *follow)
 
 /* While the mirror is behind every feed, the clock must stay with its records. The answers at a
  * feed's position would otherwise begin with what time has changed since, and not report it. */
-static enum tally_err advance(struct follow *follow)
+static enum tally_err advance_clock(struct follow *follow)
 {
     const uint64_t now_ms = clock_wall_ms();
 
@@ -478,11 +478,11 @@ static enum tally_err commit_feeds(struct follow *follow)
     return of_feed(follow, err);
 }
 
-static enum tally_err commit(struct follow *follow)
+static enum tally_err end_round(struct follow *follow)
 {
     enum tally_err err = check_feeds(follow);
 
-    if (err == TALLY_OK) err = advance(follow);
+    if (err == TALLY_OK) err = advance_clock(follow);
     if (err != TALLY_OK) return err;
     err = scan(follow);
     if (err == TALLY_OK) err = mismatches_each(&follow->mismatches, on_open_mismatch, follow);
@@ -529,7 +529,7 @@ void notify_follow_close(struct follow *follow)
 enum tally_err notify_follow_round(struct follow *follow, struct tally_diag *diag)
 {
     enum tally_err err = follow->reader == NULL
-                             ? begin(follow)
+                             ? start_replay(follow)
                              : mirror_reader_refresh(follow->reader, diag_of(follow));
 
     if (err == TALLY_OK)
@@ -539,7 +539,7 @@ enum tally_err notify_follow_round(struct follow *follow, struct tally_diag *dia
     if (err == TALLY_OK) {
         follow->replayed.size = replay_size(follow->replay);
         replay_root(follow->replay, &follow->replayed.root);
-        err = commit(follow);
+        err = end_round(follow);
     }
     if (err != TALLY_OK) *diag = *diag_of(follow);
     return err;

@@ -1,3 +1,8 @@
+/* Classifies records, and builds the messages about them and about changed answers.
+ *
+ * A message depends only on the log, so every target and every replica gets the same one, with
+ * the same id. Each string from the ledger enters the text through server/runtime/plain.h. The
+ * text of a comment is never sent, because a message cannot be erased. */
 #include "server/notify/message.h"
 
 #include <inttypes.h>
@@ -17,12 +22,7 @@
 #include "report/judgement.h"
 #include "server/runtime/plain.h"
 
-/* ---- discussion ------------------------------------------------------------------------ */
-
-/* Describes a question or an answer about a request, and finds whom it concerns.
- *
- * The text of a comment is never sent, because a message cannot be erased. Errors and threads
- * are as in message.h. */
+/* ---- questions and answers about a request ---- */
 
 enum { NAMES_IN_TEXT = 8 };
 
@@ -70,9 +70,9 @@ static enum tally_err add_asker(struct notify_log *log, const struct event *even
 
 /* Write the start of the message's text, set `waiting_for` in `data`, and copy the name of the
  * request's environment. `event` is an allowed approval.commented. */
-static enum tally_err notify_discussion(struct notify_log *log, const struct event *event,
-                                        struct text *text, struct json_t *data,
-                                        char ret_environment[LIMIT_NAME_SIZE + 1])
+static enum tally_err describe_comment(struct notify_log *log, const struct event *event,
+                                       struct text *text, struct json_t *data,
+                                       char ret_environment[LIMIT_NAME_SIZE + 1])
 {
     const struct entries *entries = replay_entries(log->report.replay, &log->report.refusal);
     const struct event_ref *question = event_ref(event, REL_CAUSED_BY);
@@ -100,7 +100,7 @@ static enum tally_err notify_discussion(struct notify_log *log, const struct eve
     return err;
 }
 
-/* ---- message --------------------------------------------------------------------------- */
+/* ---- classifying records ---- */
 
 enum tally_err notify_log_open(struct output *output, const struct notify_settings *settings,
                                struct notify_log *ret_log)
@@ -347,7 +347,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     if (topic->type == NOTIFY_REQUEST)
         err = describe_request(log, &item->event, &text, data);
     else if (topic->type == NOTIFY_QUESTION || topic->type == NOTIFY_ANSWER)
-        err = notify_discussion(log, &item->event, &text, data, discussed);
+        err = describe_comment(log, &item->event, &text, data, discussed);
     else if (topic->type == NOTIFY_FAILURE || topic->type == NOTIFY_BREACH)
         err = describe_result(log, item, &text, data);
     else
@@ -379,7 +379,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     return *ret_message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- answers ---- */
+/* ---- changed answers ---- */
 
 /* The id names the cause and the item. It does not depend on when the change was noticed. */
 static void put_change_id(const struct answer_change *change, enum notify_type type,

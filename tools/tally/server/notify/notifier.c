@@ -1,11 +1,17 @@
+/* The thread that sends notifications, and the lock that lets only one process do so.
+ *
+ * The feeds and their couriers exist exactly while the lock is held. The replay starts once the
+ * mirror has been current, because an old state would give false deadlines. An error of the
+ * mirror only closes the replay, and the next round resumes from the committed positions; an
+ * error of a feed releases the lock. */
 #include "server/notify/notifier.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/os/clock.h"
 #include "base/os/own_file.h"
@@ -16,7 +22,7 @@
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
-/* ---- send test ------------------------------------------------------------------------- */
+/* ---- a test message ---- */
 
 enum tally_err notify_send_test(struct output *output, const struct notify_settings *settings,
                                 const char *name)
@@ -44,7 +50,7 @@ enum tally_err notify_send_test(struct output *output, const struct notify_setti
     return err;
 }
 
-/* ---- notifier -------------------------------------------------------------------------- */
+/* ---- the notifier ---- */
 
 enum {
     STEP_MS = 50,
@@ -82,16 +88,10 @@ static bool is_stopping(void)
     return *runtime_stopping();
 }
 
-static void sleep_step(void)
-{
-    const struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
-
-    (void)nanosleep(&step, NULL);
-}
-
 static void pause_for(uint64_t ms)
 {
-    for (uint64_t waited = 0; waited < ms && !is_stopping(); waited += STEP_MS) sleep_step();
+    for (uint64_t waited = 0; waited < ms && !is_stopping(); waited += STEP_MS)
+        (void)poll(NULL, 0, STEP_MS);
 }
 
 /* ---- the lock ---- */
@@ -110,7 +110,7 @@ static void end_follow(struct notifier *notifier)
     notifier->follow = NULL;
 }
 
-static void release(struct notifier *notifier)
+static void release_lock(struct notifier *notifier)
 {
     end_follow(notifier);
     show_couriers(notifier, 0);
@@ -123,7 +123,7 @@ static void release(struct notifier *notifier)
 
 /* The lock is on a file, because NFS locks only what is open for writing. Each queue has a lock
  * too, which a notifier of an earlier release holds instead. */
-static enum tally_err acquire(struct notifier *notifier, struct tally_diag *diag)
+static enum tally_err acquire_lock(struct notifier *notifier, struct tally_diag *diag)
 {
     const struct notify_settings *settings = notifier->options.settings;
     struct output *output = notifier->output;
@@ -141,7 +141,7 @@ static enum tally_err acquire(struct notifier *notifier, struct tally_diag *diag
     if (err == TALLY_OK)
         show_couriers(notifier, notifier->feeds_count);
     else
-        release(notifier);
+        release_lock(notifier);
     if (!notifier->options.shared || (err != TALLY_OK && err != TALLY_E_BUSY)) return err;
     if (err == TALLY_OK)
         output_note(output, "this server holds the lock of '%s', and sends the notifications",
@@ -228,7 +228,7 @@ static enum tally_err send_round(struct notifier *notifier, bool *ret_ok,
     return TALLY_OK;
 }
 
-static enum tally_err run(void *context)
+static enum tally_err run_notifier(void *context)
 {
     struct notifier *notifier = context;
     uint64_t retry_ms = ROUND_MS;
@@ -238,11 +238,11 @@ static enum tally_err run(void *context)
         struct tally_diag diag = {""};
         bool ok = true;
 
-        if (notifier->lock < 0) err = acquire(notifier, &diag);
+        if (notifier->lock < 0) err = acquire_lock(notifier, &diag);
         if (notifier->lock >= 0) err = send_round(notifier, &ok, &diag);
         if (err != TALLY_OK) (void)output_fail(notifier->output, err, &diag);
         if (err != TALLY_OK && notifier->options.shared) {
-            release(notifier);
+            release_lock(notifier);
             pause_for(RETRY_MAX_MS);
             err = TALLY_OK;
         }
@@ -259,7 +259,7 @@ static enum tally_err run(void *context)
         err = notify_follow_finish(notifier->follow, &diag);
         if (err != TALLY_OK) (void)output_fail(notifier->output, err, &diag);
     }
-    release(notifier);
+    release_lock(notifier);
     notifier->running = false;
     return err;
 }
@@ -296,7 +296,7 @@ enum tally_err notifier_open(struct output *output, const struct notifier_option
     enum tally_err err = read_ledger_id(output, options, &notifier->ledger_id);
 
     if (err == TALLY_OK) {
-        err = acquire(notifier, &diag);
+        err = acquire_lock(notifier, &diag);
         if (err != TALLY_OK) (void)output_fail(output, err, &diag);
     }
     if (err == TALLY_OK)
@@ -317,7 +317,7 @@ void notifier_start(struct notifier *notifier, struct mirror *mirror, struct fol
         notifier->settings.console.text = notifier->console;
     }
     notifier->running = true;
-    runtime_start(run, notifier);
+    runtime_start(run_notifier, notifier);
 }
 
 void notifier_stop(struct notifier *notifier)
@@ -326,13 +326,13 @@ void notifier_stop(struct notifier *notifier)
 
     if (notifier == NULL) return;
     while (notifier->running && (!notifier->options.shared || clock_monotonic_ms() < end_ms))
-        sleep_step();
+        (void)poll(NULL, 0, STEP_MS);
 }
 
 void notifier_close(struct notifier *notifier)
 {
     if (notifier == NULL) return;
-    release(notifier);
+    release_lock(notifier);
     (void)pthread_mutex_destroy(&notifier->mutex);
     free(notifier);
 }

@@ -1,3 +1,9 @@
+/* The keeper starts the command, forwards signals to it, and ends it with all its descendants.
+ *
+ * It is one loop around poll(), and every wait is a time in struct keeper. A stop begins when
+ * the command exits, the lease ends, or the supervisor asks or has gone. It can only be brought
+ * forward, and SIGTERM always precedes SIGKILL. The loop ends when waitpid() reports no child,
+ * which for a subreaper means that no descendant is left. */
 #include "server/supervisor/keeper.h"
 
 #include <dirent.h>
@@ -15,13 +21,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 
-/* ---- launch ---------------------------------------------------------------------------- */
-
-/* Starts the command of a keeper, with default signals and its own environment. */
+/* ---- starting the command ---- */
 
 /* SIGHUP keeps its disposition, so that nohup works. */
 static void reset_signals(void)
@@ -97,7 +102,7 @@ static int launch_command(const struct keeper_setup *setup, pid_t *ret_pid)
     return error;
 }
 
-/* ---- descendants ----------------------------------------------------------------------- */
+/* ---- descendants ---- */
 
 struct list {
     pid_t *pids;
@@ -140,17 +145,10 @@ static bool descendants_visible(void)
 }
 
 /* Without memory, the process is left to a later search. */
-static void append(struct list *list, pid_t pid)
+static void append_pid(struct list *list, pid_t pid)
 {
-    if (list->count == list->capacity) {
-        const size_t capacity = 2 * list->capacity + 256;
-        pid_t *pids = reallocarray(list->pids, capacity, sizeof *pids);
-
-        if (pids == NULL) return;
-        list->pids = pids;
-        list->capacity = capacity;
-    }
-    list->pids[list->count++] = pid;
+    if (ARRAY_RESERVE(list->pids, list->capacity, list->count + 1))
+        list->pids[list->count++] = pid;
 }
 
 /* Appends the process ids in a file, each of which a space follows. */
@@ -165,7 +163,7 @@ static void append_file(struct list *list, const char *path)
     if (file == NULL) return;
     while ((size = getdelim(&word, &capacity, ' ', file)) > 0)
         if (decimal_parse(word, (size_t)size - 1, DESCENDANTS_PID_LIMIT - 1, &pid) && pid != 0)
-            append(list, (pid_t)pid);
+            append_pid(list, (pid_t)pid);
     free(word);
     (void)fclose(file);
 }
@@ -224,7 +222,7 @@ void descendants_signal(struct descendants *descendants, bool force)
     free(list.pids);
 }
 
-/* ---- keeper ---------------------------------------------------------------------------- */
+/* ---- the keeper's state ---- */
 
 enum {
     SEARCH_MS = 100, /* between two searches for descendants during a stop */
@@ -322,7 +320,7 @@ static bool is_manager(const struct keeper *keeper, pid_t sender)
 
 /* Many servers abort when a second signal interrupts their shutdown, so a signal that has
  * reached the command directly is not forwarded. */
-static void forward(struct keeper *keeper, int number, pid_t sender)
+static void forward_signal(struct keeper *keeper, int number, pid_t sender)
 {
     const bool from_terminal = sender == KEEPER_FROM_KERNEL &&
                                (number == SIGINT || number == SIGQUIT || number == SIGWINCH);
@@ -368,7 +366,8 @@ static void read_messages(struct keeper *keeper)
         if (keeper->kill_ms == 0)
             keeper->lease_end_ms = clock_monotonic_ms() + keeper->setup->options->lease_ms;
         if (message.kind == KEEPER_STOP) begin_stop(keeper, keeper->setup->options->grace_ms);
-        if (message.kind == KEEPER_SIGNAL) forward(keeper, message.value, message.sender);
+        if (message.kind == KEEPER_SIGNAL)
+            forward_signal(keeper, message.value, message.sender);
     }
     if (got < 0 && errno == EAGAIN) return;
     keeper->socket = -1;
@@ -381,7 +380,7 @@ static bool is_due(uint64_t time_ms)
     return time_ms != 0 && time_ms <= clock_monotonic_ms();
 }
 
-static void act(struct keeper *keeper)
+static void act_on_timers(struct keeper *keeper)
 {
     if (is_due(keeper->lease_end_ms)) {
         keeper->end = KEEPER_EXPIRED;
@@ -412,7 +411,7 @@ static void wait_for_event(const struct keeper *keeper)
 }
 
 /* Returns 0 or an errno value. */
-static int start(struct keeper *keeper)
+static int start_command(struct keeper *keeper)
 {
     sigset_t signals;
 
@@ -437,12 +436,12 @@ _Noreturn void keeper_run(const struct keeper_setup *setup)
     /* With another name, it also survives a SIGKILL to every process named tally. */
     (void)prctl(PR_SET_NAME, "exec-keeper");
     if (recv(keeper.socket, &message, sizeof message, 0) <= 0) _exit(0);
-    const int error = start(&keeper);
+    const int error = start_command(&keeper);
 
     report(&keeper, KEEPER_STARTED, error);
     if (error != 0) _exit(0);
     while (!reap(&keeper)) {
-        act(&keeper);
+        act_on_timers(&keeper);
         wait_for_event(&keeper);
         read_signals(&keeper);
         read_messages(&keeper);

@@ -44,7 +44,7 @@ struct keeper_setup {
 /* Runs in the child of fork(), with all signals blocked. */
 _Noreturn void keeper_run(const struct keeper_setup *setup);
 
-/* ---- descendants ----------------------------------------------------------------------- */
+/* ---- descendants ---- */
 
 /* Finds and signals every process below the calling one.
  *
