@@ -2,7 +2,7 @@
  * and however fast the log. Published checkpoints have a quorum and never go back, and requests
  * stay bounded. Method: a simulation on an injected clock, which runs the scheduler only at the
  * times that it asks for; fixed cases, and seeded random ones. */
-#include "server/tiles/cosigning.h"
+#include "server/tiles/cosigning_policy.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <stdlib.h>

@@ -1,13 +1,14 @@
-/* cosigning_policy - The state of one outside witness, and the rules that turn its answer to an
- * `add-checkpoint` request into the time and the `old` size of the next request.
+/* cosigning_policy - Decides when each outside witness is sent which checkpoint, what its answer
+ * means, and when a cosigned checkpoint is published.
  *
- * The functions are pure: the caller supplies the clocks and the random number. Times in
- * milliseconds are on a monotonic clock. */
+ * The functions do no I/O: the caller supplies the clocks and the random number. Times in
+ * milliseconds are on a monotonic clock. They are not thread-safe. */
 #ifndef TILES_COSIGNING_POLICY_H
 #define TILES_COSIGNING_POLICY_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "base/buffer.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/trust.h"
 
 enum {
     COSIGNING_TIMEOUT_MS = 5 * 1000,
@@ -80,5 +81,64 @@ uint64_t cosigning_peer_old_size(const struct cosigning_peer *peer, uint64_t siz
 bool cosigning_outcome_alerts(enum cosigning_outcome outcome);
 /* Returns a static name for metrics, such as "bad_signature". */
 const char *cosigning_outcome_name(enum cosigning_outcome outcome);
+
+/* ---- rounds ---- */
+
+/* A round collects cosignatures for one note. Cosignatures of different sizes cannot be
+ * combined, and a witness never goes back to a smaller size. If every witness took the newest
+ * note, slow witnesses of a fast log might therefore never sign the same one. So the oldest
+ * round, the target, stays open until it or a later round has the quorum, and each witness is
+ * sent the open rounds in order. The newest round is always open too, so a slow witness delays
+ * no other. A witness that has passed the target without cosigning it keeps one later round
+ * open. Sets of peers are bit masks. */
+
+#define COSIGNING_NEVER UINT64_MAX
+
+struct cosigning_round {
+    uint64_t number;     /* unique, and not 0 */
+    uint64_t size;       /* of the tree */
+    struct buffer *note; /* the members' note */
+    uint64_t quorums;    /* bit s is set if the members and the set s of peers are a quorum */
+    uint32_t cosigned;   /* the set of peers that have an entry in `cosignatures` */
+    uint8_t cosignatures[TRUST_SUBMITTED_MAX][COSIGNATURE_BYTES];
+    uint64_t opened_ms;  /* or when it became the target */
+    uint64_t publish_ms; /* the end of the grace period; 0: there is no quorum yet */
+    bool published;
+    uint32_t published_set; /* the value of `cosigned` at that time */
+};
+
+/* Set `timing` and `count`, and zero the rest. */
+struct cosigning_rounds {
+    struct cosigning_timing timing;
+    uint32_t count; /* of peers, at most TRUST_SUBMITTED_MAX */
+    struct cosigning_peer peers[TRUST_SUBMITTED_MAX];
+    uint64_t kept[TRUST_SUBMITTED_MAX]; /* the number of the round that each peer keeps open */
+    uint32_t open_count;
+    struct cosigning_round
+        open[TRUST_SUBMITTED_MAX + 2]; /* in order; the first is the target */
+    uint64_t changes;                  /* counts the rounds that were opened or closed */
+};
+
+/* Opens a round with the `size`, `note` and `quorums` of `round`, unless its tree is no larger
+ * than that of the newest round. The scheduler takes its own reference to the note. */
+void cosigning_rounds_offer(struct cosigning_rounds *rounds,
+                            const struct cosigning_round *round, uint64_t now_ms);
+
+/* Returns the round that a peer must be sent now. Otherwise it returns NULL, and *ret_wake_ms
+ * is the time to ask again if nothing else changes. */
+const struct cosigning_round *cosigning_rounds_pick(const struct cosigning_rounds *rounds,
+                                                    uint32_t peer, uint64_t now_ms,
+                                                    uint64_t *ret_wake_ms);
+/* Adds a verified cosignature to the round with this number, if that round is still open. */
+void cosigning_rounds_cosigned(struct cosigning_rounds *rounds, uint32_t peer, uint64_t number,
+                               const uint8_t cosignature[COSIGNATURE_BYTES]);
+
+/* Advances the rounds; call it after every change. It returns a round that must be published
+ * now, and counts it as published. The sizes of these rounds never decrease. Otherwise it
+ * returns NULL, and *ret_wake_ms is the time to call again if nothing else changes. */
+const struct cosigning_round *cosigning_rounds_step(struct cosigning_rounds *rounds,
+                                                    uint64_t now_ms, uint64_t *ret_wake_ms);
+/* Releases the notes. */
+void cosigning_rounds_free(struct cosigning_rounds *rounds);
 
 #endif
