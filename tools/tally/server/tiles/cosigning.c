@@ -1,3 +1,9 @@
+/* Sends the members' notes to the outside witnesses, and publishes the cosigned ones.
+ *
+ * One mutex guards the rounds and the status of every witness. A thread releases it for each
+ * request, file or message, so a slow witness delays nothing else. Only a verified cosignature
+ * enters a round. A failure is printed when it differs from the last one, and the request and
+ * the answer of a conflict are saved as evidence. */
 #include "server/tiles/cosigning.h"
 
 #include <errno.h>
@@ -8,7 +14,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -22,15 +27,11 @@
 #include "output/output.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/plain.h"
-#include "server/tiles/cosigning_policy.h"
+#include "server/tiles/read.h"
 #include "wire/http/client.h"
 #include "wire/http/url.h"
 
-/* ---- call ------------------------------------------------------------------------------ */
-
-/* One `add-checkpoint` request to an outside witness, and its verified answer.
- *
- * A call blocks until the witness has answered or the timeout has passed. Thread-safe. */
+/* ---- one add-checkpoint request ---- */
 
 #define COSIGNING_EVIDENCE "evidence" /* the subdirectory of the tile folder */
 
@@ -53,8 +54,7 @@ struct cosigning_call {
 
 /* Forms the URL of a witness's add-checkpoint call. Returns false if its prefix is not
  * valid. */
-static bool cosigning_call_url(const struct trust_witness *witness,
-                               char ret_url[COSIGNING_URL_SIZE])
+static bool url_of(const struct trust_witness *witness, char ret_url[COSIGNING_URL_SIZE])
 {
     const size_t size = strlen(witness->url);
     struct http_url url;
@@ -64,25 +64,10 @@ static bool cosigning_call_url(const struct trust_witness *witness,
     return strchr(witness->url, '?') == NULL && http_url_parse(ret_url, &url);
 }
 
-static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, uint32_t width,
-                                struct tally_hash *ret_hashes, struct tally_diag *diag)
-{
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err =
-        tile_folder_read(folder, (int)level, index, width, &data, &size, diag);
-
-    if (err != TALLY_OK) return err;
-    ASSERT(size == width * sizeof *ret_hashes);
-    memcpy(ret_hashes, data, size);
-    free(data);
-    return TALLY_OK;
-}
-
 static enum tally_err build_request(struct cosigning_call *call)
 {
     struct add_checkpoint request = {.old_size = call->answer.old_size, .note = call->note};
-    struct tile_tree tree = {.read = read_tile,
+    struct tile_tree tree = {.read = tiles_read_hashes,
                              .context = call->folder,
                              .size = call->answer.size,
                              .diag = &call->diag};
@@ -111,14 +96,14 @@ static bool is_size_type(const char *type)
 }
 
 /* Sends the request, with a consistency proof from the folder, and completes `answer`. */
-static void cosigning_call_send(struct cosigning_call *call)
+static void send_call(struct cosigning_call *call)
 {
     static const struct http_field headers[] = {{"Content-Type", "text/plain; charset=utf-8"}};
     struct cosigning_answer *answer = &call->answer;
     char url[COSIGNING_URL_SIZE];
     struct note note;
 
-    if (!cosigning_call_url(call->witness, url) || build_request(call) != TALLY_OK) return;
+    if (!url_of(call->witness, url) || build_request(call) != TALLY_OK) return;
     const struct http_call request = {.method = "POST",
                                       .url = url,
                                       .headers = {headers, 1},
@@ -143,9 +128,8 @@ static void cosigning_call_send(struct cosigning_call *call)
 
 /* Saves the request and the response in the folder, and returns the file's path relative to it.
  * Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
-static enum tally_err cosigning_call_save(const struct cosigning_call *call,
-                                          char ret_path[TILES_PATH_SIZE],
-                                          struct tally_diag *diag)
+static enum tally_err save_call(const struct cosigning_call *call,
+                                char ret_path[TILES_PATH_SIZE], struct tally_diag *diag)
 {
     const char *directory = tile_folder_directory(call->folder);
     char key[VKEY_TEXT_MAX], *data = NULL;
@@ -169,16 +153,7 @@ static enum tally_err cosigning_call_save(const struct cosigning_call *call,
     return err;
 }
 
-static void cosigning_call_free(struct cosigning_call *call)
-{
-    free(call->request.data);
-    free(call->reply.body);
-}
-
-/* ---- report ---------------------------------------------------------------------------- */
-
-/* The messages and metrics that tell an operator how the outside witnesses
- * answer. Thread-safe. */
+/* ---- messages and metrics ---- */
 
 #define COSIGNING_RECOVERY_REMEDY                                                              \
     "if it has not cosigned since the ledger's recovery, ask its operator to run 'tally "      \
@@ -212,7 +187,7 @@ static void put_conflict(struct text *text, const struct cosigning_call *call)
     char path[TILES_PATH_SIZE];
 
     text_put(text, "; it may have cosigned another history of this log");
-    if (cosigning_call_save(call, path, &diag) == TALLY_OK)
+    if (save_call(call, path, &diag) == TALLY_OK)
         text_put(text, "; the request and the answer are saved as %s", path);
     else
         text_put(text, "; the request and the answer were not saved: %s", diag.text);
@@ -220,9 +195,8 @@ static void put_conflict(struct text *text, const struct cosigning_call *call)
 
 /* Prints why a call failed, and the remedy. For a conflict it also saves the call.
  * `recovering` is that of the witness's `struct cosigning_peer`. */
-static void cosigning_report_failure(struct output *output, const struct cosigning_call *call,
-                                     enum cosigning_outcome outcome, bool recovering,
-                                     uint64_t pause_ms)
+static void report_failure(struct output *output, const struct cosigning_call *call,
+                           enum cosigning_outcome outcome, bool recovering, uint64_t pause_ms)
 {
     const struct cosigning_answer *answer = &call->answer;
     char line[DELIVERY_TEXT_SIZE], excerpt[81];
@@ -254,8 +228,7 @@ static void cosigning_report_failure(struct output *output, const struct cosigni
 }
 
 /* Writes metrics in the Prometheus text format. */
-static void cosigning_report_metrics(FILE *out, const struct cosigning_status *statuses,
-                                     size_t count)
+static void put_metrics(FILE *out, const struct cosigning_status *statuses, size_t count)
 {
     static const struct metrics_family rows[] = {
         {"size", "Latest tree size that the witness is known to have cosigned."},
@@ -289,8 +262,6 @@ static void cosigning_report_metrics(FILE *out, const struct cosigning_status *s
         }
     }
 }
-
-/* ---- cosigning ------------------------------------------------------------------------- */
 
 /* The second offer after an answer is the first whose update certainly began after it. */
 enum { OFFERS_UNTIL_ALERT = 2, PUBLISH_RETRY_MS = 5000 };
@@ -331,8 +302,8 @@ static void wait_until(struct cosigning *cosigning, uint64_t wake_ms)
 }
 
 /* Updates the status. Returns whether the outcome is news to the operator. */
-static bool record(struct worker *worker, const struct cosigning_answer *answer,
-                   enum cosigning_outcome outcome)
+static bool update_status(struct worker *worker, const struct cosigning_answer *answer,
+                          enum cosigning_outcome outcome)
 {
     struct cosigning_status *status = &worker->status;
     const enum cosigning_outcome reported = worker->reported;
@@ -353,7 +324,8 @@ static bool record(struct worker *worker, const struct cosigning_answer *answer,
     return outcome != reported;
 }
 
-static void submit(struct worker *worker, uint32_t index, const struct cosigning_round *round)
+static void submit_round(struct worker *worker, uint32_t index,
+                         const struct cosigning_round *round)
 {
     struct cosigning *cosigning = worker->cosigning;
     const struct cosigning_options *options = &cosigning->options;
@@ -370,7 +342,7 @@ static void submit(struct worker *worker, uint32_t index, const struct cosigning
         .diag = {"out of memory"}};
 
     (void)pthread_mutex_unlock(&cosigning->mutex);
-    cosigning_call_send(&call);
+    send_call(&call);
     (void)pthread_mutex_lock(&cosigning->mutex);
     const uint64_t now_ms = clock_monotonic_ms();
     const enum cosigning_outcome outcome = cosigning_peer_answered(
@@ -379,15 +351,16 @@ static void submit(struct worker *worker, uint32_t index, const struct cosigning
     const bool recovering = peer->recovering;
     if (outcome == COSIGNING_COSIGNED)
         cosigning_rounds_cosigned(&cosigning->rounds, index, number, call.cosignature.bytes);
-    const bool news = record(worker, &call.answer, outcome);
+    const bool news = update_status(worker, &call.answer, outcome);
     (void)pthread_cond_broadcast(&cosigning->changed);
     (void)pthread_mutex_unlock(&cosigning->mutex);
 
     if (news && outcome == COSIGNING_COSIGNED)
         output_note(options->output, "witness %s: it cosigns again", worker->witness.name);
     else if (news)
-        cosigning_report_failure(options->output, &call, outcome, recovering, pause_ms);
-    cosigning_call_free(&call);
+        report_failure(options->output, &call, outcome, recovering, pause_ms);
+    free(call.request.data);
+    free(call.reply.body);
     buffer_release(note);
     (void)pthread_mutex_lock(&cosigning->mutex);
 }
@@ -405,7 +378,7 @@ static void *run_worker(void *context)
             cosigning_rounds_pick(&cosigning->rounds, index, clock_monotonic_ms(), &wake_ms);
 
         if (round != NULL)
-            submit(worker, index, round);
+            submit_round(worker, index, round);
         else
             wait_until(cosigning, wake_ms);
     }
@@ -431,7 +404,7 @@ static struct buffer *cosigned_note(const struct cosigning *cosigning,
     return note;
 }
 
-static bool publish(struct cosigning *cosigning, const struct buffer *note)
+static bool publish_note(struct cosigning *cosigning, const struct buffer *note)
 {
     struct tally_diag diag = {"out of memory"};
 
@@ -465,9 +438,9 @@ static void *run_publisher(void *context)
             write_ms = now_ms;
         }
         if (write_ms > now_ms) {
-            wait_until(cosigning, wake_ms < write_ms ? wake_ms : write_ms);
+            wait_until(cosigning, min_u64(wake_ms, write_ms));
         } else {
-            const bool written = publish(cosigning, unwritten);
+            const bool written = publish_note(cosigning, unwritten);
 
             write_ms = written ? COSIGNING_NEVER : clock_monotonic_ms() + PUBLISH_RETRY_MS;
         }
@@ -582,7 +555,7 @@ void cosigning_metrics(struct cosigning *cosigning, FILE *out)
         statuses[i].size = cosigning->rounds.peers[i].size;
     }
     (void)pthread_mutex_unlock(&cosigning->mutex);
-    cosigning_report_metrics(out, statuses, count);
+    put_metrics(out, statuses, count);
 }
 
 /* ---- opening and closing ---- */
@@ -604,7 +577,7 @@ static enum tally_err choose_witnesses(struct cosigning *cosigning, const struct
                         witness->name);
             continue;
         }
-        if (!cosigning_call_url(witness, url))
+        if (!url_of(witness, url))
             return fail(diag, TALLY_E_INVALID,
                         "line %" PRIu32 " of the trust file: the witness's URL must have "
                         "the form https://HOST[:PORT][/PATH]",
@@ -670,9 +643,7 @@ enum tally_err cosigning_open(const struct cosigning_options *options,
     if (cosigning == NULL) return TALLY_E_NO_MEMORY;
     cosigning->options = *options;
     cosigning->rounds.timing = (struct cosigning_timing){
-        .backoff_first_ms = options->interval_ms < COSIGNING_BACKOFF_FIRST_MS
-                                ? options->interval_ms
-                                : COSIGNING_BACKOFF_FIRST_MS,
+        .backoff_first_ms = min_u64(options->interval_ms, COSIGNING_BACKOFF_FIRST_MS),
         .resubmit_ms = options->resubmit_ms,
         .grace_ms = COSIGNING_GRACE_MS};
     const enum tally_err err = choose_witnesses(cosigning, trust, diag);

@@ -12,9 +12,8 @@ static enum cosigning_outcome classify(const struct cosigning_answer *answer)
     const unsigned status = answer->status;
 
     if (status == 200) {
-        const uint64_t skew_s = answer->signed_s > answer->wall_s
-                                    ? answer->signed_s - answer->wall_s
-                                    : answer->wall_s - answer->signed_s;
+        const uint64_t skew_s = max_u64(answer->signed_s, answer->wall_s) -
+                                min_u64(answer->signed_s, answer->wall_s);
 
         if (!answer->verified) return COSIGNING_BAD_SIGNATURE;
         return skew_s > COSIGNING_CLOCK_SKEW_S ? COSIGNING_BAD_TIME : COSIGNING_COSIGNED;
@@ -31,17 +30,14 @@ static enum cosigning_outcome classify(const struct cosigning_answer *answer)
 static uint64_t backoff_ms(const struct cosigning_peer *peer, uint32_t retry_after_s,
                            const struct cosigning_timing *timing, uint64_t random)
 {
-    const uint64_t asked_s = retry_after_s < COSIGNING_RETRY_AFTER_MAX_S
-                                 ? retry_after_s
-                                 : COSIGNING_RETRY_AFTER_MAX_S;
     const uint64_t max_ms =
         peer->recovering ? COSIGNING_RECOVERY_PAUSE_MS : COSIGNING_BACKOFF_MAX_MS;
     uint64_t pause_ms = timing->backoff_first_ms;
 
     for (uint32_t i = 1; i < peer->failures && pause_ms < max_ms; i++) pause_ms *= 2;
-    if (pause_ms > max_ms) pause_ms = max_ms;
+    pause_ms = min_u64(pause_ms, max_ms);
     pause_ms -= random % (pause_ms / 2 + 1);
-    return pause_ms > asked_s * 1000 ? pause_ms : asked_s * 1000;
+    return max_u64(pause_ms, min_u64(retry_after_s, COSIGNING_RETRY_AFTER_MAX_S) * 1000);
 }
 
 void cosigning_peer_recovered(struct cosigning_peer *peer)

@@ -3,12 +3,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "log/mirror/folder.h"
 
 #define CACHED ", max-age=604800, immutable"
+
+enum tally_err tiles_read_hashes(void *folder, uint32_t level, uint64_t index, uint32_t width,
+                                 struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err =
+        tile_folder_read(folder, (int)level, index, width, &data, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    ASSERT(size == width * sizeof *ret_hashes);
+    memcpy(ret_hashes, data, size);
+    free(data);
+    return TALLY_OK;
+}
 
 struct http_response tiles_refuse(void *context, unsigned status, const char *line)
 {

@@ -21,6 +21,11 @@ struct tiles_site {
 struct http_response tiles_read(const struct tiles_site *site,
                                 const struct http_request *request);
 
+/* A tile_read (formats/merkle/tile_tree.h) whose context is a tile folder. */
+TALLY_NODISCARD enum tally_err tiles_read_hashes(void *folder, uint32_t level, uint64_t index,
+                                                 uint32_t width, struct tally_hash *ret_hashes,
+                                                 struct tally_diag *diag);
+
 /* Returns `line` and a newline as UTF-8 text that is not cached. Status 503 gets a Retry-After
  * header. It has the type of `refuse` in struct http_server_options, and ignores `context`. */
 struct http_response tiles_refuse(void *context, unsigned status, const char *line);

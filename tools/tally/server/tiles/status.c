@@ -1,3 +1,10 @@
+/* Answers GET /status with a status proof under the folder's `checkpoint` note.
+ *
+ * A status proof must be of the last record of its checkpoint. The mirror keeps the state tree
+ * of only its last few checkpoints, which is less than outside witnesses may need. So while
+ * `checkpoint` waits for them, a second replay stops there. It saves its state in the
+ * subdirectory `state` of the folder, and resumes from there. One thread owns the replay and
+ * answers every request, so no worker of the HTTP server waits for it. */
 #include "server/tiles/status.h"
 
 #include <inttypes.h>
@@ -7,6 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
@@ -19,9 +28,10 @@
 #include "log/cluster.h"
 #include "log/mirror/mirror.h"
 #include "server/runtime/metrics.h"
+#include "server/runtime/runtime.h"
 #include "server/tiles/read.h"
 
-/* ---- query ----------------------------------------------------------------------------- */
+/* ---- the query ---- */
 
 /* Returns whether `text` is `prefix` and then a name, which ends at *ret_end. */
 static bool has_name(const char *text, const char *prefix, const char **ret_end)
@@ -35,10 +45,11 @@ static bool has_name(const char *text, const char *prefix, const char **ret_end)
     return event_segment_valid(name);
 }
 
-/* Likewise adds the request's weight digests to the question, which borrows `weights`. */
-static const char *status_query_weights(const struct http_request *request,
-                                        struct tally_hash weights[STATUS_WEIGHTS_MAX],
-                                        struct eligibility_question *question)
+/* Adds the request's weight digests to the question, which borrows `weights`. Returns what is
+ * wrong with them, or NULL. */
+static const char *parse_weights(const struct http_request *request,
+                                 struct tally_hash weights[STATUS_WEIGHTS_MAX],
+                                 struct eligibility_question *question)
 {
     const char *text = http_header(request, STATUS_WEIGHTS_HEADER);
     const size_t digits = 2 * TALLY_HASH_BYTES;
@@ -86,19 +97,7 @@ const char *status_query_parse(const struct http_request *request,
     return NULL;
 }
 
-/* ---- replay ---------------------------------------------------------------------------- */
-
-/* The state at a mirror's `checkpoint` note, which proves eligibility answers
- * under that note.
- *
- * A status proof must be of the last record of its checkpoint. The mirror keeps the state tree
- * of only its last few checkpoints, which is less than outside witnesses may need. So while
- * `checkpoint` waits for them, a second replay stops there. It saves its state in the
- * subdirectory `state` of the folder, and resumes from there. It belongs to one thread. */
-
-struct status_replay;
-
-/* Call these only if the last status_replay_advance() succeeded. */
+/* ---- the state at the checkpoint ---- */
 
 enum {
     STEP_RECORDS = 64 * 1024, /* between saves; requests wait for one step at most */
@@ -122,19 +121,18 @@ struct status_replay {
 
     struct receipt_parts parts; /* those that all proofs under the checkpoint share */
     struct merkle_proof path;
-    uint64_t time_ms;
+    uint64_t time_ms; /* of the last record */
 
     struct tile_tree tree;
     struct arena *scratch;
 };
 
-/* Returns NULL without memory. The arguments must outlive the replay, which is never closed. */
-static struct status_replay *status_replay_new(struct output *output, struct mirror *mirror)
+/* `replay` is zeroed. The arguments must outlive it, and it is never closed. */
+static void open_replay(struct status_replay *replay, struct output *output,
+                        struct mirror *mirror)
 {
     struct tile_folder *folder = mirror_folder(mirror);
-    struct status_replay *replay = calloc(1, sizeof *replay);
 
-    if (replay == NULL) return NULL;
     replay->mirror = mirror;
     replay->folder = folder;
     replay->source.directory = tile_folder_directory(folder);
@@ -146,24 +144,13 @@ static struct status_replay *status_replay_new(struct output *output, struct mir
                                              .state = replay->state,
                                              .step = STEP_RECORDS,
                                              .skip_signatures = true};
-    if (arena_open(0, &replay->source.arena) == TALLY_OK &&
-        arena_open(0, &replay->scratch) == TALLY_OK)
-        return replay;
-    arena_close(replay->source.arena);
-    free(replay);
-    return NULL;
+    ALLOCATED(arena_open(0, &replay->source.arena) == TALLY_OK &&
+              arena_open(0, &replay->scratch) == TALLY_OK);
 }
 
-/* Returns the number of replayed records, and the time of the last one in milliseconds since
- * 1970. */
-static uint64_t status_replay_size(const struct status_replay *replay)
+static uint64_t checkpoint_size(const struct status_replay *replay)
 {
     return replay->source.checkpoint.checkpoint.size;
-}
-
-static uint64_t status_replay_time_ms(const struct status_replay *replay)
-{
-    return replay->time_ms;
 }
 
 static void close_states(struct status_replay *replay)
@@ -217,7 +204,7 @@ static enum tally_err read_last_record(struct status_replay *replay, struct tall
 
 static enum tally_err prepare_parts(struct status_replay *replay, struct tally_diag *diag)
 {
-    const uint64_t size = status_replay_size(replay);
+    const uint64_t size = checkpoint_size(replay);
     const struct links links = source_links(&replay->source);
     struct receipt_parts *parts = &replay->parts;
 
@@ -251,7 +238,7 @@ static enum tally_err advance_own(struct status_replay *replay, uint64_t reached
                              ? audit_open(&replay->options, &replay->result, &replay->audit)
                              : TALLY_OK;
 
-    if (err != TALLY_OK || status_replay_size(replay) == reached) return err;
+    if (err != TALLY_OK || checkpoint_size(replay) == reached) return err;
     err = audit_continue(replay->audit);
     return err == TALLY_OK ? audit_save(replay->audit) : err;
 }
@@ -260,7 +247,7 @@ static enum tally_err advance_own(struct status_replay *replay, uint64_t reached
 static enum tally_err await_mirror(struct status_replay *replay, struct tally_diag *diag)
 {
     struct source *source = &replay->source;
-    const uint64_t wanted = status_replay_size(replay);
+    const uint64_t wanted = checkpoint_size(replay);
     const uint64_t end_ms = clock_monotonic_ms() + MIRROR_WAIT_MS;
 
     for (uint64_t size = mirror_size(replay->mirror); size < wanted;) {
@@ -289,14 +276,14 @@ static enum tally_err await_mirror(struct status_replay *replay, struct tally_di
  * mirror. Errors: TALLY_E_BUSY (the checkpoint is not reached
  * yet), TALLY_E_NOT_FOUND (there is none), and TALLY_E_CORRUPT for any failure, after which the
  * next call starts again from the saved state. */
-static enum tally_err status_replay_advance(struct status_replay *replay, bool witnessed,
-                                            struct tally_diag *diag)
+static enum tally_err advance_replay(struct status_replay *replay, bool witnessed,
+                                     struct tally_diag *diag)
 {
     struct source *source = &replay->source;
 
     if (witnessed != replay->witnessed) close_states(replay);
     replay->witnessed = witnessed;
-    const uint64_t reached = replay->ready ? status_replay_size(replay) : 0;
+    const uint64_t reached = replay->ready ? checkpoint_size(replay) : 0;
 
     if (replay->ready && is_current(replay)) return TALLY_OK;
     if (tile_folder_size(replay->folder, TILE_CHECKPOINT) == 0) return TALLY_E_NOT_FOUND;
@@ -320,7 +307,7 @@ static enum tally_err status_replay_advance(struct status_replay *replay, bool w
 
 static enum tally_err reach_past(struct status_replay *replay, struct tally_diag *diag)
 {
-    const uint64_t size = status_replay_size(replay);
+    const uint64_t size = checkpoint_size(replay);
 
     if (replay->past != NULL && replay_size(replay->past) <= size &&
         size - replay_size(replay->past) <= NEAR_RECORDS)
@@ -333,9 +320,9 @@ static enum tally_err reach_past(struct status_replay *replay, struct tally_diag
 /* Writes a status proof, which is valid until the next call. Errors: TALLY_E_LEVEL,
  * TALLY_E_TOO_LARGE, TALLY_E_INVALID, TALLY_E_NOT_FOUND, TALLY_E_BUSY (the mirror has moved
  * on), and TALLY_E_CORRUPT for any failure of the replay. */
-static enum tally_err status_replay_prove(struct status_replay *replay,
-                                          const struct eligibility_question *question,
-                                          struct bytes *ret_proof, struct tally_diag *diag)
+static enum tally_err prove_answer(struct status_replay *replay,
+                                   const struct eligibility_question *question,
+                                   struct bytes *ret_proof, struct tally_diag *diag)
 {
     struct receipt_parts parts = replay->parts;
 
@@ -362,9 +349,10 @@ static enum tally_err status_replay_prove(struct status_replay *replay,
     return fail_replay(replay, err, diag);
 }
 
-/* ---- status ---------------------------------------------------------------------------- */
+/* ---- the route ---- */
 
 enum {
+    QUEUE = 128,           /* requests that may wait; further ones get status 503 */
     LOOK_MS = 100,         /* how often an idle replay looks for a new checkpoint */
     RETRY_MS_FIRST = 1000, /* the pause after a failure of the replay; it doubles each time */
     RETRY_MS_MAX = 60 * 1000,
@@ -379,17 +367,20 @@ struct queued {
 
 struct tiles_status {
     struct tiles_follow *follow;
-    struct status_replay *replay;
     _Atomic uint64_t size, proofs, refusals; /* metrics */
+
+    /* Only the replay's thread uses these. */
+    struct status_replay replay;
+    enum tally_err state; /* as from advance_replay() */
+    uint64_t retry_ms;    /* after a failure: the time of the next attempt (monotonic) */
+    uint64_t pause_ms;    /* the last pause after a failure, or 0 */
 
     pthread_mutex_t lock; /* protects the fields below */
     pthread_cond_t arrived, went_idle;
-    struct queued queue[TILES_STATUS_QUEUE];
+    struct queued queue[QUEUE];
     uint32_t count;
     bool idle; /* a request was answered from an old state */
 };
-
-/* ---- the request ---- */
 
 static struct http_response unavailable(struct tiles_status *status, const char *why)
 {
@@ -404,12 +395,12 @@ struct http_response tiles_status_handle(struct tiles_status *status,
     struct tally_hash weights[STATUS_WEIGHTS_MAX];
     const char *fault = status_query_parse(request, &queued.question);
 
-    if (fault == NULL) fault = status_query_weights(request, weights, &queued.question);
+    if (fault == NULL) fault = parse_weights(request, weights, &queued.question);
     /* The digests are parsed again for the answer, which keeps the queue small. */
     queued.question.weights = NULL;
     if (fault != NULL) return tiles_refuse(NULL, 400, fault);
     (void)pthread_mutex_lock(&status->lock);
-    const bool full = status->count == TILES_STATUS_QUEUE;
+    const bool full = status->count == QUEUE;
 
     if (!full) {
         http_defer(request);
@@ -423,42 +414,34 @@ struct http_response tiles_status_handle(struct tiles_status *status,
 
 /* ---- the replay's thread ---- */
 
-struct replaying {
-    enum tally_err state; /* as from status_replay_advance() */
-    uint64_t retry_ms;    /* after a failure: the time of the next attempt (monotonic) */
-    uint64_t pause_ms;    /* the last pause after a failure, or 0 */
-};
-
-static void take_state(struct tiles_status *status, struct replaying *replaying,
-                       enum tally_err state, const struct tally_diag *diag)
+static void take_state(struct tiles_status *status, enum tally_err state,
+                       const struct tally_diag *diag)
 {
-    replaying->state = state;
-    if (state == TALLY_OK) status->size = status_replay_size(status->replay);
+    status->state = state;
+    if (state == TALLY_OK) status->size = checkpoint_size(&status->replay);
     if (state != TALLY_E_CORRUPT) {
-        replaying->pause_ms = 0;
+        status->pause_ms = 0;
         return;
     }
-    replaying->pause_ms = replaying->pause_ms == 0 ? RETRY_MS_FIRST : 2 * replaying->pause_ms;
-    if (replaying->pause_ms > RETRY_MS_MAX) replaying->pause_ms = RETRY_MS_MAX;
-    replaying->retry_ms = clock_monotonic_ms() + replaying->pause_ms;
+    status->pause_ms = min_u64(max_u64(2 * status->pause_ms, RETRY_MS_FIRST), RETRY_MS_MAX);
+    status->retry_ms = clock_monotonic_ms() + status->pause_ms;
     output_note(status->follow->output,
                 "cannot replay the log for /status, and will try again: %s", diag->text);
 }
 
 static void renew_if_idle(struct tiles_status *status)
 {
-    if (clock_wall_ms() <= status_replay_time_ms(status->replay) + IDLE_MS) return;
+    if (clock_wall_ms() <= status->replay.time_ms + IDLE_MS) return;
     (void)pthread_mutex_lock(&status->lock);
     status->idle = true;
     (void)pthread_cond_signal(&status->went_idle);
     (void)pthread_mutex_unlock(&status->lock);
 }
 
-static struct http_response answer(struct tiles_status *status, struct replaying *replaying,
-                                   const struct queued *queued)
+static struct http_response answer_request(struct tiles_status *status,
+                                           const struct queued *queued)
 {
-    struct eligibility_question asked = queued->question;
-    const struct eligibility_question *question = &asked;
+    struct eligibility_question question = queued->question;
     struct tally_hash weights[STATUS_WEIGHTS_MAX];
     static const char behind[] = "the replay has not reached the checkpoint yet";
     static const char failed[] = "the replay of the log failed; see the tile server's messages";
@@ -466,26 +449,26 @@ static struct http_response answer(struct tiles_status *status, struct replaying
     struct bytes proof = {0};
 
     if (http_abandoned(queued->request)) return (struct http_response){0};
-    if (replaying->state == TALLY_E_NOT_FOUND)
+    if (status->state == TALLY_E_NOT_FOUND)
         return unavailable(status, "no checkpoint satisfies the trust file yet");
-    if (replaying->state == TALLY_E_BUSY) return unavailable(status, behind);
-    if (replaying->state != TALLY_OK) return unavailable(status, failed);
+    if (status->state == TALLY_E_BUSY) return unavailable(status, behind);
+    if (status->state != TALLY_OK) return unavailable(status, failed);
     renew_if_idle(status);
-    (void)status_query_weights(queued->request, weights, &asked);
-    const enum tally_err err = status_replay_prove(status->replay, question, &proof, &diag);
+    (void)parse_weights(queued->request, weights, &question);
+    const enum tally_err err = prove_answer(&status->replay, &question, &proof, &diag);
 
     if (err == TALLY_OK) {
         status->proofs++;
         return http_response_copy(200, TILES_TEXT, proof);
     }
     if (err == TALLY_E_CORRUPT || err == TALLY_E_BUSY) {
-        take_state(status, replaying, err, &diag);
+        take_state(status, err, &diag);
         return unavailable(status, err == TALLY_E_BUSY ? behind : failed);
     }
     /* The checkpoint may be older than the upgrade or the registration that a node has seen. */
-    if (err == TALLY_E_NOT_FOUND && question->endpoint != NULL)
+    if (err == TALLY_E_NOT_FOUND && question.endpoint != NULL)
         return unavailable(status, "the endpoint is not registered as of the checkpoint");
-    if (err == TALLY_E_LEVEL && question->endpoint != NULL)
+    if (err == TALLY_E_LEVEL && question.endpoint != NULL)
         return unavailable(status, "the checkpoint's feature level has no status proofs for an "
                                    "endpoint; run 'tally cluster upgrade'");
     if (err == TALLY_E_LEVEL)
@@ -496,39 +479,38 @@ static struct http_response answer(struct tiles_status *status, struct replaying
 
 /* The requests are taken before the replay advances, so each gets a proof under a checkpoint
  * that is at least as new as /checkpoint was when the request arrived. */
-static void *run_replay(void *context)
+static enum tally_err run_replay(void *context)
 {
     struct tiles_status *status = context;
-    struct replaying replaying = {.state = TALLY_E_BUSY};
-    struct queued taken[TILES_STATUS_QUEUE];
+    struct queued taken[QUEUE];
 
     for (;;) {
         const struct timespec deadline = clock_deadline(LOOK_MS);
         struct tally_diag diag = {""};
 
         (void)pthread_mutex_lock(&status->lock);
-        if (status->count == 0 && replaying.state != TALLY_E_BUSY)
+        if (status->count == 0 && status->state != TALLY_E_BUSY)
             (void)pthread_cond_timedwait(&status->arrived, &status->lock, &deadline);
         const uint32_t count = status->count;
 
         memcpy(taken, status->queue, count * sizeof *taken);
         status->count = 0;
         (void)pthread_mutex_unlock(&status->lock);
-        if (clock_monotonic_ms() >= replaying.retry_ms)
-            take_state(status, &replaying,
-                       status_replay_advance(status->replay, status->follow->witnessed, &diag),
+        if (clock_monotonic_ms() >= status->retry_ms)
+            take_state(status,
+                       advance_replay(&status->replay, status->follow->witnessed, &diag),
                        &diag);
         for (uint32_t i = 0; i < count; i++)
-            http_answer(taken[i].request, answer(status, &replaying, &taken[i]));
+            http_answer(taken[i].request, answer_request(status, &taken[i]));
     }
-    return NULL;
+    return TALLY_OK;
 }
 
 /* ---- renewing the checkpoint of an idle ledger ---- */
 
 /* A request for any proof makes the leader start a checkpoint if its newest is a minute old.
  * The loop that follows the nodes reports their outages. */
-static void renew(struct tiles_follow *follow)
+static void request_checkpoint(struct tiles_follow *follow)
 {
     const struct cluster_options cluster = source_cluster(&follow->log);
     const struct tally_client_options options = {
@@ -544,7 +526,7 @@ static void renew(struct tiles_follow *follow)
     tally_client_close(client);
 }
 
-static void *run_renewals(void *context)
+static enum tally_err run_renewals(void *context)
 {
     struct tiles_status *status = context;
 
@@ -553,36 +535,28 @@ static void *run_renewals(void *context)
         while (!status->idle) (void)pthread_cond_wait(&status->went_idle, &status->lock);
         status->idle = false;
         (void)pthread_mutex_unlock(&status->lock);
-        renew(status->follow);
+        request_checkpoint(status->follow);
         (void)poll(NULL, 0, RENEW_MS);
     }
-    return NULL;
+    return TALLY_OK;
 }
 
 /* ---- starting ---- */
 
-static bool start_thread(void *(*run)(void *), struct tiles_status *status)
-{
-    pthread_t thread;
-
-    return pthread_create(&thread, NULL, run, status) == 0 && pthread_detach(thread) == 0;
-}
-
-enum tally_err tiles_status_start(struct tiles_follow *follow, struct tiles_status **ret_status)
+struct tiles_status *tiles_status_start(struct tiles_follow *follow)
 {
     struct tiles_status *status = calloc(1, sizeof *status);
 
-    if (status == NULL) return TALLY_E_NO_MEMORY;
-    *ret_status = status;
+    ALLOCATED(status != NULL);
     status->follow = follow;
-    status->replay = status_replay_new(follow->output, follow->mirror);
+    status->state = TALLY_E_BUSY;
+    open_replay(&status->replay, follow->output, follow->mirror);
     (void)pthread_mutex_init(&status->lock, NULL);
     clock_condition_init(&status->arrived);
     clock_condition_init(&status->went_idle);
-    return status->replay != NULL && start_thread(run_replay, status) &&
-                   start_thread(run_renewals, status)
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    runtime_start(run_replay, status);
+    runtime_start(run_renewals, status);
+    return status;
 }
 
 void tiles_status_metrics(struct tiles_status *status, FILE *out)

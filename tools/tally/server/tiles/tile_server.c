@@ -1,3 +1,8 @@
+/* Routes the requests of the tile server, and lets those for tiles just beyond the copy wait.
+ *
+ * A client behind a balancer may have its checkpoint from another replica. Its request waits
+ * for one round of the follower, without occupying a worker. One thread starts the rounds, and
+ * runs until the process exits. */
 #include "server/tiles/tile_server.h"
 
 #include <poll.h>
@@ -10,19 +15,10 @@
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
 #include "log/mirror/follow.h"
+#include "server/runtime/runtime.h"
 #include "server/tiles/follow.h"
 #include "server/tiles/read.h"
 #include "server/tiles/status.h"
-
-/* ---- ahead ----------------------------------------------------------------------------- */
-
-/* Requests for tiles that are just beyond the copy.
- *
- * A client behind a balancer may have its checkpoint from another replica. Such a request waits
- * for one round of the follower, without occupying a worker. One thread starts the rounds, and
- * runs until the process exits. Thread-safe. */
-
-struct tiles_ahead;
 
 enum {
     AHEAD_RECORDS = 64 * 1024, /* a tile that needs more new records gets status 404 at once */
@@ -31,57 +27,46 @@ enum {
     PAUSE_MS = 50,             /* between rounds, which limits what clients cost the nodes */
 };
 
-struct tiles_ahead {
-    const struct tiles_site *site;
-    struct follower *follower;
+struct tile_server {
+    struct tiles_site site;
+    struct tiles_follow follow;
+    struct tiles_status *status;
 
-    pthread_mutex_t lock; /* protects the fields below */
+    pthread_mutex_t lock; /* protects the requests below, which wait for a round */
     pthread_cond_t arrived;
     const struct http_request *queue[QUEUE];
     uint32_t count;
 };
 
+/* ---- tiles beyond the copy ---- */
+
 /* The requests are taken before the round begins, so it finds any checkpoint that they know. */
-static void *run(void *context)
+static enum tally_err run_rounds(void *context)
 {
-    struct tiles_ahead *ahead = context;
+    struct tile_server *server = context;
     const struct http_request *taken[QUEUE];
 
     for (;;) {
-        (void)pthread_mutex_lock(&ahead->lock);
-        while (ahead->count == 0) (void)pthread_cond_wait(&ahead->arrived, &ahead->lock);
-        const uint32_t count = ahead->count;
+        (void)pthread_mutex_lock(&server->lock);
+        while (server->count == 0) (void)pthread_cond_wait(&server->arrived, &server->lock);
+        const uint32_t count = server->count;
 
-        for (uint32_t i = 0; i < count; i++) taken[i] = ahead->queue[i];
-        ahead->count = 0;
-        (void)pthread_mutex_unlock(&ahead->lock);
-        follower_copy_now(ahead->follower, WAIT_MS);
+        for (uint32_t i = 0; i < count; i++) taken[i] = server->queue[i];
+        server->count = 0;
+        (void)pthread_mutex_unlock(&server->lock);
+        follower_copy_now(server->follow.follower, WAIT_MS);
         for (uint32_t i = 0; i < count; i++)
-            http_answer(taken[i], tiles_read(ahead->site, taken[i]));
+            http_answer(taken[i], tiles_read(&server->site, taken[i]));
         (void)poll(NULL, 0, PAUSE_MS);
     }
-    return NULL;
-}
-
-/* The site's prefix must be "/". The arguments must stay valid until the process ends. */
-static struct tiles_ahead *tiles_ahead_start(const struct tiles_site *site,
-                                             struct follower *follower)
-{
-    struct tiles_ahead *ahead = alloc_or_stop(sizeof *ahead);
-    pthread_t thread;
-
-    *ahead = (struct tiles_ahead){.site = site, .follower = follower};
-    (void)pthread_mutex_init(&ahead->lock, NULL);
-    (void)pthread_cond_init(&ahead->arrived, NULL);
-    ALLOCATED(pthread_create(&thread, NULL, run, ahead) == 0 && pthread_detach(thread) == 0);
-    return ahead;
+    return TALLY_OK;
 }
 
 /* Returns whether it has deferred this GET or HEAD request, which it then answers within a few
  * seconds. Call it from the server's `handle`. */
-static bool tiles_ahead_defer(struct tiles_ahead *ahead, const struct http_request *request)
+static bool defer_if_ahead(struct tile_server *server, const struct http_request *request)
 {
-    const uint64_t size = tile_folder_size(ahead->site->folder, TILE_LATEST);
+    const uint64_t size = tile_folder_size(server->site.folder, TILE_LATEST);
     uint64_t index;
     uint32_t width;
     int level;
@@ -90,28 +75,19 @@ static bool tiles_ahead_defer(struct tiles_ahead *ahead, const struct http_reque
         !tiles_path_parse(request->path + 1, &level, &index, &width) ||
         width <= tiles_width(level, index, size) ||
         width > tiles_width(level, index, size + AHEAD_RECORDS) ||
-        follower_health(ahead->follower).nodes != TALLY_OK)
+        follower_health(server->follow.follower).nodes != TALLY_OK)
         return false;
-    (void)pthread_mutex_lock(&ahead->lock);
-    const bool room = ahead->count < QUEUE;
+    (void)pthread_mutex_lock(&server->lock);
+    const bool room = server->count < QUEUE;
 
     if (room) {
         http_defer(request);
-        ahead->queue[ahead->count++] = request;
-        (void)pthread_cond_signal(&ahead->arrived);
+        server->queue[server->count++] = request;
+        (void)pthread_cond_signal(&server->arrived);
     }
-    (void)pthread_mutex_unlock(&ahead->lock);
+    (void)pthread_mutex_unlock(&server->lock);
     return room;
 }
-
-/* ---- tile server ----------------------------------------------------------------------- */
-
-struct tile_server {
-    struct tiles_site site;
-    struct tiles_follow follow;
-    struct tiles_status *status;
-    struct tiles_ahead *ahead;
-};
 
 /* ---- requests ---- */
 
@@ -130,7 +106,7 @@ struct http_response tile_server_handle(struct tile_server *server,
 
     if (reads && strcmp(request->path, "/status") == 0)
         return tiles_status_handle(server->status, request);
-    if (reads && tiles_ahead_defer(server->ahead, request)) return (struct http_response){0};
+    if (reads && defer_if_ahead(server, request)) return (struct http_response){0};
     return tiles_read(&server->site, request);
 }
 
@@ -179,8 +155,10 @@ struct follower_hooks tile_server_hooks(struct tile_server *server)
 void tile_server_start(struct tile_server *server, struct follower *follower)
 {
     server->follow.follower = follower;
-    ALLOCATED(tiles_status_start(&server->follow, &server->status) == TALLY_OK);
-    server->ahead = tiles_ahead_start(&server->site, follower);
+    server->status = tiles_status_start(&server->follow);
+    (void)pthread_mutex_init(&server->lock, NULL);
+    (void)pthread_cond_init(&server->arrived, NULL);
+    runtime_start(run_rounds, server);
 }
 
 void tile_server_close(struct tile_server *server)

@@ -19,6 +19,7 @@
 #include "log/export_dir.h"
 #include "log/mirror/folder.h"
 #include "output/out.h"
+#include "server/tiles/read.h"
 #include "server/witness/conflict.h"
 #include "server/witness/recovery.h"
 
@@ -298,19 +299,6 @@ void witness_close(struct witness *witness)
 
 /* ---- roots ---- */
 
-static enum tally_err read_copy(void *context, uint32_t level, uint64_t index, uint32_t width,
-                                struct tally_hash *ret_hashes, struct tally_diag *diag)
-{
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err =
-        tile_folder_read(context, (int)level, index, width, &data, &size, diag);
-
-    if (err == TALLY_OK) memcpy(ret_hashes, data, size);
-    free(data);
-    return err;
-}
-
 enum tally_err witness_prefix(const struct witness *witness, tile_read *read, void *context,
                               const struct checkpoint *anchor, uint64_t size,
                               struct tally_hash *ret_root, struct tally_diag *diag)
@@ -321,7 +309,7 @@ enum tally_err witness_prefix(const struct witness *witness, tile_read *read, vo
     struct merkle_proof proof;
 
     if (tree == NULL) return TALLY_E_NO_MEMORY;
-    tree->read = read == NULL ? read_copy : read;
+    tree->read = read == NULL ? tiles_read_hashes : read;
     tree->context = read == NULL ? witness->copy : context;
     tree->size = anchor->size;
     tree->diag = diag;
