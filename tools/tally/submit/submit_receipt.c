@@ -1,9 +1,9 @@
 /* Completes a submission once a node has responded.
  *
  * The receipt is verified before it is written, and OUT.pending is removed last: after the
- * receipt, the documents of an erasure and the wait for outside witnesses. A rerun can therefore
- * finish any of those steps. No file is replaced that may be a key, a trust file or the receipt
- * of another record. */
+ * receipt, the documents of an erasure and the wait for outside witnesses. A rerun can
+ * therefore finish any of those steps. No file is replaced that may be a key, a trust file or
+ * the receipt of another record. */
 #include "submit/submit_receipt.h"
 
 #include <jansson.h>

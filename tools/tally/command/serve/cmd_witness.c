@@ -6,7 +6,6 @@
 #include "command/options.h"
 #include "command/serve/server_options.h"
 #include "output/out.h"
-#include "server/witness/recovery.h"
 #include "server/witness/service.h"
 #include "server/witness/witness.h"
 

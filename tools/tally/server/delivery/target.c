@@ -1,9 +1,9 @@
 /* Checks a target's settings, formats a message, and makes one attempt to deliver it.
  *
  * A command runs without a shell, and gets the message only as its input. A webhook gets a POST
- * request with the headers and the HMAC-SHA256 signature of the Standard Webhooks specification.
- * Its secrets are read for each attempt and wiped afterwards, and every text that a receiver
- * returns is stripped of them before it enters a diagnostic. */
+ * request with the headers and the HMAC-SHA256 signature of the Standard Webhooks
+ * specification. Its secrets are read for each attempt and wiped afterwards, and every text
+ * that a receiver returns is stripped of them before it enters a diagnostic. */
 #include "server/delivery/target.h"
 
 #include <errno.h>

@@ -1,9 +1,10 @@
 /* Follows the answers of everything that serves, with work in proportion to what changes.
  *
- * Each evaluation records the keys that it reads. A write of the replay marks the readers of its
- * key as outdated, and they are evaluated after the batch. A heap of timers has the next time at
- * which each answer can change by itself. Both may name too many items, but never too few. Items
- * keep their numbers for ever, which gives the changes of one record a stable order. */
+ * Each evaluation records the keys that it reads. A write of the replay marks the readers of
+ * its key as outdated, and they are evaluated after the batch. A heap of timers has the next
+ * time at which each answer can change by itself. Both may name too many items, but never too
+ * few. Items keep their numbers for ever, which gives the changes of one record a stable
+ * order. */
 #include "server/notify/answers.h"
 
 #include <inttypes.h>

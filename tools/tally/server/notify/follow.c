@@ -87,7 +87,8 @@ static bool is_known(struct mirror_reader *reader, const char *subject, struct a
 }
 
 /* Warns of each entry of `subjects` and `waiting_for` that the ledger does not know, because a
- * misspelt name would suppress messages silently. A name that cannot be looked up is skipped. */
+ * misspelt name would suppress messages silently. A name that cannot be looked up is
+ * skipped. */
 static void warn_of_unknown_names(struct output *output, const struct notify_settings *settings,
                                   struct mirror_reader *reader)
 {

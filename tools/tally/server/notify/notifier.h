@@ -44,7 +44,8 @@ void notifier_close(struct notifier *notifier);
 void notifier_metrics(struct notifier *notifier, FILE *out);
 
 /* Sends a test message to one target, without a queue or the ledger, and prints the outcome.
- * Errors, which are printed: TALLY_E_NOT_FOUND (no target has this name), and those of delivery_send(). */
+ * Errors, which are printed: TALLY_E_NOT_FOUND (no target has this name), and those of
+ * delivery_send(). */
 TALLY_NODISCARD enum tally_err notify_send_test(struct output *output,
                                                 const struct notify_settings *settings,
                                                 const char *name);

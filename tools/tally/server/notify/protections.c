@@ -222,7 +222,8 @@ enum tally_err protections_prepare(struct protections *protections,
 
 /* ---- reversals of earlier events ---- */
 
-/* Names an event of this type about the subject of `event` and, for a deployment, its artifact. */
+/* Names an event of this type about the subject of `event` and, for a deployment, its
+ * artifact. */
 static const char *key_of(enum event_type type, const struct event *event, char to[KEY_SIZE])
 {
     char root[OUT_HEX_SIZE] = "";

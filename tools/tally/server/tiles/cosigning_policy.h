@@ -1,5 +1,5 @@
-/* cosigning_policy - Decides when each outside witness is sent which checkpoint, what its answer
- * means, and when a cosigned checkpoint is published.
+/* cosigning_policy - Decides when each outside witness is sent which checkpoint, what its
+ * answer means, and when a cosigned checkpoint is published.
  *
  * The functions do no I/O: the caller supplies the clocks and the random number. Times in
  * milliseconds are on a monotonic clock. They are not thread-safe. */

@@ -21,9 +21,9 @@ struct http_response tiles_status_handle(struct tiles_status *status,
 /* Writes the route's metrics in Prometheus's text format. */
 void tiles_status_metrics(struct tiles_status *status, FILE *out);
 
-/* Parses the route's query. Returns a static text that says what is wrong with it, or NULL. The question borrows
- * from the request. An unknown parameter is refused, because the client may assume that it
- * limits the question. */
+/* Parses the route's query. Returns a static text that says what is wrong with it, or NULL. The
+ * question borrows from the request. An unknown parameter is refused, because the client may
+ * assume that it limits the question. */
 const char *status_query_parse(const struct http_request *request,
                                struct eligibility_question *ret_question);
 

@@ -1,5 +1,10 @@
-#include "server/witness/alerts.h"
-
+/* Builds the witness's alerts, and queues them durably for standard output and for the command
+ * of --exec (docs/reference/witness.md).
+ *
+ * Alerts about records are staged during the audit, and committed with the audited size once
+ * all signatures have been verified. Each is therefore queued once, and sent at least once. Any
+ * other alert is committed at once, and its id is stored so that a restart does not repeat
+ * it. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -22,12 +27,24 @@
 #include "server/notify/settings.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/plain.h"
+#include "server/witness/witness_internal.h"
 
-/* ---- watch ----------------------------------------------------------------------------- */
+/* ---- the filter of --watch ---- */
+
+enum { WITNESS_WATCH_MAX = 256 };
+
+struct witness_watch {
+    uint32_t count;
+    struct witness_watched {
+        char text[LIMIT_SUBJECT_SIZE + 1];
+        bool is_key; /* otherwise `text` is a subject, or the first segments of one */
+        struct tally_hash key_id;
+    } items[WITNESS_WATCH_MAX];
+};
 
 /* Parses a comma-separated list, or NULL for none. Errors: TALLY_E_INVALID. */
-static enum tally_err witness_watch_parse(const char *list, struct witness_watch *ret_watch,
-                                          struct tally_diag *diag)
+static enum tally_err parse_watch(const char *list, struct witness_watch *ret_watch,
+                                  struct tally_diag *diag)
 {
     char text[LIMIT_SUBJECT_SIZE + 3];
 
@@ -81,9 +98,8 @@ static bool names_subject(const struct replay_item *item, const char *const *own
  * matches the events that the key signed, and those that enrol, rotate or revoke it. A prefix
  * matches the event's subject, its actor, the principal on whose behalf it was made, and the
  * `owners` of its signers' keys, which are in the order of the signers and may be "". */
-static const char *witness_watch_match(const struct witness_watch *watch,
-                                       const struct replay_item *item,
-                                       const char *const *owners)
+static const char *match_watch(const struct witness_watch *watch,
+                               const struct replay_item *item, const char *const *owners)
 {
     for (uint32_t i = 0; i < watch->count; i++) {
         const struct witness_watched *watched = &watch->items[i];
@@ -95,7 +111,7 @@ static const char *witness_watch_match(const struct witness_watch *watch,
     return NULL;
 }
 
-/* ---- alerts ---------------------------------------------------------------------------- */
+/* ---- alerts ---- */
 
 enum {
     FUTURE_MS = 5 * 60 * 1000, /* how far a record's time may be ahead of the clock */
@@ -142,8 +158,8 @@ json_t *witness_alert_new(const struct witness *witness, const char *type, const
 
 /* ---- queues ---- */
 
-static enum tally_err commit(struct witness_alerts *alerts, struct outlet *outlet,
-                             struct tally_diag *diag)
+static enum tally_err commit_outlet(struct witness_alerts *alerts, struct outlet *outlet,
+                                    struct tally_diag *diag)
 {
     json_t *position =
         json_pack("{s:I, s:s}", "next", (json_int_t)outlet->next, "last", outlet->last);
@@ -205,7 +221,7 @@ enum tally_err witness_alerts_open(struct witness *witness, const char *watch, c
     alerts->first = first;
     enum tally_err err = report_open(witness->output, NULL, &alerts->report);
 
-    if (err == TALLY_OK) err = witness_watch_parse(watch, &alerts->watch, diag);
+    if (err == TALLY_OK) err = parse_watch(watch, &alerts->watch, diag);
     if (err == TALLY_OK) err = export_dir_make(witness_path(witness, "alerts", path), diag);
     if (err == TALLY_OK) err = open_outlet(alerts, "alerts/output", diag);
     return err == TALLY_OK && exec != NULL ? open_exec(alerts, exec, diag) : err;
@@ -238,7 +254,7 @@ enum tally_err witness_alerts_commit(struct witness_alerts *alerts, uint64_t siz
         struct outlet *outlet = &alerts->outlets[i];
 
         if (size > outlet->next) outlet->next = size;
-        if (delivery_queue_staged(outlet->queue) > 0) err = commit(alerts, outlet, diag);
+        if (delivery_queue_staged(outlet->queue) > 0) err = commit_outlet(alerts, outlet, diag);
     }
     return err;
 }
@@ -251,7 +267,7 @@ enum tally_err witness_alerts_rewind(struct witness_alerts *alerts, uint64_t siz
     witness_alerts_discard(alerts);
     for (uint32_t i = 0; i < alerts->outlets_count && err == TALLY_OK; i++) {
         if (size < alerts->outlets[i].next) alerts->outlets[i].next = size;
-        err = commit(alerts, &alerts->outlets[i], diag);
+        err = commit_outlet(alerts, &alerts->outlets[i], diag);
     }
     return err;
 }
@@ -268,7 +284,7 @@ enum tally_err witness_alerts_send(struct witness_alerts *alerts, json_t *alert,
         if (strncmp(outlet->last, id, sizeof outlet->last - 1) == 0) continue;
         (void)snprintf(outlet->last, sizeof outlet->last, "%s", id);
         err = delivery_queue_stage(outlet->queue, alert, diag);
-        if (err == TALLY_OK) err = commit(alerts, outlet, diag);
+        if (err == TALLY_OK) err = commit_outlet(alerts, outlet, diag);
     }
     json_decref(alert);
     return err;
@@ -317,9 +333,9 @@ void witness_alerts_metrics(struct witness_alerts *alerts, FILE *out)
 /* ---- records ---- */
 
 /* Stages an alert with `text` about a record, and takes ownership of `data`. */
-static enum tally_err stage(struct witness_alerts *alerts, const struct replay_item *item,
-                            const char *type, struct text *text, json_t *data,
-                            struct tally_diag *diag)
+static enum tally_err stage_alert(struct witness_alerts *alerts, const struct replay_item *item,
+                                  const char *type, struct text *text, json_t *data,
+                                  struct tally_diag *diag)
 {
     const uint64_t index = item->record.index;
     char id[ID_SIZE], leaf[OUT_HEX_SIZE];
@@ -381,8 +397,8 @@ static enum tally_err stage_event(struct witness_alerts *alerts, const struct re
                         out_text_in(record, "event"));
     delivery_put_quoted(&text, " about ", item->event.subject);
     delivery_put_quoted(&text, "; by ", out_actor(item->event.actor));
-    return stage(alerts, item, kind == NULL ? "watched" : kind->type, &text,
-                 json_pack("{s:s*, s:o}", "watch", watched, "record", record), diag);
+    return stage_alert(alerts, item, kind == NULL ? "watched" : kind->type, &text,
+                       json_pack("{s:s*, s:o}", "watch", watched, "record", record), diag);
 }
 
 static enum tally_err take_event(struct witness_alerts *alerts, struct ledger_replay *replay,
@@ -402,7 +418,7 @@ static enum tally_err take_event(struct witness_alerts *alerts, struct ledger_re
         if (err != TALLY_OK) return err;
         owners[i] = found ? keys[i].principal : "";
     }
-    const char *watched = witness_watch_match(&alerts->watch, item, owners);
+    const char *watched = match_watch(&alerts->watch, item, owners);
 
     return watched != NULL || always_of(item) != NULL
                ? stage_event(alerts, item, owners, watched, diag)
@@ -431,11 +447,11 @@ static enum tally_err take_config(struct witness_alerts *alerts, const struct re
         (void)json_array_append_new(
             members, json_pack("{s:s, s:b}", "name", member->name, "voter", member->voter));
     }
-    return stage(alerts, item, "config", &text,
-                 json_pack("{s:o, s:o, s:o}", "version", out_json_number(config.version),
-                           "members", members, "log_key",
-                           out_json_hex(config.log_key, sizeof config.log_key)),
-                 diag);
+    return stage_alert(alerts, item, "config", &text,
+                       json_pack("{s:o, s:o, s:o}", "version", out_json_number(config.version),
+                                 "members", members, "log_key",
+                                 out_json_hex(config.log_key, sizeof config.log_key)),
+                       diag);
 }
 
 /* Times never decrease, so only the first of consecutive records causes an alert. */
@@ -451,11 +467,11 @@ static enum tally_err take_time(struct witness_alerts *alerts, const struct repl
 
     text_put(&text, "Future time: %s is more than 5 minutes ahead of the witness's clock",
              out_time_ms(item->record.time_ms, time));
-    return stage(alerts, item, "future", &text, json_pack("{s:s}", "time", time), diag);
+    return stage_alert(alerts, item, "future", &text, json_pack("{s:s}", "time", time), diag);
 }
 
-static enum tally_err take(struct witness_alerts *alerts, struct ledger_replay *replay,
-                           const struct replay_item *item, struct tally_diag *diag)
+static enum tally_err take_record(struct witness_alerts *alerts, struct ledger_replay *replay,
+                                  const struct replay_item *item, struct tally_diag *diag)
 {
     const struct record *record = &item->record;
     const enum tally_err err = take_time(alerts, item, diag);
@@ -469,10 +485,10 @@ static enum tally_err take(struct witness_alerts *alerts, struct ledger_replay *
 
     text_put(&text, "Void record: member %u, as leader, proposed an invalid event",
              (unsigned)record->void_.leader);
-    return stage(alerts, item, "void", &text,
-                 json_pack("{s:I, s:i}", "leader", (json_int_t)record->void_.leader, "reason",
-                           record->void_.reason),
-                 diag);
+    return stage_alert(alerts, item, "void", &text,
+                       json_pack("{s:I, s:i}", "leader", (json_int_t)record->void_.leader,
+                                 "reason", record->void_.reason),
+                       diag);
 }
 
 /* The state can be read only after the last record of a batch. */
@@ -491,7 +507,7 @@ enum tally_err witness_alerts_record(struct witness_alerts *alerts,
     }
     if (replay_waits(replay)) return TALLY_OK;
     for (uint32_t i = 0; i < alerts->batch_count && err == TALLY_OK; i++)
-        err = take(alerts, replay, alerts->batch[i], diag);
+        err = take_record(alerts, replay, alerts->batch[i], diag);
     alerts->batch_count = 0;
     return err;
 }

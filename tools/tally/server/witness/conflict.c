@@ -1,5 +1,8 @@
-#include "server/witness/conflict.h"
-
+/* Turns a note that contradicts the witness's copy into a fork proof, and stops the
+ * witness.
+ *
+ * The proof is durable as `fork.tally-fork` before the witness stops, and the stop is durable
+ * before its alert is sent. A recovery that the root keys authorised goes to recovery.c. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
@@ -11,7 +14,7 @@
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
-#include "server/witness/recovery.h"
+#include "server/witness/witness_internal.h"
 
 static const char proof_name[] = "fork.tally-fork";
 
@@ -130,9 +133,7 @@ enum tally_err witness_conflict(struct witness_follower *follower,
     struct evidence evidence = {.verdict = NULL};
 
     witness_lock(witness);
-    if (witness->conflict.note == NULL &&
-        witness_store(witness, "conflict", theirs, &witness->conflict, NULL) != TALLY_OK)
-        witness_note_set(&witness->conflict, theirs);
+    if (witness->conflict.note == NULL) witness_keep_conflict(witness, theirs);
     witness_unlock(witness);
     const enum tally_err err = prove(follower, ours, theirs, &evidence, diag);
 

@@ -1,5 +1,10 @@
-#include "server/witness/follow.h"
-
+/* The main loop of `tally witness run`: it copies the log, audits the copy, and sends the
+ * alerts.
+ *
+ * Whatever the network or the log's server does wrong is only a reason to try again, and so is
+ * a fault of this disk. The witness stops signing only for what a quorum of the members signed.
+ * It forgets no such note until it has compared it with the copy, and it stores the audited
+ * note only after the alerts about its records. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -17,24 +22,74 @@
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
-#include "server/witness/conflict.h"
-#include "server/witness/recovery.h"
+#include "server/witness/witness_internal.h"
 
-/* ---- unproven -------------------------------------------------------------------------- */
+enum {
+    UNPROVEN_MAX = 256, /* notes in pending/ and unproven/; further ones are dropped */
+    NAME_SIZE = 300,
+    STEP_RECORDS = 256 * 1024, /* between two saves of a long audit */
+    POLL_MIN_MS = 20,          /* anyone can cause a poll, so polls keep this distance */
+};
 
-/* Keeps the notes of the members that are larger than the witness's copy, until they
- * can be compared with it.
- *
- * * A note that the next poll does not reach is stored in pending/. If it is still beyond the
+/* ---- notes ---- */
+
+/* Copies one of the witness's notes into the arena. No note has the size 0. */
+static enum tally_err borrow_note(struct witness_follower *follower,
+                                  const struct witness_note *note,
+                                  struct export_checkpoint *ret_note)
+{
+    witness_lock(follower->witness);
+    const bool exists = note->note != NULL;
+    const struct bytes copy =
+        exists ? arena_copy(follower->arena, buffer_bytes(note->note)) : (struct bytes){0};
+
+    witness_unlock(follower->witness);
+    *ret_note = (struct export_checkpoint){.note = copy};
+    if (!exists) return TALLY_OK;
+    return copy.data == NULL ? TALLY_E_NO_MEMORY
+                             : export_checkpoint_parse(copy, ret_note, NULL);
+}
+
+static enum tally_err copy_note(struct witness_follower *follower,
+                                struct export_checkpoint *ret_note)
+{
+    *ret_note = (struct export_checkpoint){.note.data = NULL};
+    const enum tally_err err =
+        tile_folder_note(follower->witness->copy, TILE_LATEST, follower->arena, ret_note);
+
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
+/* Gets the note that every copy must extend: the audited one or, if a recovery has dropped
+ * that, the one that the witness's operator accepted. */
+static enum tally_err anchor_note(struct witness_follower *follower,
+                                  struct export_checkpoint *ret_note)
+{
+    const struct witness *witness = follower->witness;
+
+    return borrow_note(
+        follower, witness->audited.size > 0 ? &witness->audited : &witness->accepted, ret_note);
+}
+
+/* Tells whether the copy begins with the tree of a note that is not larger. */
+static enum tally_err copy_has(struct witness_follower *follower,
+                               const struct export_checkpoint *copy,
+                               const struct export_checkpoint *note, bool *ret_has,
+                               struct tally_diag *diag)
+{
+    struct tally_hash root;
+    const enum tally_err err = witness_prefix(follower->witness, NULL, NULL, &copy->checkpoint,
+                                              note->checkpoint.size, &root, diag);
+
+    *ret_has = err == TALLY_OK && hash_equal(&root, &note->checkpoint.root);
+    return err == TALLY_E_PROOF ? TALLY_E_CORRUPT : err;
+}
+
+/* ---- notes beyond the copy ---- */
+
+/* A note that the next poll does not reach is stored in pending/. If it is still beyond the
  * copy after the follower's patience, it causes the alert `unproven` and moves to unproven/.
  * Once the copy is large enough, the note is either deleted or evidence of a fork. */
-
-enum { WITNESS_UNPROVEN_MAX = 256 }; /* notes in both folders; further ones are dropped */
-
-/* Only the thread that follows the log calls these functions, without the mutex. Errors:
- * TALLY_E_IO, TALLY_E_CORRUPT (the copy is damaged), and those of witness_conflict(). */
-
-enum { NAME_SIZE = 300 };
 
 static int is_note(const struct dirent *entry)
 {
@@ -43,7 +98,8 @@ static int is_note(const struct dirent *entry)
 }
 
 /* Returns the number of notes in a folder that may be missing. Free them with free_list(). */
-static int list(const struct witness *witness, const char *folder, struct dirent ***ret_entries)
+static int list_notes(const struct witness *witness, const char *folder,
+                      struct dirent ***ret_entries)
 {
     char path[DISK_PATH_MAX];
     const int count = scandir(witness_path(witness, folder, path), ret_entries, is_note, NULL);
@@ -66,15 +122,16 @@ static bool is_full(const struct witness *witness)
 
     for (size_t i = 0; i < COUNT(folders); i++) {
         struct dirent **entries = NULL;
-        const int count = list(witness, folders[i], &entries);
+        const int count = list_notes(witness, folders[i], &entries);
 
         free_list(entries, count);
         total += count;
     }
-    return total >= WITNESS_UNPROVEN_MAX;
+    return total >= UNPROVEN_MAX;
 }
 
-/* Alerts that the log does not serve the records of a note or, with `proven`, that it now has. */
+/* Alerts that the log does not serve the records of a note or, with `proven`, that it now
+ * has. */
 static enum tally_err alert_note(struct witness_follower *follower, bool proven, const char *id,
                                  const struct export_checkpoint *note, struct tally_diag *diag)
 {
@@ -99,9 +156,9 @@ static enum tally_err alert_note(struct witness_follower *follower, bool proven,
  *
  * The age of a note is that of its file, so a restart does not postpone the alert. The alert
  * comes before the file in unproven/, which prevents a second one. */
-static enum tally_err witness_unproven_keep(struct witness_follower *follower,
-                                            const struct export_checkpoint *note,
-                                            struct tally_diag *diag)
+static enum tally_err keep_unproven(struct witness_follower *follower,
+                                    const struct export_checkpoint *note,
+                                    struct tally_diag *diag)
 {
     const struct witness *witness = follower->witness;
     char id[48], pending[64], unproven[64], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
@@ -143,23 +200,18 @@ static bool is_lost(struct witness *witness, const struct export_checkpoint *not
 }
 
 /* *ret_settled tells whether the copy has turned out to contain the note's tree. */
-static enum tally_err examine(struct witness_follower *follower,
-                              const struct export_checkpoint *copy,
-                              const struct export_checkpoint *note, bool *ret_settled,
-                              struct tally_diag *diag)
+static enum tally_err examine_note(struct witness_follower *follower,
+                                   const struct export_checkpoint *copy,
+                                   const struct export_checkpoint *note, bool *ret_settled,
+                                   struct tally_diag *diag)
 {
-    struct tally_hash root;
-
     *ret_settled = false;
     if (note->checkpoint.size > copy->checkpoint.size)
-        return witness_unproven_keep(follower, note, diag);
-    const enum tally_err err = witness_prefix(follower->witness, NULL, NULL, &copy->checkpoint,
-                                              note->checkpoint.size, &root, diag);
+        return keep_unproven(follower, note, diag);
+    const enum tally_err err = copy_has(follower, copy, note, ret_settled, diag);
 
-    if (err != TALLY_OK) return err == TALLY_E_PROOF ? TALLY_E_CORRUPT : err;
-    *ret_settled = hash_equal(&root, &note->checkpoint.root);
-    if (*ret_settled) return TALLY_OK;
-    return is_lost(follower->witness, note) ? witness_unproven_keep(follower, note, diag)
+    if (err != TALLY_OK || *ret_settled) return err;
+    return is_lost(follower->witness, note) ? keep_unproven(follower, note, diag)
                                             : witness_conflict(follower, copy, note, diag);
 }
 
@@ -169,7 +221,7 @@ static enum tally_err examine_folder(struct witness_follower *follower,
 {
     struct witness *witness = follower->witness;
     struct dirent **entries = NULL;
-    const int count = list(witness, folder, &entries);
+    const int count = list_notes(witness, folder, &entries);
     enum tally_err err = TALLY_OK;
 
     for (int i = 0; i < count && err == TALLY_OK && !witness->halted; i++) {
@@ -189,7 +241,7 @@ static enum tally_err examine_folder(struct witness_follower *follower,
                             witness_check_note(witness, &note, &in_office, NULL) == TALLY_OK;
 
         witness_unlock(witness);
-        if (usable) err = examine(follower, copy, &note, &settled, diag);
+        if (usable) err = examine_note(follower, copy, &note, &settled, diag);
         if (err == TALLY_OK && settled && strcmp(folder, "unproven") == 0)
             err = alert_note(follower, true, entries[i]->d_name, &note, diag);
         if (err == TALLY_OK && settled) err = disk_remove(path, diag);
@@ -216,12 +268,11 @@ static bool take_expected(struct witness_follower *follower, size_t slot,
     return due;
 }
 
-/* Examines all kept notes after a poll. `copy` is the copy's note, and may be empty. */
-static enum tally_err witness_unproven_check(struct witness_follower *follower,
-                                             const struct export_checkpoint *copy,
-                                             struct tally_diag *diag)
+/* Examines all kept notes after a poll. */
+static enum tally_err check_unproven(struct witness_follower *follower, struct tally_diag *diag)
 {
-    enum tally_err err = TALLY_OK;
+    struct export_checkpoint copy;
+    enum tally_err err = copy_note(follower, &copy);
 
     for (size_t i = 0; i < WITNESS_EXPECTED_MAX && err == TALLY_OK; i++) {
         struct witness_note taken = {.note = NULL};
@@ -230,27 +281,23 @@ static enum tally_err witness_unproven_check(struct witness_follower *follower,
 
         if (follower->witness->halted || !take_expected(follower, i, &taken)) continue;
         err = export_checkpoint_parse(buffer_bytes(taken.note), &note, diag);
-        if (err == TALLY_OK) err = examine(follower, copy, &note, &settled, diag);
+        if (err == TALLY_OK) err = examine_note(follower, &copy, &note, &settled, diag);
         witness_note_set(&taken, NULL);
     }
     for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
-        err = examine_folder(follower, copy, folders[i], diag);
+        err = examine_folder(follower, &copy, folders[i], diag);
     return err;
 }
 
-/* ---- verify ---------------------------------------------------------------------------- */
+/* ---- faults of the audit ---- */
 
-enum { STEP_RECORDS = 256 * 1024 }; /* between two saves of a long audit */
-
-/* Closes the audit. The verifier can be used again. */
-static void witness_verifier_close(struct witness_verifier *verifier)
+/* The next step resumes from the saved state. */
+static void close_audit(struct witness_follower *follower)
 {
-    audit_close(verifier->audit);
-    verifier->audit = NULL;
-    witness_alerts_discard(verifier->alerts);
+    audit_close(follower->audit);
+    follower->audit = NULL;
+    witness_alerts_discard(follower->alerts);
 }
-
-/* ---- faults ---- */
 
 static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index,
                                    const struct tally_hash *hashes, uint32_t width,
@@ -299,10 +346,10 @@ static enum tally_err check_copy(const struct source *copy, struct tally_diag *d
     return err == TALLY_OK && hash_equal(&root, &checkpoint->root) ? TALLY_OK : TALLY_E_CORRUPT;
 }
 
-static void stop_at_fault(struct witness_verifier *verifier)
+static void stop_at_fault(struct witness_follower *follower)
 {
-    const struct export_checkpoint *latest = &verifier->source.checkpoint;
-    const struct audit_result *result = &verifier->result;
+    const struct export_checkpoint *latest = &follower->source.checkpoint;
+    const struct audit_result *result = &follower->result;
     const bool level = result->err == TALLY_E_LEVEL;
     char line[DELIVERY_TEXT_SIZE], id[64], cause[sizeof result->diag.text];
     struct text text = text_begin(line, sizeof line);
@@ -320,28 +367,28 @@ static void stop_at_fault(struct witness_verifier *verifier)
                              tally_err_name(result->err), "cause", cause, "note",
                              (const char *)latest->note.data, latest->note.size);
 
-    witness_lock(verifier->witness);
+    witness_lock(follower->witness);
     witness_stop(
-        verifier->witness,
-        witness_alert_new(verifier->witness, level ? "level" : "fault", id, line, data),
+        follower->witness,
+        witness_alert_new(follower->witness, level ? "level" : "fault", id, line, data),
         !level);
-    witness_unlock(verifier->witness);
+    witness_unlock(follower->witness);
 }
 
-static enum tally_err failed(struct witness_verifier *verifier, enum tally_err err,
-                             struct tally_diag *diag)
+static enum tally_err audit_failed(struct witness_follower *follower, enum tally_err err,
+                                   struct tally_diag *diag)
 {
-    const enum tally_err fault = verifier->result.err;
+    const enum tally_err fault = follower->result.err;
 
-    witness_verifier_close(verifier);
-    *diag = verifier->diag.text[0] != '\0' ? verifier->diag : verifier->result.diag;
-    if (verifier->witness->halted) return TALLY_OK;
+    close_audit(follower);
+    *diag = follower->diag.text[0] != '\0' ? follower->diag : follower->result.diag;
+    if (follower->witness->halted) return TALLY_OK;
     /* The next audit rebuilds a damaged state. */
     if (fault == TALLY_OK || fault == TALLY_E_IO || fault == TALLY_E_NO_MEMORY ||
         fault == TALLY_E_BUSY || fault == TALLY_E_CORRUPT)
         return err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
-    err = check_copy(&verifier->source, diag);
-    if (err == TALLY_OK) stop_at_fault(verifier);
+    err = check_copy(&follower->source, diag);
+    if (err == TALLY_OK) stop_at_fault(follower);
     return err;
 }
 
@@ -349,35 +396,36 @@ static enum tally_err failed(struct witness_verifier *verifier, enum tally_err e
 
 static enum tally_err on_record(void *context, const struct replay_item *item)
 {
-    struct witness_verifier *verifier = context;
+    struct witness_follower *follower = context;
 
-    if (verifier->witness->halted) return TALLY_E_BUSY;
-    return witness_alerts_record(verifier->alerts, audit_replay(verifier->audit), item,
-                                 &verifier->diag);
+    if (follower->witness->halted) return TALLY_E_BUSY;
+    return witness_alerts_record(follower->alerts, audit_replay(follower->audit), item,
+                                 &follower->diag);
 }
 
-static enum tally_err open_audit(struct witness_verifier *verifier)
+static enum tally_err open_audit(struct witness_follower *follower)
 {
-    struct witness *witness = verifier->witness;
+    struct witness *witness = follower->witness;
 
-    verifier->sink = (struct audit_sink){.context = verifier, .record = on_record};
-    verifier->options =
+    follower->sink = (struct audit_sink){.context = follower, .record = on_record};
+    follower->options =
         (struct audit_options){.output = witness->output,
-                               .source = &verifier->source,
+                               .source = &follower->source,
                                .threads = witness->threads,
-                               .sink = &verifier->sink,
-                               .state = witness_path(witness, "replay", verifier->state),
+                               .sink = &follower->sink,
+                               .state = witness_path(witness, "replay", follower->state),
                                .step = STEP_RECORDS};
     const enum tally_err err =
-        audit_open(&verifier->options, &verifier->result, &verifier->audit);
+        audit_open(&follower->options, &follower->result, &follower->audit);
 
     if (err == TALLY_OK)
-        output_note(witness->output, "auditing from record %" PRIu64, verifier->result.resumed);
+        output_note(witness->output, "auditing from record %" PRIu64, follower->result.resumed);
     return err;
 }
 
-static enum tally_err publish(struct witness *witness, const struct export_checkpoint *latest,
-                              struct tally_diag *diag)
+static enum tally_err store_audited(struct witness *witness,
+                                    const struct export_checkpoint *latest,
+                                    struct tally_diag *diag)
 {
     witness_lock(witness);
     const enum tally_err err =
@@ -392,83 +440,26 @@ static enum tally_err publish(struct witness *witness, const struct export_check
  * audited tree. It queues their alerts, and stores `latest` as the audited note once it is
  * reached. A fault of the log is no error: it stops the witness. Errors: TALLY_E_CORRUPT (the
  * copy is damaged), and other troubles with the folder, which a later call may not have. */
-static enum tally_err witness_verify(struct witness_verifier *verifier,
-                                     const struct export_checkpoint *latest,
-                                     struct tally_diag *diag)
+static enum tally_err audit_step(struct witness_follower *follower,
+                                 const struct export_checkpoint *latest,
+                                 struct tally_diag *diag)
 {
-    struct witness *witness = verifier->witness;
-    struct tally_diag *why = &verifier->diag;
+    struct witness *witness = follower->witness;
+    struct tally_diag *why = &follower->diag;
 
     /* Only this thread changes the chain's members, so it may read them without the mutex. */
-    verifier->source = (struct source){.directory = tile_folder_directory(witness->copy),
+    follower->source = (struct source){.directory = tile_folder_directory(witness->copy),
                                        .checkpoint = *latest,
                                        .trust = trust_chain_now(witness->chain)};
     why->text[0] = '\0';
-    enum tally_err err = verifier->audit == NULL ? open_audit(verifier) : TALLY_OK;
+    enum tally_err err = follower->audit == NULL ? open_audit(follower) : TALLY_OK;
 
-    if (err == TALLY_OK) err = audit_continue(verifier->audit);
+    if (err == TALLY_OK) err = audit_continue(follower->audit);
     if (err == TALLY_OK)
-        err = witness_alerts_commit(verifier->alerts, verifier->result.size, why);
-    if (err == TALLY_OK && verifier->result.whole) err = publish(witness, latest, why);
-    if (err == TALLY_OK) err = audit_save(verifier->audit);
-    return err == TALLY_OK ? TALLY_OK : failed(verifier, err, diag);
-}
-
-/* ---- follow ---------------------------------------------------------------------------- */
-
-enum { POLL_MIN_MS = 20 }; /* anyone can cause a poll, so polls keep this distance */
-
-/* ---- notes ---- */
-
-/* Copies one of the witness's notes into the arena. No note has the size 0. */
-static enum tally_err borrow(struct witness_follower *follower, const struct witness_note *note,
-                             struct export_checkpoint *ret_note)
-{
-    witness_lock(follower->witness);
-    const bool exists = note->note != NULL;
-    const struct bytes copy =
-        exists ? arena_copy(follower->arena, buffer_bytes(note->note)) : (struct bytes){0};
-
-    witness_unlock(follower->witness);
-    *ret_note = (struct export_checkpoint){.note = copy};
-    if (!exists) return TALLY_OK;
-    return copy.data == NULL ? TALLY_E_NO_MEMORY
-                             : export_checkpoint_parse(copy, ret_note, NULL);
-}
-
-static enum tally_err copy_note(struct witness_follower *follower,
-                                struct export_checkpoint *ret_note)
-{
-    *ret_note = (struct export_checkpoint){.note.data = NULL};
-    const enum tally_err err =
-        tile_folder_note(follower->witness->copy, TILE_LATEST, follower->arena, ret_note);
-
-    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-}
-
-/* Gets the note that every copy must extend: the audited one or, if a recovery has dropped
- * that, the one that the witness's operator accepted. */
-static enum tally_err anchor_note(struct witness_follower *follower,
-                                  struct export_checkpoint *ret_note)
-{
-    const struct witness *witness = follower->witness;
-
-    return borrow(follower, witness->audited.size > 0 ? &witness->audited : &witness->accepted,
-                  ret_note);
-}
-
-/* Tells whether the copy begins with the tree of a note that is not larger. */
-static enum tally_err copy_has(struct witness_follower *follower,
-                               const struct export_checkpoint *copy,
-                               const struct export_checkpoint *note, bool *ret_has,
-                               struct tally_diag *diag)
-{
-    struct tally_hash root;
-    const enum tally_err err = witness_prefix(follower->witness, NULL, NULL, &copy->checkpoint,
-                                              note->checkpoint.size, &root, diag);
-
-    *ret_has = err == TALLY_OK && hash_equal(&root, &note->checkpoint.root);
-    return err == TALLY_E_PROOF ? TALLY_E_CORRUPT : err;
+        err = witness_alerts_commit(follower->alerts, follower->result.size, why);
+    if (err == TALLY_OK && follower->result.whole) err = store_audited(witness, latest, why);
+    if (err == TALLY_OK) err = audit_save(follower->audit);
+    return err == TALLY_OK ? TALLY_OK : audit_failed(follower, err, diag);
 }
 
 /* ---- the log ---- */
@@ -530,9 +521,9 @@ static enum tally_err follow_copied_links(struct witness_follower *follower,
 
 /* Extends the copy to a larger note. If the records do not give its root, only a proof from the
  * log's tiles can tell a fork from a damaged download. */
-static enum tally_err extend(struct witness_follower *follower,
-                             const struct export_checkpoint *copy,
-                             const struct export_checkpoint *note, struct tally_diag *diag)
+static enum tally_err extend_copy(struct witness_follower *follower,
+                                  const struct export_checkpoint *copy,
+                                  const struct export_checkpoint *note, struct tally_diag *diag)
 {
     struct witness *witness = follower->witness;
     struct source source = {.directory = NULL};
@@ -573,7 +564,7 @@ static enum tally_err poll_log(struct witness_follower *follower, struct tally_d
         witness_conflict_probe(follower, &copy, &note);
     if (err != TALLY_OK) return err;
     if (note.checkpoint.size > copy.checkpoint.size)
-        return extend(follower, &copy, &note, diag);
+        return extend_copy(follower, &copy, &note, diag);
     err = copy_has(follower, &copy, &note, &has, diag);
     if (err != TALLY_OK) return err;
     if (!has) return witness_conflict(follower, &copy, &note, diag);
@@ -594,7 +585,7 @@ static enum tally_err audit_copy(struct witness_follower *follower, bool *ret_mo
     enum tally_err err = copy_note(follower, &copy);
 
     if (err == TALLY_OK) err = anchor_note(follower, &anchor);
-    if (err == TALLY_OK) err = borrow(follower, &witness->audited, &audited);
+    if (err == TALLY_OK) err = borrow_note(follower, &witness->audited, &audited);
     if (err != TALLY_OK || copy.checkpoint.size < anchor.checkpoint.size) return err;
     /* A copy that was downloaded again may be of another history. */
     if (anchor.checkpoint.size > 0) err = copy_has(follower, &copy, &anchor, &has, diag);
@@ -602,8 +593,7 @@ static enum tally_err audit_copy(struct witness_follower *follower, bool *ret_mo
     if (!has) return witness_conflict(follower, &anchor, &copy, diag);
     witness_recovery_check(follower, &audited, &copy);
     if (witness->halted) return TALLY_OK;
-    if (copy.checkpoint.size > audited.checkpoint.size)
-        err = witness_verify(&follower->verifier, &copy, diag);
+    if (copy.checkpoint.size > audited.checkpoint.size) err = audit_step(follower, &copy, diag);
     if (err != TALLY_OK || witness->halted) return err;
     *ret_more = witness->audited.size < copy.checkpoint.size; /* only this thread changes it */
     if (!*ret_more) witness->current_ms = follower->reached_ms;
@@ -630,7 +620,7 @@ static enum tally_err check_conflict(struct witness_follower *follower, struct t
 {
     struct export_checkpoint ours, theirs;
     bool has = false;
-    enum tally_err err = borrow(follower, &follower->witness->conflict, &theirs);
+    enum tally_err err = borrow_note(follower, &follower->witness->conflict, &theirs);
 
     if (err != TALLY_OK || theirs.note.data == NULL) return err;
     err = copy_note(follower, &ours);
@@ -640,17 +630,9 @@ static enum tally_err check_conflict(struct witness_follower *follower, struct t
     if (err != TALLY_OK) return err;
     err = witness_conflict(follower, &ours, &theirs, diag);
     if (err == TALLY_OK) return TALLY_OK;
-    const enum tally_err kept = witness_unproven_keep(follower, &theirs, diag);
+    const enum tally_err kept = keep_unproven(follower, &theirs, diag);
 
     return kept == TALLY_OK ? err : kept;
-}
-
-static enum tally_err check_unproven(struct witness_follower *follower, struct tally_diag *diag)
-{
-    struct export_checkpoint copy;
-    const enum tally_err err = copy_note(follower, &copy);
-
-    return err == TALLY_OK ? witness_unproven_check(follower, &copy, diag) : err;
 }
 
 /* ---- rounds ---- */
@@ -757,8 +739,6 @@ enum tally_err witness_follow(struct witness_follower *follower, struct tally_di
     bool announced = false;
     enum tally_err err = arena_open(0, &follower->arena);
 
-    follower->verifier =
-        (struct witness_verifier){.witness = witness, .alerts = follower->alerts};
     follower->reached_ms = clock_monotonic_ms();
     /* An accepted recovery has replaced records that caused alerts. */
     if (err == TALLY_OK && witness->audited.size == 0 && witness->accepted.note != NULL)
@@ -772,7 +752,7 @@ enum tally_err witness_follow(struct witness_follower *follower, struct tally_di
         if (!witness->halted) err = run_round(follower, &records, diag);
         if (err == TALLY_OK && witness->halted && !announced) {
             announced = true;
-            witness_verifier_close(&follower->verifier);
+            close_audit(follower);
             output_note(witness->output, "stopped signing: %s",
                         out_text_in(witness->stopped, "text"));
             err = witness_alerts_send(follower->alerts, json_incref(witness->stopped), diag);

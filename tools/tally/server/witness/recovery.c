@@ -1,5 +1,9 @@
-#include "server/witness/recovery.h"
-
+/* Stops the witness at a disaster recovery, and resumes it once its operator has
+ * accepted that recovery.
+ *
+ * Accepting is one atomic write of the file `accepted`. The next start then moves the dropped
+ * history to recoveries/<id>/, in steps that can be repeated, and removes `stopped` last. The
+ * witness then signs only for a tree that extends the recovered note in `accepted`. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -14,6 +18,7 @@
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
+#include "server/witness/witness_internal.h"
 
 enum { EVENTS_MAX = 50, NAME_SIZE = 128 }; /* dropped events in an alert; bytes of a name */
 
@@ -192,17 +197,18 @@ enum tally_err witness_recovery_accept(const struct witness *witness, const char
     char path[DISK_PATH_MAX];
 
     if (witness->stopped == NULL)
-        tally_diag_set(diag, "the witness has not stopped at a recovery, so nothing waits to "
-                             "be accepted");
-    else if (stopped_at(witness)[0] == '\0')
-        tally_diag_set(diag, "the witness stopped at a fork or a fault, which cannot be "
-                             "accepted; see 'tally witness status'");
-    else if (strcmp(stopped_at(witness), id) != 0)
-        tally_diag_set(diag,
-                       "the witness stopped at another recovery, %s; confirm that id "
-                       "with the holders of the root keys",
-                       stopped_at(witness));
-    if (id[0] == '\0' || strcmp(stopped_at(witness), id) != 0) return TALLY_E_INVALID;
+        return fail(
+            diag, TALLY_E_INVALID,
+            "the witness has not stopped at a recovery, so nothing waits to be accepted");
+    if (stopped_at(witness)[0] == '\0')
+        return fail(diag, TALLY_E_INVALID,
+                    "the witness stopped at a fork or a fault, which cannot be "
+                    "accepted; see 'tally witness status'");
+    if (strcmp(stopped_at(witness), id) != 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "the witness stopped at another recovery, %s; confirm that id "
+                    "with the holders of the root keys",
+                    stopped_at(witness));
     char *text = json_dumps(json_object_get(witness->stopped, "data"), JSON_COMPACT);
     const enum tally_err err = text == NULL
                                    ? TALLY_E_NO_MEMORY

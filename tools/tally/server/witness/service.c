@@ -1,9 +1,16 @@
+/* The witness's HTTP server: the `add-checkpoint` call of C2SP tlog-witness, the copy as tiles,
+ * and the metrics (docs/reference/witness.md).
+ *
+ * A submission is judged under the mutex. The witness cosigns only a prefix of the audited tree
+ * that extends the last cosigned one, and answers only after the note is durable. A request for
+ * a larger tree is parked until the audit has reached it. */
 #include "server/witness/service.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -13,16 +20,9 @@
 #include "output/out.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
-#include "server/witness/conflict.h"
-#include "server/witness/follow.h"
-#include "server/witness/witness.h"
+#include "server/witness/witness_internal.h"
 
-/* ---- cosign ---------------------------------------------------------------------------- */
-
-/* Answers the `add-checkpoint` call of C2SP tlog-witness (docs/reference/witness.md).
- *
- * It cosigns only a prefix of the audited tree, and answers only after the note is durable.
- * Thread-safe. */
+/* ---- add-checkpoint ---- */
 
 enum { LINE_SIZE = LIMIT_KEY_NAME_SIZE + 128 }; /* of a signature line */
 
@@ -33,26 +33,26 @@ struct call {
     struct tally_diag diag;
 };
 
-static struct http_response refuse(unsigned status, const char *text)
+static struct http_response refuse_call(unsigned status, const char *text)
 {
     return tiles_refuse(NULL, status, text);
 }
 
 /* The cause may name a path, so only the witness's operator gets it. */
-static struct http_response broken(const struct call *call)
+static struct http_response refuse_broken(const struct call *call)
 {
     output_note(call->witness->output, "cannot cosign: %s", call->diag.text);
-    return refuse(500, "the witness cannot read or write its folder");
+    return refuse_call(500, "the witness cannot read or write its folder");
 }
 
-static struct http_response stopped(const struct witness *witness)
+static struct http_response refuse_stopped(const struct witness *witness)
 {
     char line[sizeof(struct tally_diag) + 64];
 
     (void)snprintf(line, sizeof line, "the witness has stopped signing: %s",
                    witness->stopped == NULL ? "the members signed two different histories"
                                             : out_text_in(witness->stopped, "text"));
-    return refuse(503, line);
+    return refuse_call(503, line);
 }
 
 static struct http_response wait_for_audit(struct call *call, bool expired, uint32_t wait_ms)
@@ -60,10 +60,10 @@ static struct http_response wait_for_audit(struct call *call, bool expired, uint
     struct witness *witness = call->witness;
     bool in_office = false;
 
-    if (expired) return refuse(503, "the witness has not audited this many records yet");
+    if (expired) return refuse_call(503, "the witness has not audited this many records yet");
     if (witness_check_note(witness, &call->note, &in_office, NULL) == TALLY_OK && in_office) {
         witness_conflict_submitted(witness, &call->request, &call->note);
-        if (witness->stopped != NULL) return stopped(witness);
+        if (witness->stopped != NULL) return refuse_stopped(witness);
         witness_expect(witness, &call->note);
     }
     /* New members may have signed it, so any note is a reason to ask the log. */
@@ -87,13 +87,11 @@ static struct http_response other_root(struct call *call, bool in_office)
     struct witness *witness = call->witness;
 
     if (in_office) {
-        if (witness_store(witness, "conflict", &call->note, &witness->conflict, &call->diag) !=
-            TALLY_OK)
-            witness_note_set(&witness->conflict, &call->note);
+        witness_keep_conflict(witness, &call->note);
         witness->wanted = true;
         (void)pthread_cond_broadcast(&witness->wake);
     }
-    return refuse(422, "the witness's copy of the log has another root hash at this size");
+    return refuse_call(422, "the witness's copy of the log has another root hash at this size");
 }
 
 static bool proves(const struct call *call)
@@ -138,7 +136,7 @@ static enum tally_err choose_lines(struct call *call, struct note *ret_note)
 }
 
 /* Stores the note with our line, and then returns the line. */
-static struct http_response sign(struct call *call)
+static struct http_response cosign(struct call *call)
 {
     struct witness *witness = call->witness;
     uint8_t cosignature[COSIGNATURE_BYTES], line[LINE_SIZE];
@@ -156,19 +154,19 @@ static struct http_response sign(struct call *call)
     }
     if (err != TALLY_OK) {
         free(space);
-        return refuse(400, "the note has no space for another signature");
+        return refuse_call(400, "the note has no space for another signature");
     }
     err = witness_store(witness, "cosigned", &cosigned, &witness->cosigned, &call->diag);
     if (err == TALLY_OK) err = tile_folder_publish(witness->copy, cosigned.note, &call->diag);
     free(space);
-    if (err != TALLY_OK) return broken(call);
+    if (err != TALLY_OK) return refuse_broken(call);
     witness->cosignatures++;
     writer = bytes_writer(line, sizeof line);
     note_put_line(&writer, &witness->vkey, cosignature, sizeof cosignature);
     return http_response_copy(200, TILES_TEXT, bytes_of(line, writer.at));
 }
 
-static struct http_response judge(struct call *call, bool expired, uint32_t wait_ms)
+static struct http_response judge_call(struct call *call, bool expired, uint32_t wait_ms)
 {
     struct witness *witness = call->witness;
     const struct checkpoint *checkpoint = &call->note.checkpoint;
@@ -177,45 +175,48 @@ static struct http_response judge(struct call *call, bool expired, uint32_t wait
     struct tally_hash root;
     bool in_office = false;
 
-    if (witness->stopped != NULL || witness->conflict.note != NULL) return stopped(witness);
+    if (witness->stopped != NULL || witness->conflict.note != NULL)
+        return refuse_stopped(witness);
     /* The copy is smaller than the audited tree while it is downloaded again. */
     if (checkpoint->size > audited.size ||
         tile_folder_size(witness->copy, TILE_LATEST) < audited.size)
         return wait_for_audit(call, expired, wait_ms);
     if (witness_check_note(witness, &call->note, &in_office, &call->diag) != TALLY_OK)
-        return refuse(403, call->diag.text);
-    if (checkpoint->size == 0) return refuse(400, "a ledger is never empty");
+        return refuse_call(403, call->diag.text);
+    if (checkpoint->size == 0) return refuse_call(400, "a ledger is never empty");
     if (call->request.old_size > checkpoint->size)
-        return refuse(400, "the old size is larger than the size of the checkpoint");
+        return refuse_call(400, "the old size is larger than the size of the checkpoint");
     if (witness_prefix(witness, NULL, NULL, &audited, checkpoint->size, &root, &call->diag) !=
         TALLY_OK)
-        return broken(call);
+        return refuse_broken(call);
     if (!hash_equal(&root, &checkpoint->root)) return other_root(call, in_office);
     if (call->request.old_size != witness->cosigned.size)
         return other_size(witness->cosigned.size);
-    return proves(call) ? sign(call) : refuse(422, "the consistency proof does not verify");
+    return proves(call) ? cosign(call)
+                        : refuse_call(422, "the consistency proof does not verify");
 }
 
 /* A request for a tree that has not been audited yet is parked for up to `wait_ms`. */
-static struct http_response witness_cosign(struct witness *witness,
-                                           const struct http_request *request, uint32_t wait_ms)
+static struct http_response handle_submission(struct witness *witness,
+                                              const struct http_request *request,
+                                              uint32_t wait_ms)
 {
     struct call call = {.witness = witness};
 
     if (add_checkpoint_parse(request->body, &call.request, &call.diag) != TALLY_OK ||
         export_checkpoint_parse(call.request.note, &call.note, &call.diag) != TALLY_OK)
-        return refuse(400, call.diag.text);
+        return refuse_call(400, call.diag.text);
     if (!bytes_equal(call.note.checkpoint.origin,
                      bytes_of(witness->origin, strlen(witness->origin))))
-        return refuse(404, "the witness does not follow the log with this origin");
+        return refuse_call(404, "the witness does not follow the log with this origin");
     witness_lock(witness);
-    const struct http_response response = judge(&call, request->expired, wait_ms);
+    const struct http_response response = judge_call(&call, request->expired, wait_ms);
 
     witness_unlock(witness);
     return response;
 }
 
-/* ---- service --------------------------------------------------------------------------- */
+/* ---- requests ---- */
 
 enum { SECOND_MS = 1000 };
 
@@ -229,8 +230,6 @@ static struct service {
     struct monitored monitored;
     uint64_t wait_ms;
 } the_service;
-
-/* ---- requests ---- */
 
 static const char *unready(void *context)
 {
@@ -251,7 +250,7 @@ static void put_metrics(void *context, FILE *out)
 
     witness_unlock(witness);
     const uint64_t copied = tile_folder_size(witness->copy, TILE_LATEST);
-    const uint64_t seen = witness->latest_size, latest = seen > copied ? seen : copied;
+    const uint64_t latest = max_u64(witness->latest_size, copied);
     const uint64_t current_ms = witness->current_ms;
 
     metrics_put(out, "tally_witness_copied_records", "Records in the copy.", (double)copied);
@@ -284,7 +283,7 @@ static struct http_response handle(void *context, const struct http_request *req
     const char *method = request->method;
 
     if (is_submission(request) && strcmp(method, "POST") == 0)
-        return witness_cosign(service->witness, request, (uint32_t)service->wait_ms);
+        return handle_submission(service->witness, request, (uint32_t)service->wait_ms);
     if (is_submission(request)) {
         struct http_response response = tiles_refuse(NULL, 405, "use POST");
 
@@ -380,7 +379,7 @@ static void announce(const struct service *service)
     json_decref(line);
 }
 
-static enum tally_err follow(void *context)
+static enum tally_err follow_log(void *context)
 {
     struct witness_follower *follower = context;
     struct tally_diag diag = {""};
@@ -416,6 +415,6 @@ enum tally_err witness_serve(struct witness *witness, const struct witness_setti
         return err;
     }
     announce(service);
-    runtime_start(follow, &service->follower);
+    runtime_start(follow_log, &service->follower);
     runtime_exit(runtime_run());
 }

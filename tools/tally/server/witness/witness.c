@@ -20,8 +20,7 @@
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/tiles/read.h"
-#include "server/witness/conflict.h"
-#include "server/witness/recovery.h"
+#include "server/witness/witness_internal.h"
 
 enum { FOLDER_PATH_MAX = DISK_PATH_MAX - 256 };
 
@@ -371,6 +370,12 @@ enum tally_err witness_follow_link(struct witness *witness, struct bytes link,
     do (void)snprintf(name, sizeof name, "members/chain/%u.tlog-proof", number++);
     while (disk_exists(witness_path(witness, name, path)));
     return err == TALLY_OK ? file_write(path, link, 0644, diag) : err;
+}
+
+void witness_keep_conflict(struct witness *witness, const struct export_checkpoint *note)
+{
+    if (witness_store(witness, "conflict", note, &witness->conflict, NULL) != TALLY_OK)
+        witness_note_set(&witness->conflict, note);
 }
 
 enum tally_err witness_forget_conflict(struct witness *witness,

@@ -8,17 +8,17 @@
  *   replay/    the saved state of the audit
  *   audited    the newest note whose records have all been verified
  *   cosigned   the newest note that the witness cosigned; empty before the first
- *   conflict   a note of the members that contradicts the copy, if there is one (conflict.h)
+ *   conflict   a note of the members that contradicts the copy, if there is one
  *   stopped    the alert that says why the witness no longer signs, if there is one
- *   accepted   the last recovery that the witness's operator accepted (recovery.h)
+ *   accepted   the last recovery that the witness's operator accepted
  *   recoveries/  for each recovery, its proof and the copy that has the dropped records
- *   pending/, unproven/  notes of the members for which the log served no records (unproven.h)
+ *   pending/, unproven/  notes of the members for which the log served no records
  *   alerts/    the queues of alerts
  *
  * The cosigned tree is a prefix of the audited tree, which is a prefix of the copy. The copy is
  * durable before the alerts about its records are, and those are durable before `audited` is.
  *
- * One thread follows the log (follow.h), and the HTTP workers answer requests (cosign.h). */
+ * One thread follows the log (follow.c), and the HTTP workers answer requests (service.c). */
 #ifndef WITNESS_WITNESS_H
 #define WITNESS_WITNESS_H
 
@@ -94,6 +94,10 @@ TALLY_NODISCARD enum tally_err witness_open(struct output *output, const char *f
                                             bool to_sign, struct witness *ret_witness,
                                             struct tally_diag *diag);
 void witness_close(struct witness *witness);
+/* Records that the operator accepts the recovery with this id. The witness may be running.
+ * Errors: TALLY_E_INVALID (the witness has not stopped at that recovery), TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err witness_recovery_accept(const struct witness *witness,
+                                                       const char *id, struct tally_diag *diag);
 
 /* Formats the path of a short name in the folder. Returns `to`. */
 const char *witness_path(const struct witness *witness, const char *name,
@@ -131,6 +135,8 @@ TALLY_NODISCARD enum tally_err witness_check_note(struct witness *witness,
  * and they signed it. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err witness_follow_link(struct witness *witness, struct bytes link,
                                                    struct tally_diag *diag);
+/* Sets `conflict`, so that nothing is signed, even if its file cannot be written. */
+void witness_keep_conflict(struct witness *witness, const struct export_checkpoint *note);
 /* Removes `conflict` if it is this note. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err witness_forget_conflict(struct witness *witness,
                                                        const struct export_checkpoint *note,
@@ -138,8 +144,8 @@ TALLY_NODISCARD enum tally_err witness_forget_conflict(struct witness *witness,
 /* Remembers a note of the members that is larger than the audited tree. */
 void witness_expect(struct witness *witness, const struct export_checkpoint *note);
 
-/* Stops signing, unless the witness has stopped already. It takes ownership of the alert
- * (alerts.h), which the thread that follows the log then sends. With `for_ever`, the alert is
+/* Stops signing, unless the witness has stopped already. It takes ownership of the alert,
+ * which the thread that follows the log then sends. With `for_ever`, the alert is
  * stored as `stopped`; otherwise the next start judges the log again. */
 void witness_stop(struct witness *witness, struct json_t *alert, bool for_ever);
 
