@@ -678,12 +678,10 @@ static enum tally_err alert_if_silent(struct witness_follower *follower,
                          diag);
 }
 
-/* The alert `unreachable` may also be from before a restart. */
 static enum tally_err alert_if_back(struct witness_follower *follower, struct tally_diag *diag)
 {
-    if (!follower->unreachable && !witness_alerts_sent_last(follower->alerts, "unreachable"))
-        return TALLY_OK;
-    follower->unreachable = false;
+    if (!follower->unreachable && !follower->was_unreachable) return TALLY_OK;
+    follower->unreachable = follower->was_unreachable = false;
     return alert_contact(follower, "reachable", "Log reachable: the witness follows it again",
                          json_object(), diag);
 }
@@ -740,6 +738,7 @@ enum tally_err witness_follow(struct witness_follower *follower, struct tally_di
     enum tally_err err = arena_open(0, &follower->arena);
 
     follower->reached_ms = clock_monotonic_ms();
+    follower->was_unreachable = witness_alerts_sent_last(follower->alerts, "unreachable");
     /* An accepted recovery has replaced records that caused alerts. */
     if (err == TALLY_OK && witness->audited.size == 0 && witness->accepted.note != NULL)
         err = witness_alerts_rewind(follower->alerts, witness->accepted_size, diag);

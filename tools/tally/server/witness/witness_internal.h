@@ -71,6 +71,7 @@ struct witness_follower {
     uint64_t polled_ms;        /* monotonic: when the last poll began */
     uint64_t reached_ms;       /* likewise, for the last poll that succeeded */
     bool unreachable;          /* that alert has been sent, and no poll has succeeded since */
+    bool was_unreachable;      /* likewise, but it was sent before this process started */
     struct tally_diag trouble; /* why the last round failed, or "" */
 
     /* The audit of the copy. */
