@@ -1,4 +1,7 @@
-/* Evaluates a client's event against the rules as a dry run. */
+/* Evaluates a client's event against the rules as a dry run.
+ *
+ * The decision comes from the functions that apply uses, and nothing is written. It reads the
+ * store while blocks are flushed, so it is repeated until no flush came between its reads. */
 #include "ledger/answers/ask.h"
 
 #include "base/fail.h"
@@ -73,7 +76,7 @@ static const char *why_of(const struct facts *all, const struct decide_verdict *
         verdict->failed[verdict->failed_count - 1] > RULES_OF_POLICY &&
         !put_causes(&text, joined, &facts->governed, arena))
         return NULL;
-    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+    return arena_strdup(arena, joined);
 }
 
 /* Tell whether a threshold makes an allowed event a failure or a breach. Returns "" if none
@@ -107,7 +110,7 @@ static const char *overruling_of(const struct event *event, const struct facts *
                  threshold_miss_text(&miss, missed));
     else
         return "";
-    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+    return arena_strdup(arena, joined);
 }
 
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,
@@ -147,7 +150,8 @@ static enum tally_err check_stable(struct store *store, const struct applied *ap
 /* Evaluate the event as of `applied`. *ret_stable is false after a concurrent flush, of which
  * the evaluation may have seen only a part. Remarks take longer, and tolerate a flush. */
 static enum tally_err ask(struct store *store, const struct batch *batch,
-                          const struct applied *applied, uint64_t time_ms, struct arena *arena,
+                          const struct applied *applied, uint64_t time_ms,
+                          const struct ledger_effects_options *options, struct arena *arena,
                           struct ledger_event_result *result, bool *ret_precondition_failure,
                           bool *ret_stable, struct tally_diag *diag)
 {
@@ -175,7 +179,7 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
         err = remarks_name_inputs(store, &govern, batch->events, facts, result);
     err = check_stable(store, applied, err, ret_stable, diag);
     if (err == TALLY_OK && *ret_stable && result->allowed)
-        err = remarks_find(store, &govern, batch, facts, result);
+        err = remarks_find(store, options, &govern, batch, facts, result);
     govern_close(&govern);
     return err;
 }
@@ -192,7 +196,8 @@ enum tally_err ask_decode(struct store *store, struct bytes bytes, struct arena 
 }
 
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,
-                          struct arena *arena, struct ledger_event_result *ret_result,
+                          const struct ledger_effects_options *options, struct arena *arena,
+                          struct ledger_event_result *ret_result,
                           bool *ret_precondition_failure, struct tally_diag *diag)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
@@ -208,7 +213,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
 
         err = ledger_read_applied(store, &applied, diag);
         if (err == TALLY_OK)
-            err = ask(store, &batch, &applied, time_ms, arena, ret_result,
+            err = ask(store, &batch, &applied, time_ms, options, arena, ret_result,
                       ret_precondition_failure, &stable, diag);
         if (stable) return err;
     }

@@ -1,3 +1,9 @@
+/* Collects the remarks of a dry run, and makes those about grants, names and inputs.
+ *
+ * Grants and names are judged by the stored state. The event is then applied to an overlay, one
+ * function for its type judges the state after it, and changes.c compares the two states. If a
+ * flush overtakes the overlay, the collection starts again. A remark never changes a decision,
+ * so a failure of the search becomes a remark too. Each scan and the list have a limit. */
 #include "ledger/remarks/remarks.h"
 
 #include <stdarg.h>
@@ -10,15 +16,12 @@
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/rule_table/rules.h"
-#include "ledger/effects/overlay.h"
 #include "ledger/storage/codec.h"
 #include "ledger/views/version_inputs.h"
 
-/* ---- grants ---------------------------------------------------------------------------- */
+/* ---- roles, holds, erasures and recipes that achieve nothing ---- */
 
-/* Remarks on roles, holds, erasures and recipes that do not achieve what they are for. */
-
-static void tell_ended(struct remarks *remarks, const char *what, uint64_t until_ms)
+static void tell_if_ended(struct remarks *remarks, const char *what, uint64_t until_ms)
 {
     if (until_ms != 0 && until_ms <= remarks->govern->time_ms)
         remarks_add(remarks, "%s ends at a time that has already passed, so it has no effect",
@@ -67,23 +70,22 @@ static enum tally_err tell_unerasable(struct remarks *remarks)
     return err;
 }
 
-/* Roles, holds, erasures and recipes that achieve nothing (grants.c). */
 static enum tally_err remarks_of_grant(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
 
     switch (event->type) {
     case EVENT_ROLE_GRANTED:
-        tell_ended(remarks, "the role", event->role.expires_ms);
+        tell_if_ended(remarks, "the role", event->role.expires_ms);
         break;
     case EVENT_ROLE_REVOKED:
         tell_role_kept(remarks);
         break;
     case EVENT_HOLD_PLACED:
-        tell_ended(remarks, "the hold", event->hold_placed.until_ms);
+        tell_if_ended(remarks, "the hold", event->hold_placed.until_ms);
         break;
     case EVENT_RETENTION_SET:
-        tell_ended(remarks, "the retention period", event->retention_set.keep_until_ms);
+        tell_if_ended(remarks, "the retention period", event->retention_set.keep_until_ms);
         break;
     case EVENT_ERASURE_REQUESTED:
         return tell_unerasable(remarks);
@@ -99,14 +101,12 @@ static enum tally_err remarks_of_grant(struct remarks *remarks)
     return TALLY_OK;
 }
 
-/* ---- names ----------------------------------------------------------------------------- */
+/* ---- names that are not registered ---- */
 
-/* Remarks on names that are not registered. The rules allow them, because a subject may be
- * registered later, but most of them are typing mistakes. */
+/* The rules allow such names, because a subject may be registered later, but most of them are
+ * typing mistakes. */
 
 enum { PATH_SIZE = 2 * LIMIT_SUBJECT_SIZE, TYPO_STEPS = 2 };
-
-/* ---- searching the registered subjects ---- */
 
 struct search {
     const char *path; /* that is looked for */
@@ -118,7 +118,7 @@ struct search {
     char nearest[PATH_SIZE];
 };
 
-static bool look_at(void *context, struct bytes key, struct bytes value)
+static bool visit_subject(void *context, struct bytes key, struct bytes value)
 {
     struct search *search = context;
     struct subject_state state = {.registered = true};
@@ -144,17 +144,17 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
 
 /* Visit the subjects that begin with `prefix`. Principals have entries of their own, which
  * include those of the genesis. */
-static enum tally_err scan(const struct remarks *remarks, struct bytes prefix,
-                           struct search *search)
+static enum tally_err scan_subjects(const struct remarks *remarks, struct bytes prefix,
+                                    struct search *search)
 {
     const bool principals = bytes_begin_with(prefix, text_bytes("principal/"));
 
     search->stem = principals ? "principal/" : "";
-    if (!principals) return remarks_scan(remarks, 's', prefix, look_at, search);
+    if (!principals) return remarks_scan(remarks, 's', prefix, visit_subject, search);
     return remarks_scan(
         remarks, 'p',
         bytes_of(prefix.data + PRINCIPAL_PREFIX_SIZE, prefix.size - PRINCIPAL_PREFIX_SIZE),
-        look_at, search);
+        visit_subject, search);
 }
 
 static enum tally_err is_registered(const struct remarks *remarks, const char *path,
@@ -190,7 +190,7 @@ static enum tally_err covers_any(const struct remarks *remarks, const char *path
     *ret_covers = false;
     if (size > LIMIT_SUBJECT_SIZE) return TALLY_OK;
     if (path[size - 1] == '*') {
-        const enum tally_err err = scan(remarks, bytes_of(path, size - 1), &search);
+        const enum tally_err err = scan_subjects(remarks, bytes_of(path, size - 1), &search);
 
         *ret_covers = search.found || path[size - 2] == '/';
         return err;
@@ -207,22 +207,22 @@ static enum tally_err covers_any(const struct remarks *remarks, const char *path
     return is_registered(remarks, other, ret_covers);
 }
 
-/* Append "; did you mean ...?" if a registered subject resembles `path` (names.c). */
-static enum tally_err remarks_put_nearest(const struct remarks *remarks, const char *path,
-                                          struct text *text)
+/* Append "; did you mean ...?" if a registered subject resembles `path`. */
+static enum tally_err put_nearest(const struct remarks *remarks, const char *path,
+                                  struct text *text)
 {
     struct search search = {.path = path, .steps = TYPO_STEPS + 1};
     const size_t kind_size = strcspn(path, "/");
     enum tally_err err = TALLY_OK;
 
     if (kind_size < LIMIT_SUBJECT_SIZE && path[kind_size] == '/')
-        err = scan(remarks, bytes_of(path, kind_size + 1), &search);
+        err = scan_subjects(remarks, bytes_of(path, kind_size + 1), &search);
     if (search.nearest[0] != '\0') text_put(text, "; did you mean %s?", search.nearest);
     return err;
 }
 
 /* `what` says in which capacity the event names `path`. */
-static enum tally_err check(struct remarks *remarks, const char *what, const char *path)
+static enum tally_err check_name(struct remarks *remarks, const char *what, const char *path)
 {
     char nearest[PATH_SIZE + 32];
     struct text text = text_begin(nearest, sizeof nearest);
@@ -230,7 +230,7 @@ static enum tally_err check(struct remarks *remarks, const char *what, const cha
     enum tally_err err = path[0] == '\0' ? TALLY_OK : covers_any(remarks, path, &covers);
 
     if (err != TALLY_OK || covers) return err;
-    err = remarks_put_nearest(remarks, path, &text);
+    err = put_nearest(remarks, path, &text);
     remarks_add(remarks, "%s: %s %s, so the name has no effect at present%s", what, path,
                 strchr(path, '*') == NULL ? "is not registered"
                                           : "matches nothing that is registered",
@@ -238,13 +238,13 @@ static enum tally_err check(struct remarks *remarks, const char *what, const cha
     return err;
 }
 
-static enum tally_err check_in(struct remarks *remarks, const char *what, const char *kind,
-                               const char *name)
+static enum tally_err check_name_in(struct remarks *remarks, const char *what, const char *kind,
+                                    const char *name)
 {
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/%s", kind, name);
-    return check(remarks, what, path);
+    return check_name(remarks, what, path);
 }
 
 /* ---- the names in an event ---- */
@@ -254,7 +254,8 @@ static enum tally_err check_subject(struct remarks *remarks)
     struct subject_state state = remarks->facts->subject;
 
     subjects_change_state(remarks->event, remarks->govern->index, &state);
-    return state.registered ? TALLY_OK : check(remarks, "subject", remarks->event->subject);
+    return state.registered ? TALLY_OK
+                            : check_name(remarks, "subject", remarks->event->subject);
 }
 
 /* Every single field that holds a subject or a scope. */
@@ -273,11 +274,11 @@ static enum tally_err check_fields(struct remarks *remarks)
         if (field->form != FORM_SUBJECT && field->form != FORM_SCOPE) continue;
         for (uint32_t k = 0; k < count && err == TALLY_OK; k++)
             if (strcmp(values[k].name, field->name) == 0 && values[k].text != NULL)
-                err = check(remarks, field->name, values[k].text);
+                err = check_name(remarks, field->name, values[k].text);
     }
     if (err != TALLY_OK || event->environment == NULL || event->environment[0] == '\0')
         return err;
-    return check_in(remarks, "environment", "environment", event->environment);
+    return check_name_in(remarks, "environment", "environment", event->environment);
 }
 
 static enum tally_err check_recipe(struct remarks *remarks, const struct recipe *recipe)
@@ -285,15 +286,15 @@ static enum tally_err check_recipe(struct remarks *remarks, const struct recipe 
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < recipe->models.count && err == TALLY_OK; i++)
-        err = check_in(remarks, "models", "model", recipe->models.items[i]);
+        err = check_name_in(remarks, "models", "model", recipe->models.items[i]);
     /* A pattern for data sets is meant for those that will be registered. */
     for (uint32_t i = 0; i < recipe->datasets.count && err == TALLY_OK; i++)
         if (strpbrk(recipe->datasets.items[i], "{*") == NULL)
-            err = check_in(remarks, "datasets", "dataset", recipe->datasets.items[i]);
+            err = check_name_in(remarks, "datasets", "dataset", recipe->datasets.items[i]);
     for (uint32_t i = 0; i < recipe->registrars.count && err == TALLY_OK; i++)
-        err = check(remarks, "registrars", recipe->registrars.items[i]);
+        err = check_name(remarks, "registrars", recipe->registrars.items[i]);
     for (uint32_t i = 0; i < recipe->suites_count && err == TALLY_OK; i++)
-        err = check(remarks, "evaluator", recipe->suites[i].evaluator);
+        err = check_name(remarks, "evaluator", recipe->suites[i].evaluator);
     return err;
 }
 
@@ -313,14 +314,14 @@ static enum tally_err check_policy(struct remarks *remarks)
 
     for (uint32_t i = 0; err == TALLY_OK && i < policy.environments_count; i++)
         if (!is_environment_kind(policy.environments[i]))
-            err = check_in(remarks, "the policy's environments", "environment",
-                           policy.environments[i]);
+            err = check_name_in(remarks, "the policy's environments", "environment",
+                                policy.environments[i]);
     for (uint32_t i = 0; err == TALLY_OK && i < policy.rules_count; i++) {
         const struct policy_rule *rule = &policy.rules[i];
 
         (void)snprintf(what, sizeof what, "the subjects of the rule %s", rule->name);
         for (uint32_t k = 0; k < rule->match.subjects_count && err == TALLY_OK; k++)
-            err = check(remarks, what, rule->match.subjects[k]);
+            err = check_name(remarks, what, rule->match.subjects[k]);
     }
     return err;
 }
@@ -349,7 +350,6 @@ static void check_suite(struct remarks *remarks, const char *suite)
                     suite, near);
 }
 
-/* Names that are not registered (names.c). */
 static enum tally_err remarks_of_names(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
@@ -364,13 +364,11 @@ static enum tally_err remarks_of_names(struct remarks *remarks)
     if (event->type == EVENT_EVALUATION_RECORDED) check_suite(remarks, event->judged.suite);
     if (event->type != EVENT_DELEGATION_GRANTED) return TALLY_OK;
     for (uint32_t i = 0; i < event->delegation_granted.scopes_count && err == TALLY_OK; i++)
-        err = check(remarks, "scope", event->delegation_granted.scopes[i]);
+        err = check_name(remarks, "scope", event->delegation_granted.scopes[i]);
     return err;
 }
 
-/* ---- inputs ---------------------------------------------------------------------------- */
-
-/* Names the inputs that an event inherits a finding from, or is denied for. */
+/* ---- inputs with findings ---- */
 
 static void tell_inherited(struct remarks *remarks, const struct concerns *concerns,
                            const struct concern *concern)
@@ -395,7 +393,7 @@ static void tell_inherited(struct remarks *remarks, const struct concerns *conce
         finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
 }
 
-/* The findings that a new data set or version inherits from its inputs (inputs.c). */
+/* The findings that a new data set or version inherits from its inputs. */
 static enum tally_err remarks_of_data_set(struct remarks *remarks)
 {
     const char *subject = remarks->event->subject;
@@ -411,8 +409,6 @@ static enum tally_err remarks_of_data_set(struct remarks *remarks)
             tell_inherited(remarks, &concerns, &concerns.items[i]);
     return err;
 }
-
-/* ---- versions and runs ---- */
 
 /* Describe the first quarantine or withdrawal of an input that is in effect. *ret_text is NULL
  * if there is none. */
@@ -451,7 +447,7 @@ static enum tally_err remarks_of_version(struct remarks *remarks)
     return err;
 }
 
-/* ---- denials ---- */
+/* ---- the inputs for which an event is denied ---- */
 
 static enum tally_err put_unusable(const struct remarks *remarks, struct text *text)
 {
@@ -482,7 +478,7 @@ static enum tally_err put_unknown(const struct remarks *remarks,
         err = registration_get(&remarks->before, named->items[i], &data);
         if (err != TALLY_OK || data.index != 0) continue;
         text_put(text, "%s%s is not registered", text->at == 0 ? "" : "; ", named->items[i]);
-        err = remarks_put_nearest(remarks, named->items[i], text);
+        err = put_nearest(remarks, named->items[i], text);
     }
     return err;
 }
@@ -509,11 +505,11 @@ enum tally_err remarks_name_inputs(struct store *store, const struct govern *gov
     }
     if (err != TALLY_OK || text.at == 0) return err;
     if (result->why[0] != '\0') text_put(&text, "; %s", result->why);
-    result->why = (const char *)arena_copy(govern->entries.arena, text_bytes(joined)).data;
+    result->why = arena_strdup(govern->entries.arena, joined);
     return result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- remarks --------------------------------------------------------------------------- */
+/* ---- collecting ---- */
 
 enum { REMARK_SIZE = 960, TRIES = 8 };
 enum { STATUS_REVOKED = 3, OUTCOME_BREACH = 3 }; /* BaseStatus, MonitoringOutcome */
@@ -599,6 +595,8 @@ static remarks_of *judge_of(const struct event *event)
     case EVENT_VERSION_RETIRED:
     case EVENT_DATASET_QUARANTINED:
         return remarks_of_stop;
+    case EVENT_BREAKGLASS_REVIEWED:
+        return remarks_of_review;
     case EVENT_DATASET_REGISTERED:
         return remarks_of_data_set;
     case EVENT_VERSION_REGISTERED:
@@ -612,36 +610,34 @@ static remarks_of *judge_of(const struct event *event)
     }
 }
 
-static enum tally_err find(struct remarks *remarks, const struct batch *batch)
+/* TALLY_E_BUSY: a flush has overtaken the overlay, and the caller may start again. */
+static enum tally_err find_remarks(struct remarks *remarks, const struct batch *batch)
 {
     const struct entries *before = &remarks->before;
     remarks_of *judge = judge_of(remarks->event);
     struct overlay overlay = {.count = 0};
-    enum tally_err err = remarks_of_names(remarks);
+
+    remarks->count = 0;
+    arena_reset(before->arena, 0);
+    struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
+    enum tally_err err = view == NULL ? TALLY_E_NO_MEMORY : remarks_of_names(remarks);
 
     if (err == TALLY_OK) err = remarks_of_grant(remarks);
-    if (err == TALLY_OK && remarks->event->type == EVENT_POLICY_PUBLISHED)
-        err = remarks_of_policy(remarks);
-    if (err != TALLY_OK || judge == NULL) return err;
-    err = TALLY_E_BUSY;
-    for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++)
+    if (err == TALLY_OK)
         err = overlay_build(remarks->store, batch, remarks->govern->time_ms, before->arena,
                             &overlay, before->diag);
     if (err != TALLY_OK || overlay.count == 0) return err; /* it may be denied by now */
-    struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
-
-    if (view == NULL) return TALLY_E_NO_MEMORY;
     view->overlay = &overlay;
     view->stored = before;
     view->after = true;
     remarks->after = overlay_entries(view);
-    err = judge(remarks);
-    return err == TALLY_OK ? remarks_of_own_version(remarks) : err;
+    if (judge != NULL) err = judge(remarks);
+    return err == TALLY_OK ? remarks_of_changes(remarks, &overlay) : err;
 }
 
-enum tally_err remarks_find(struct store *store, const struct govern *govern,
-                            const struct batch *batch, const struct facts *facts,
-                            struct ledger_event_result *result)
+enum tally_err remarks_find(struct store *store, const struct ledger_effects_options *options,
+                            const struct govern *govern, const struct batch *batch,
+                            const struct facts *facts, struct ledger_event_result *result)
 {
     struct remarks *remarks = arena_alloc(govern->entries.arena, sizeof *remarks);
 
@@ -651,10 +647,12 @@ enum tally_err remarks_find(struct store *store, const struct govern *govern,
                                 .event = batch->events,
                                 .facts = facts,
                                 .before = govern->entries};
+    if (options != NULL) remarks->options = *options;
     enum tally_err err = arena_open(0, &remarks->before.arena);
 
     if (err != TALLY_OK) return err;
-    err = find(remarks, batch);
+    err = TALLY_E_BUSY;
+    for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++) err = find_remarks(remarks, batch);
     arena_close(remarks->before.arena);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK) /* the decision is still valid */
