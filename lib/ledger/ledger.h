@@ -83,8 +83,8 @@ struct ledger_block_result {
     struct bytes config;    /* encoded Config that this block put in force; size 0: none */
 };
 
-/* Set up an empty store from the sealed genesis file: block 1 of term 0 (event/block.h) becomes
- * durable, is applied and flushed. Errors: TALLY_E_MALFORMED, TALLY_E_SIGNATURE,
+/* Set up an empty store from the sealed genesis file: block 1 of term 0 (record/block.h)
+ * becomes durable, is applied and flushed. Errors: TALLY_E_MALFORMED, TALLY_E_SIGNATURE,
  * TALLY_E_SIGNERS (genesis), TALLY_E_CONFLICT (the store holds blocks), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_create(struct store *store, struct bytes genesis_file,
                                              struct tally_diag *diag);

@@ -39,7 +39,7 @@ struct store_hard_state {
 
 struct store_block {
     uint64_t index;    /* from 1 */
-    struct bytes data; /* header and body, see event/block.h */
+    struct bytes data; /* header and body, see record/block.h */
 };
 
 /* One step: first truncate, then append, with the hard state, in one batch. */

@@ -24,7 +24,7 @@ enum policy_reading {
 bool policy_evidence_about(const struct policy_evidence_need *need,
                            const struct policy_result *result);
 /* Judge a result that the clause is about. This function decides both before an approval and
- * after it (eligibility/evidence.h). */
+ * after it (eligibility/concerns.c). */
 enum policy_reading policy_evidence_read(const struct policy_evidence_need *need,
                                          const struct policy_view *view,
                                          const struct policy_result *result);
