@@ -1,21 +1,18 @@
-/* Compares the artifacts of two versions for the page: their weights, files and texts.
+/* Writes how the artifacts of two versions differ: their weights, files and texts.
  *
  * Every path, line and value comes from the pack's registrations and from documents that were
  * verified against them. Only the alignment of lines is a choice. Edition 3 makes it with a
  * table; later editions take it from the pack's diff file (pack_hunks.h).
  *
- * The live diff began with the same decisions and phrases. These are a stored format and must
+ * The live diff began with the same phrases. These are a stored format and must
  * not follow it when it changes. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "artifact/file_names.h"
-#include "artifact/weights/classify.h"
-#include "base/count.h"
 #include "base/text/text.h"
-#include "client/build/register/contents.h"
-#include "compare/compare.h"
+#include "compare/versions.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
@@ -34,46 +31,6 @@ enum {
     TABLE_CELLS_MAX = 1024 * 1024,
 };
 
-/* One version. The side before a first version is zeros, and so has no files. */
-struct side {
-    const struct event *registered;
-    const struct event_artifact *artifact;
-    /* The registration of the weights that it runs on, which is its own unless it consists of
-     * prompts; NULL if that is not known. */
-    const struct event *source;
-    bool is_prompts, is_hosted;
-    struct contents *contents;
-    enum content_state files_state, tensors_state;
-    struct tally_manifest manifest; /* only its files */
-    struct content_tensors tensors;
-};
-
-enum { FROM, TO };
-
-/* Why something of a side cannot be shown. It can if `state` is CONTENT_PRESENT. */
-struct gap {
-    enum content_state state;
-    const struct side *side;
-};
-
-/* A file that differs. `files` has NULL for a side that lacks it. */
-struct change {
-    const char *path;
-    const struct tally_manifest_file *files[2];
-    struct bytes texts[2];
-    struct gap gap;
-    const char *headers[2]; /* the paths of the tensor files whose metadata is compared */
-};
-
-struct comparison {
-    struct side sides[2];
-    bool same_files;
-    struct gap gap; /* of the file lists */
-    struct change *changes;
-    uint32_t count, unchanged;
-    json_t *tensors; /* NULL: they cannot be compared */
-};
-
 struct view {
     FILE *to;
     struct line_method lines;
@@ -81,23 +38,21 @@ struct view {
     bool cut;
 };
 
-/* ---- the files that differ --------------------------------------------------------------- */
+/* ---- the two versions -------------------------------------------------------------------- */
 
-static const struct event_artifact *weights_of(const struct side *side)
+static const struct event_artifact *weights_of(const struct version_side *side)
 {
     return compare_artifact(side->source);
 }
 
-static void open_side(struct page *page, const struct event *registered, struct side *side)
+static void open_side(struct page *page, const struct event *registered,
+                      struct version_side *side)
 {
     if (registered == NULL) return;
-    *side = (struct side){.registered = registered,
-                          .artifact = compare_artifact(registered),
-                          .source = event_is_prompts(registered) ? NULL : registered,
-                          .is_prompts = event_is_prompts(registered),
-                          .is_hosted = event_is_hosted(registered)};
-    if (side->is_hosted && hash_is_zero(&side->artifact->files_root)) return;
-    for (uint32_t i = 0; side->is_prompts && i < registered->refs_count; i++) {
+    if (versions_open_side(registered, &page->store, &page->erasures, side) != TALLY_OK)
+        page->err = TALLY_E_NO_MEMORY;
+    if (!side->is_prompts || side->contents == NULL) return;
+    for (uint32_t i = 0; i < registered->refs_count; i++) {
         const struct event_ref *ref = &registered->refs[i];
 
         if (ref->rel != REL_MERGES && (ref->rel != REL_BASE || side->source != NULL)) continue;
@@ -109,213 +64,40 @@ static void open_side(struct page *page, const struct event *registered, struct 
             prompts_are_for(registered, &compare_artifact(input)->manifest_root))
             side->source = input;
     }
-    if (contents_open(registered, &page->store, &page->erasures, &side->contents) != TALLY_OK) {
-        page->err = TALLY_E_NO_MEMORY;
-        return;
-    }
-    side->files_state =
-        contents_files(side->contents, &side->manifest.files, &side->manifest.files_count);
-    side->tensors_state = contents_tensors(side->contents, &side->tensors);
 }
 
-static int by_path(const void *path, const void *file)
+static void open_pair(struct page *page, const struct event *from, const struct event *to,
+                      struct version_pair *pair)
 {
-    return strcmp(path, ((const struct content_tensor_file *)file)->path);
-}
-
-static const struct content_tensor_file *tensor_file(const struct side *side, const char *path)
-{
-    return side->tensors.count == 0 ? NULL
-                                    : bsearch(path, side->tensors.files, side->tensors.count,
-                                              sizeof *side->tensors.files, by_path);
-}
-
-static struct change change_of(const struct side sides[2],
-                               const struct tally_manifest_file *old,
-                               const struct tally_manifest_file *new)
-{
-    const char *path = (old != NULL ? old : new)->path;
-    const bool has_header = faults_ends(path, ".gguf") || faults_ends(path, ".safetensors") ||
-                            tensor_file(&sides[FROM], path) != NULL ||
-                            tensor_file(&sides[TO], path) != NULL;
-    struct change change = {.path = path, .files = {old, new}};
-
-    for (int i = TO; i >= FROM; i--) {
-        if (change.files[i] == NULL) continue;
-        if (has_header) change.headers[i] = path;
-        if (change.gap.state != CONTENT_PRESENT) continue;
-        change.gap =
-            (struct gap){contents_text(sides[i].contents, path, &change.texts[i]), &sides[i]};
-        if (change.gap.state != CONTENT_PRESENT && tensor_file(&sides[i], path) != NULL)
-            change.gap.state = CONTENT_BINARY;
-    }
-    return change;
-}
-
-/* If a version's only tensor file has a new path, it is compared with the one that it
- * replaces. */
-static void pair_renamed(struct comparison *all)
-{
-    const struct content_tensors *old = &all->sides[FROM].tensors,
-                                 *new = &all->sides[TO].tensors;
-    struct change *added = NULL, *removed = NULL;
-
-    for (uint32_t i = 0; old->count == 1 && new->count == 1 && i < all->count; i++) {
-        struct change *change = &all->changes[i];
-
-        if (change->files[TO] == NULL && strcmp(change->path, old->files->path) == 0)
-            removed = change;
-        if (change->files[FROM] == NULL && strcmp(change->path, new->files->path) == 0)
-            added = change;
-    }
-    if (added == NULL || removed == NULL) return;
-    added->headers[FROM] = removed->path;
-    removed->headers[FROM] = NULL;
-}
-
-static void find_changes(struct page *page, struct comparison *all)
-{
-    const struct side *from = &all->sides[FROM], *to = &all->sides[TO];
-    const struct tally_manifest *old = &from->manifest, *new = &to->manifest;
-
-    all->same_files = from->artifact != NULL &&
-                      hash_equal(&from->artifact->files_root, &to->artifact->files_root);
-    if (all->same_files) return;
-    all->gap = to->files_state != CONTENT_PRESENT ? (struct gap){to->files_state, to}
-                                                  : (struct gap){from->files_state, from};
-    if (all->gap.state != CONTENT_PRESENT) return;
-    all->changes =
-        arena_zalloc(page->arena, old->files_count + new->files_count, sizeof *all->changes);
-    if (all->changes == NULL) page->err = TALLY_E_NO_MEMORY;
-    for (size_t i = 0, k = 0;
-         all->changes != NULL && (i < old->files_count || k < new->files_count);) {
-        const int order = i == old->files_count ? 1
-                          : k == new->files_count
-                              ? -1
-                              : strcmp(old->files[i].path, new->files[k].path);
-        const struct tally_manifest_file *before = order <= 0 ? &old->files[i++] : NULL,
-                                         *after = order >= 0 ? &new->files[k++] : NULL;
-
-        if (order == 0 && before->size == after->size &&
-            hash_equal(&before->digest, &after->digest))
-            all->unchanged++;
-        else
-            all->changes[all->count++] = change_of(all->sides, before, after);
-    }
-    pair_renamed(all);
-}
-
-/* Returns the side whose tensors are not all listed, or NULL. */
-static const struct side *without_tensors(const struct comparison *all)
-{
-    const struct side *from = &all->sides[FROM], *to = &all->sides[TO];
-
-    if (to->tensors_state != CONTENT_PRESENT) return to;
-    if (from->tensors_state != CONTENT_PRESENT) return from;
-    return !to->tensors.complete ? to : !from->tensors.complete ? from : NULL;
-}
-
-static void open_comparison(struct page *page, const struct event *from, const struct event *to,
-                            struct comparison *all)
-{
-    open_side(page, from, &all->sides[FROM]);
-    open_side(page, to, &all->sides[TO]);
-    if (page->err != TALLY_OK) return;
-    find_changes(page, all);
-    if (without_tensors(all) == NULL)
-        all->tensors = compare_tensors(&all->sides[FROM].tensors, &all->sides[TO].tensors);
-}
-
-static void close_comparison(struct comparison *all)
-{
-    contents_close(all->sides[FROM].contents);
-    contents_close(all->sides[TO].contents);
-    json_decref(all->tensors);
+    open_side(page, from, &pair->sides[SIDE_FROM]);
+    open_side(page, to, &pair->sides[SIDE_TO]);
+    if (page->err == TALLY_OK) page->err = versions_compare(pair, page->arena);
 }
 
 /* ---- the weights ------------------------------------------------------------------------- */
 
-static bool holds_weights(const struct side *side, const struct tally_manifest_file *file)
-{
-    return file != NULL &&
-           (faults_are_weights(file->path) || tensor_file(side, file->path) != NULL ||
-            compare_hashes_meet(side->artifact->digests, side->artifact->digests_count,
-                                &file->digest, 1));
-}
-
-/* The kinds of the files that differ. */
-struct changed {
-    bool unseen;    /* the content of one is not shown */
-    bool auxiliary; /* a checkpoint, a trainer's state or the like */
-    bool weights;   /* any other file with weights */
-    bool opaque;    /* such a file whose tensors are not listed */
+static const char *const verdicts[] = {
+    [WEIGHTS_FIRST] = "new weights",
+    [WEIGHTS_REPLACE_HOSTED] = "new weights, in place of a hosted model",
+    [WEIGHTS_SAME] = "same weights",
+    [WEIGHTS_SAME_BY_DIGESTS] = "same weights, according to the registered digests",
+    [WEIGHTS_SAME_BUT_AUXILIARY] = "same weights, according to the registered digests, but "
+                                   "checkpoints or auxiliary files differ",
+    [WEIGHTS_SAME_IN_OTHER_FILES] =
+        "same weights in different files, according to the registered digests",
+    [WEIGHTS_REARRANGED] = "different weights: the tensors are arranged differently",
+    [WEIGHTS_DIFFERENT] = "different weights",
+    [WEIGHTS_OPAQUE] = "cannot tell whether the weights differ: their registered digests are "
+                       "equal, but their files are not",
+    [WEIGHTS_NO_DIGEST] =
+        "cannot tell whether the weights differ: a registration has no weight digest",
+    [WEIGHTS_UNIDENTIFIED] =
+        "cannot tell which files hold weights; every file that differs is shown as text",
 };
 
-static struct changed changed_of(const struct comparison *all)
-{
-    struct changed changed = {0};
-
-    for (uint32_t i = 0; i < all->count; i++) {
-        const struct change *change = &all->changes[i];
-        const bool auxiliary = classify_is_checkpoint(change->path) ||
-                               classify_is_auxiliary(&all->sides[TO].manifest, change->path);
-
-        changed.unseen |= change->gap.state != CONTENT_PRESENT;
-        for (int k = FROM; k <= TO; k++) {
-            if (!holds_weights(&all->sides[k], change->files[k])) continue;
-            changed.auxiliary |= auxiliary;
-            changed.weights |= !auxiliary;
-            changed.opaque |= !auxiliary && tensor_file(&all->sides[k], change->path) == NULL;
-        }
-    }
-    return changed;
-}
-
-static const char *with_equal_digests(const struct comparison *all, struct changed changed)
-{
-    if (all->gap.state != CONTENT_PRESENT ||
-        (changed.unseen && !changed.weights && !changed.auxiliary))
-        return "same weights, according to the registered digests";
-    if (!changed.weights)
-        return changed.auxiliary ? "same weights, according to the registered digests, but "
-                                   "checkpoints or auxiliary files differ"
-                                 : "same weights";
-    if (changed.opaque || all->tensors == NULL)
-        return "cannot tell whether the weights differ: their registered digests are equal, "
-               "but their files are not";
-    if (json_array_size(json_object_get(all->tensors, "changes")) > 0 ||
-        out_number_in(all->tensors, "other_values") > 0)
-        return "different weights: the tensors are arranged differently";
-    return "same weights in different files, according to the registered digests";
-}
-
-/* The verdict on two versions that have weights of their own. */
-static const char *verdict_on_weights(const struct comparison *all)
-{
-    const struct side *from = &all->sides[FROM], *to = &all->sides[TO];
-    const struct event_artifact *old = from->artifact, *new = to->artifact;
-
-    if (old == NULL) return "new weights";
-    if (from->is_hosted) return "new weights, in place of a hosted model";
-    if (hash_equal(&old->manifest_root, &new->manifest_root)) return "same weights";
-    const struct changed changed = changed_of(all);
-    const bool are_known = from->tensors.count > 0 || to->tensors.count > 0 ||
-                           !hash_is_zero(&old->weights) || !hash_is_zero(&new->weights);
-
-    if (old->primary_count == 0 || new->primary_count == 0)
-        return are_known && hash_equal(&old->weights, &new->weights)
-                   ? with_equal_digests(all, changed)
-                   : "cannot tell whether the weights differ: a registration has no weight "
-                     "digest";
-    if (compare_same_primaries(old, new)) return with_equal_digests(all, changed);
-    if (!are_known && all->gap.state == CONTENT_PRESENT && !changed.unseen)
-        return "cannot tell which files hold weights; every file that differs is shown as text";
-    return "different weights";
-}
-
 /* The verdict if a version consists of prompts. */
-static void put_verdict_on_sources(struct text *text, const struct side *from,
-                                   const struct side *to)
+static void put_verdict_on_sources(struct text *text, const struct version_side *from,
+                                   const struct version_side *to)
 {
     if (to->source == NULL || (from->is_prompts && from->source == NULL)) {
         text_put(text, "cannot tell which weights the prompts are for");
@@ -343,16 +125,16 @@ struct verdict {
     bool same, lists_tensors;
 };
 
-static struct verdict verdict_of(const struct comparison *all)
+static struct verdict verdict_of(const struct version_pair *pair)
 {
-    const struct side *from = &all->sides[FROM], *to = &all->sides[TO];
-    const bool of_own = !to->is_hosted && !from->is_prompts && !to->is_prompts;
+    const struct version_side *from = &pair->sides[SIDE_FROM], *to = &pair->sides[SIDE_TO];
+    const bool of_own = to->hosted == NULL && !from->is_prompts && !to->is_prompts;
     struct verdict verdict;
     struct text text = text_begin(verdict.text, sizeof verdict.text);
 
     if (of_own)
-        text_put(&text, "%s", verdict_on_weights(all));
-    else if (to->is_hosted)
+        text_put(&text, "%s", verdicts[versions_judge_weights(pair)]);
+    else if (to->hosted != NULL)
         text_put(&text, "no weights are registered, because a provider hosts the model");
     else
         put_verdict_on_sources(&text, from, to);
@@ -526,7 +308,7 @@ static void end_block(struct view *view)
 /* ---- writing the comparison -------------------------------------------------------------- */
 
 /* Ends a sentence such as "Cannot tell, because the file list". */
-static void put_gap(FILE *to, struct gap gap)
+static void put_gap(FILE *to, struct version_gap gap)
 {
     static const char *const reasons[] = {
         [CONTENT_PRESENT] = "does not cover all weights", /* only of a list of tensors */
@@ -544,10 +326,10 @@ static void put_gap(FILE *to, struct gap gap)
 }
 
 /* Keys are shown only if they account for every difference. */
-static void put_differences(struct view *view, const struct change *change)
+static void put_differences(struct view *view, const struct file_change *change)
 {
-    const struct bytes old = change->texts[FROM], new = change->texts[TO];
-    json_t *found = change->files[FROM] != NULL && change->files[TO] != NULL &&
+    const struct bytes old = change->texts[SIDE_FROM], new = change->texts[SIDE_TO];
+    json_t *found = change->files[SIDE_FROM] != NULL && change->files[SIDE_TO] != NULL &&
                             faults_ends(change->path, ".json")
                         ? compare_json(old, new, view->lines)
                         : NULL;
@@ -564,51 +346,37 @@ static void put_differences(struct view *view, const struct change *change)
     json_decref(found);
 }
 
-static void put_content(struct view *view, const struct change *change)
+static void put_content(struct view *view, const struct file_change *change)
 {
     if (change->gap.state == CONTENT_PRESENT) {
-        if (!bytes_equal(change->texts[FROM], change->texts[TO])) put_differences(view, change);
+        if (!bytes_equal(change->texts[SIDE_FROM], change->texts[SIDE_TO]))
+            put_differences(view, change);
         return;
     }
     (void)fputs("<p class=hint>Cannot show the content, because the file", view->to);
     put_gap(view->to, change->gap);
     (void)fputs("</p>\n", view->to);
-    if (change->texts[TO].size == 0) return;
+    if (change->texts[SIDE_TO].size == 0) return;
     begin_block(view);
     put_remark(view, "Any line of the new text may be a change.", "");
-    (void)put_lines(view, 1, '?', (const char *)change->texts[TO].data);
+    (void)put_lines(view, 1, '?', (const char *)change->texts[SIDE_TO].data);
     end_block(view);
 }
 
-static void put_metadata(struct view *view, const struct side sides[2],
-                         const struct change *change)
+static void put_metadata(struct view *view, const struct version_pair *pair,
+                         const struct file_change *change)
 {
-    const json_t *values[2] = {NULL, NULL};
-    struct gap gap = {CONTENT_PRESENT, NULL};
-
-    for (int i = TO; i >= FROM && gap.state == CONTENT_PRESENT; i--) {
-        if (change->headers[i] == NULL) continue;
-        const struct content_tensor_file *file = tensor_file(&sides[i], change->headers[i]);
-
-        gap = (struct gap){file != NULL ? file->metadata_state : sides[i].tensors_state,
-                           &sides[i]};
-        if (file != NULL) values[i] = file->metadata;
-        if (file == NULL && gap.state == CONTENT_PRESENT) gap.state = CONTENT_NOT_STORED;
-    }
-    json_t *keys = gap.state == CONTENT_PRESENT
-                       ? compare_metadata(values[FROM], values[TO], view->lines)
-                       : NULL;
+    struct version_gap gap;
+    json_t *keys = versions_metadata(pair, change, view->lines, &gap);
 
     if (keys == NULL) {
         (void)fputs("<p class=hint>Cannot compare the headers, because the metadata", view->to);
-        put_gap(view->to, gap.state == CONTENT_PRESENT
-                              ? (struct gap){CONTENT_TOO_LARGE, &sides[TO]}
-                              : gap);
+        put_gap(view->to, gap);
         (void)fputs("</p>\n", view->to);
     } else if (json_array_size(keys) > 0) {
         (void)fputs("<p class=hint>Its metadata, as the author states it", view->to);
-        if (change->files[FROM] == NULL && change->headers[FROM] != NULL)
-            html_between(view->to, ", compared with that of ", change->headers[FROM], "");
+        if (change->files[SIDE_FROM] == NULL && change->headers[SIDE_FROM] != NULL)
+            html_between(view->to, ", compared with that of ", change->headers[SIDE_FROM], "");
         (void)fputs(":</p>\n", view->to);
         begin_block(view);
         put_keys(view, keys);
@@ -617,31 +385,32 @@ static void put_metadata(struct view *view, const struct side sides[2],
     json_decref(keys);
 }
 
-static void put_files(struct view *view, const struct comparison *all, bool of_prompts)
+static void put_files(struct view *view, const struct version_pair *pair, bool of_prompts)
 {
     (void)fprintf(view->to, "<dt>Files%s</dt><dd>", of_prompts ? " of the prompts" : "");
-    if (all->same_files) {
+    if (pair->same_files) {
         (void)fputs(of_prompts ? "Identical." : "Both versions have the same files.", view->to);
-    } else if (all->gap.state != CONTENT_PRESENT) {
+    } else if (pair->gap.state != CONTENT_PRESENT) {
         (void)fputs("Cannot tell which files differ, because the file list", view->to);
-        put_gap(view->to, all->gap);
+        put_gap(view->to, pair->gap);
     } else {
         (void)fprintf(view->to, "%u added, changed or removed, as listed below; %u identical.",
-                      all->count, all->unchanged);
+                      pair->count, pair->unchanged);
     }
     (void)fputs("</dd>\n</dl>\n", view->to);
-    for (uint32_t i = 0; i < all->count && i < FILES_MAX; i++) {
-        const struct change *change = &all->changes[i];
+    for (uint32_t i = 0; i < pair->count && i < FILES_MAX; i++) {
+        const struct file_change *change = &pair->changes[i];
 
         html_between(view->to, "<h3>", change->path, " \xc2\xb7 ");
-        (void)fprintf(view->to, "%s</h3>\n",
-                      compare_change(change->files[FROM] != NULL, change->files[TO] != NULL));
+        (void)fprintf(
+            view->to, "%s</h3>\n",
+            compare_change(change->files[SIDE_FROM] != NULL, change->files[SIDE_TO] != NULL));
         put_content(view, change);
-        put_metadata(view, all->sides, change);
+        put_metadata(view, pair, change);
     }
-    if (all->count > FILES_MAX)
+    if (pair->count > FILES_MAX)
         (void)fprintf(view->to, "<p class=denied>%u more files differ.</p>\n",
-                      all->count - FILES_MAX);
+                      pair->count - FILES_MAX);
 }
 
 static void put_form(FILE *to, const json_t *form)
@@ -656,25 +425,23 @@ static void put_form(FILE *to, const json_t *form)
     if (form != NULL) (void)fputc(']', to);
 }
 
-static void put_weights(FILE *to, const struct comparison *all, const struct verdict *verdict)
+static void put_weights(FILE *to, const struct version_pair *pair,
+                        const struct verdict *verdict)
 {
-    const json_t *changes = json_object_get(all->tensors, "changes");
+    const json_t *changes = json_object_get(pair->tensors, "changes");
     const size_t count = json_array_size(changes);
 
     html_between(to, "<dl class=facts>\n<dt>Weights</dt><dd>", verdict->text, "</dd>\n");
     if (!verdict->lists_tensors) return;
-    if (all->tensors == NULL) {
-        const struct side *side = without_tensors(all);
-
-        if (side == NULL) side = &all->sides[TO]; /* a name occurs twice */
+    if (pair->tensors == NULL) {
         (void)fputs("<dd>Cannot compare the tensors, because the list", to);
-        put_gap(to, (struct gap){side->tensors_state, side});
+        put_gap(to, pair->tensors_gap);
     } else {
         (void)fprintf(
             to,
             "<dd>Tensors: %zu added, removed or with another shape or precision; %lld "
             "with other values only.",
-            count, out_number_in(all->tensors, "other_values"));
+            count, out_number_in(pair->tensors, "other_values"));
     }
     (void)fputs("</dd>\n", to);
     for (size_t i = 0; i < count && i < TENSORS_MAX; i++) {
@@ -690,10 +457,9 @@ static void put_weights(FILE *to, const struct comparison *all, const struct ver
         (void)fprintf(to, "<dd class=hint>and %zu more</dd>\n", count - TENSORS_MAX);
 }
 
-static void put_hosted(FILE *to, const struct side sides[2])
+static void put_hosted(FILE *to, const struct version_side sides[2])
 {
-    const char *old = sides[FROM].is_hosted ? sides[FROM].registered->hosted : NULL,
-               *new = sides[TO].is_hosted ? sides[TO].registered->hosted : NULL;
+    const char *old = sides[SIDE_FROM].hosted, *new = sides[SIDE_TO].hosted;
 
     if (old == NULL && new == NULL) return;
     (void)fputs("<dt>Hosted model</dt><dd>", to);
@@ -714,7 +480,7 @@ enum sources {
     SOURCES_WITH_BASE,
 };
 
-static enum sources sources_of(const struct side *from, const struct side *to)
+static enum sources sources_of(const struct version_side *from, const struct version_side *to)
 {
     if (to->source == NULL || (from->is_prompts && from->source == NULL))
         return SOURCES_UNKNOWN;
@@ -728,18 +494,7 @@ static enum sources sources_of(const struct side *from, const struct side *to)
                : SOURCES_WITH_BASE;
 }
 
-/* Leaves out the files that the prompts on this side have, or may have, through their
- * source. */
-static void keep_files_of(struct comparison *all, int side)
-{
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; i < all->count; i++)
-        if (all->changes[i].files[side] != NULL) all->changes[kept++] = all->changes[i];
-    all->count = kept;
-}
-
-static void put_source(FILE *to, enum sources sources, const struct side sides[2])
+static void put_source(FILE *to, enum sources sources, const struct version_side sides[2])
 {
     char line[2 * LIMIT_SUBJECT_SIZE + PACK_TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
@@ -748,10 +503,11 @@ static void put_source(FILE *to, enum sources sources, const struct side sides[2
     if (sources == SOURCES_UNKNOWN)
         text_put(&text, "cannot tell which files the prompts run on");
     else if (sources == SOURCES_SAME)
-        text_put(&text, "both run on %s, whose files stay in use", sides[TO].source->subject);
+        text_put(&text, "both run on %s, whose files stay in use",
+                 sides[SIDE_TO].source->subject);
     else
-        text_put(&text, "it runs on %s instead of %s; %s", sides[TO].source->subject,
-                 sides[FROM].source->subject,
+        text_put(&text, "it runs on %s instead of %s; %s", sides[SIDE_TO].source->subject,
+                 sides[SIDE_FROM].source->subject,
                  sources == SOURCES_COMPARED
                      ? "the differences between those two apply as well"
                      : "cannot tell how their files differ, because a base is not compared");
@@ -759,10 +515,10 @@ static void put_source(FILE *to, enum sources sources, const struct side sides[2
 }
 
 /* `below` compares the sources, if they are SOURCES_COMPARED. */
-static void put_comparison(struct page *page, struct comparison *own,
-                           const struct comparison *below)
+static void put_comparison(struct page *page, struct version_pair *own,
+                           const struct version_pair *below)
 {
-    const struct side *from = &own->sides[FROM], *to = &own->sides[TO];
+    const struct version_side *from = &own->sides[SIDE_FROM], *to = &own->sides[SIDE_TO];
     const enum sources sources = sources_of(from, to);
     const struct verdict verdict = verdict_of(own),
                          of_sources = sources == SOURCES_COMPARED ? verdict_of(below) : verdict;
@@ -771,9 +527,7 @@ static void put_comparison(struct page *page, struct comparison *own,
                                      ? (struct line_method){hunks_by_table, NULL}
                                      : pack_hunks_method(page->pack->hunks)};
 
-    if (from->is_prompts != to->is_prompts &&
-        (sources == SOURCES_SAME || sources == SOURCES_COMPARED))
-        keep_files_of(own, to->is_prompts ? TO : FROM);
+    if (sources == SOURCES_SAME || sources == SOURCES_COMPARED) versions_keep_prompt_files(own);
     put_weights(page->to, own, of_sources.same ? &of_sources : &verdict);
     put_hosted(page->to, own->sides);
     page_origins(page, from->registered, to->registered);
@@ -786,12 +540,12 @@ static void put_comparison(struct page *page, struct comparison *own,
 
 void page_compare(struct page *page, const struct event *from, const struct event *to)
 {
-    struct comparison own = {0}, below = {0};
+    struct version_pair own = {0}, below = {0};
 
-    open_comparison(page, from, to, &own);
-    if (sources_of(&own.sides[FROM], &own.sides[TO]) == SOURCES_COMPARED)
-        open_comparison(page, own.sides[FROM].source, own.sides[TO].source, &below);
+    open_pair(page, from, to, &own);
+    if (sources_of(&own.sides[SIDE_FROM], &own.sides[SIDE_TO]) == SOURCES_COMPARED)
+        open_pair(page, own.sides[SIDE_FROM].source, own.sides[SIDE_TO].source, &below);
     if (page->err == TALLY_OK) put_comparison(page, &own, &below);
-    close_comparison(&own);
-    close_comparison(&below);
+    versions_close(&own);
+    versions_close(&below);
 }
