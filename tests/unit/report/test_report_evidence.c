@@ -1,12 +1,16 @@
 /* Goal: the overdue report, the bundle and the evidence pack say of each result what the ledger
  * makes of it. Method: commands against a ledger in memory, then reports on its export. */
 #include <check.h>
+#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "evidence/pack/pack_hunks.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
 
 #define AS       cli_fleet_as
 #define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
@@ -175,6 +179,71 @@ START_TEST(an_approval_that_ended_with_a_copy_is_not_renewed)
 }
 END_TEST
 
+/* Generates the page of c/3 from the files that the pack has now, as its sender could. Returns
+ * NULL if they are no pack; free() the text. */
+static char *generate_page(struct arena *arena, struct pack *pack)
+{
+    struct output output = {.out = stdout, .err = stderr, .json = true};
+    struct pack_hunks hunks = {0};
+    const struct pack_folder folder = {.directory = "pack",
+                                       .trust = cli_run_read("trust"),
+                                       .pack = pack,
+                                       .arena = arena,
+                                       .faults = json_array()};
+    struct bytes page = {0};
+
+    *pack = (struct pack){
+        .edition = PACK_EDITION, .question.subject = "model/c/version/3", .hunks = &hunks};
+    if (pack_read(&output, "pack", folder.trust, arena, pack, folder.faults) == TALLY_OK &&
+        pack_read_attachments(folder) == TALLY_OK)
+        ck_assert_int_eq(pack_page(pack, &page), TALLY_OK);
+    pack->hunks = NULL;
+    pack_hunks_free(&hunks);
+    json_decref(folder.faults);
+    return (char *)page.data;
+}
+
+/* c/3 was trained on d2, which is derived from d1. */
+START_TEST(no_removed_receipt_hides_an_input)
+{
+    struct arena *arena = NULL;
+    struct pack whole, reduced;
+    char name[PACK_PATH_SIZE], path[2 * PACK_PATH_SIZE];
+    uint32_t noticed = 0;
+
+    cli_run_write_text("d1", "1");
+    cli_run_write_text("d2", "2");
+    AS("everyone", 0, "dataset register --dataset=d1 --licence=MIT d1");
+    AS("everyone", 0, "dataset register --dataset=d2 --licence=MIT --derived-from=d1 d2");
+    cli_fleet_approve("c/1");
+    cli_serving_write("c3", 3);
+    cli_run_write_text("c3/README.md", "c/3");
+    AS("author", 0,
+       "run start --run=c/r --base=b --trained-on=d2 --method=lora --hyper-parameters=report");
+    AS("author", 0, "run complete --run=c/r --flop=1 --output-root=c3");
+    AS("author", 0, "register --model=c --version=3 --base=b --run=r c3");
+    cli_fleet_approve("c/3");
+    has(page_of("pack --out=pack --version=c/3 --without=documents"), "Added: <bdi>dataset/d1",
+        true);
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    free(generate_page(arena, &whole));
+    for (uint32_t i = 0; i < whole.count; i++) {
+        (void)snprintf(path, sizeof path, "pack/%s", pack_path(whole.records[i].index, name));
+        ck_assert_int_eq(rename(path, "removed"), 0);
+        char *page = generate_page(arena, &reduced);
+        const bool lacks = page != NULL && strstr(page, "lacks a record that the") != NULL;
+
+        if (page != NULL && !lacks && strstr(page, "<dt>Inputs</dt>") != NULL)
+            ck_assert_msg(strstr(page, "Added: <bdi>dataset/d1") != NULL, "without %s", path);
+        noticed += lacks;
+        free(page);
+        ck_assert_int_eq(rename("removed", path), 0);
+    }
+    ck_assert_uint_ge(noticed, 3);
+    arena_close(arena);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_evidence");
@@ -189,6 +258,7 @@ int main(void)
     tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);
     tcase_add_test(all, the_withdrawal_of_a_copy_is_in_the_bundle);
     tcase_add_test(all, an_approval_that_ended_with_a_copy_is_not_renewed);
+    tcase_add_test(all, no_removed_receipt_hides_an_input);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

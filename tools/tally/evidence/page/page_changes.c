@@ -52,14 +52,27 @@ static const struct event *newest(const struct page *page, const char *subject,
     return NULL;
 }
 
+/* Like newest(), for a record that the rules require. From edition 4 on, its absence is an
+ * error, because the comparison would otherwise omit whatever the record names. */
+static const struct event *required(struct page *page, const char *subject,
+                                    enum event_type type)
+{
+    const struct event *event = newest(page, subject, type);
+
+    if (event == NULL && page->pack->edition >= 4 && page->err == TALLY_OK)
+        page->err = TALLY_E_NOT_FOUND;
+    return event;
+}
+
 /* Returns the start of the run that a version's registration names, or NULL. */
-static const struct event *run_of(const struct page *page, const struct event *version)
+static const struct event *run_of(struct page *page, const struct event *version)
 {
     char model[LIMIT_SUBJECT_SIZE + 1], run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
 
+    if (version->version_registered.run[0] == '\0') return NULL;
     (void)snprintf(run, sizeof run, "%s/run/%s", pack_model_of(version->subject, model),
                    version->version_registered.run);
-    return newest(page, run, EVENT_RUN_STARTED);
+    return required(page, run, EVENT_RUN_STARTED);
 }
 
 /* ---- the inputs of a version ------------------------------------------------------------- */
@@ -84,7 +97,7 @@ static const struct input *find_input(const struct inputs *inputs, const char *s
     return NULL;
 }
 
-static void add_input(const struct page *page, struct inputs *inputs, const char *subject,
+static void add_input(struct page *page, struct inputs *inputs, const char *subject,
                       const char *through)
 {
     const enum event_subject_kind kind = event_subject_kind(subject, NULL);
@@ -96,7 +109,7 @@ static void add_input(const struct page *page, struct inputs *inputs, const char
         inputs->count < INPUTS_MAX && find_input(inputs, subject) == NULL &&
         strcmp(subject, inputs->version->subject) != 0)
         inputs->items[inputs->count++] =
-            (struct input){subject, through, type, newest(page, subject, type)};
+            (struct input){subject, through, type, required(page, subject, type)};
 }
 
 static void add_referred(struct page *page, struct inputs *inputs, const struct event *event,
@@ -172,8 +185,9 @@ static const char *doubt_about(const struct input *input, const struct inputs *o
     return "these records do not show what the ledger attributes to the weights";
 }
 
-static void put_inputs(FILE *to, const struct inputs *old, const struct inputs *new)
+static void put_inputs(struct page *page, const struct inputs *old, const struct inputs *new)
 {
+    FILE *to = page->to;
     char doubt[LIMIT_TEXT_SIZE];
     bool differ = false;
 
@@ -198,7 +212,13 @@ static void put_inputs(FILE *to, const struct inputs *old, const struct inputs *
                      ". The version may still depend on it: ");
         html_between(to, "", doubt_about(input, old, new, doubt), ".</dd>\n");
     }
-    if (!differ) (void)fputs("<dd>The records of both name the same inputs.</dd>\n", to);
+    if (page->pack->edition >= 4 && max_u64(old->count, new->count) == INPUTS_MAX)
+        (void)fprintf(
+            to,
+            "<dd class=denied>Only the first %d inputs of each version are compared.</dd>\n",
+            INPUTS_MAX);
+    else if (!differ)
+        (void)fputs("<dd>The records of both name the same inputs.</dd>\n", to);
 }
 
 /* ---- the training of a version ----------------------------------------------------------- */
@@ -427,7 +447,7 @@ void page_origins(struct page *page, const struct event *from, const struct even
     read_training(page, from, &old);
     read_training(page, to, &new);
     if (from != NULL) {
-        put_inputs(page->to, &old_inputs, &new_inputs);
+        put_inputs(page, &old_inputs, &new_inputs);
         put_training(page, &old, &new);
     }
     json_decref(old.code);
