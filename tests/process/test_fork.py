@@ -216,6 +216,19 @@ def witness_judges_recoveries(histories, kept, other, recovered):
             check(found["divergence"] < kept.size, found)
 
 
+def witness_tells_the_acknowledgement(histories, recovered):
+    cluster = histories.cluster
+    with cosigned(histories, recovered) as (witness, log):
+        options = ("--ledger=demo", "--key=" + cluster.key("admin"), "--ack=committed")
+        result = cluster.tally("cluster", "acknowledge", *options)
+        check(result.status == 0, result.text)
+        log.folder = histories.export().path
+        alert = witness.alert("acknowledged")
+        check(alert["text"].startswith("Recovery acknowledged: "), alert)
+        check(alert["data"]["index"] >= recovered.size, alert)
+        check(alert["data"]["record"]["event"] == "recovery.acknowledged", alert)
+
+
 def main():
     with Cluster(nodes=1) as cluster:
         histories = Histories(cluster)
@@ -235,6 +248,7 @@ def main():
         export_admits_missing_evidence(histories, second[3], recovered)
         witness_waits_for_acceptance(histories, second[0], second[3], recovered)
         witness_judges_recoveries(histories, second[0], first[2], recovered)
+        witness_tells_the_acknowledgement(histories, recovered)
 
         grow(cluster, 600, 100)  # nodes serve no tiles, so export must hash whole pages
         verify(export_over(histories, first[2], FORK) / "fork.tally-fork", histories.trust, FORK)
