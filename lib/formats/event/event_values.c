@@ -89,3 +89,15 @@ enum tally_err event_values(struct bytes event, struct arena *arena,
     }
     return err;
 }
+
+const char *event_value_text(struct bytes event, const char *name, struct arena *arena)
+{
+    enum { VALUES_MAX = 32 };
+    struct event_value values[VALUES_MAX];
+    uint32_t count = 0;
+
+    if (event_values(event, arena, values, VALUES_MAX, &count) != TALLY_OK) return NULL;
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(values[i].name, name) == 0) return values[i].text;
+    return NULL;
+}

@@ -22,5 +22,7 @@ struct event_value {
 TALLY_NODISCARD enum tally_err event_values(struct bytes event, struct arena *arena,
                                             struct event_value *ret_values, uint32_t max,
                                             uint32_t *ret_count);
+/* The `text` of one of those values, or NULL if it is absent or cannot be read. */
+const char *event_value_text(struct bytes event, const char *name, struct arena *arena);
 
 #endif

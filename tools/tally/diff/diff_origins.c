@@ -16,7 +16,7 @@
 #include "governance/state/registration.h"
 #include "output/out.h"
 
-enum { REPEATS_MAX = 16, KEYS_MAX = 100, VALUES_MAX = 32 };
+enum { REPEATS_MAX = 16, KEYS_MAX = 100 };
 
 /* Sets a member of an object, unless the text is NULL or empty. */
 static void set_text(json_t *object, const char *key, const char *text)
@@ -30,18 +30,6 @@ static void append_to(json_t *object, const char *key, json_t *value)
     if (json_object_get(object, key) == NULL)
         (void)json_object_set_new(object, key, json_array());
     (void)json_array_append_new(json_object_get(object, key), value);
-}
-
-/* Returns a text or enum field of a payload, or NULL. */
-static const char *word_of(const struct event *event, const char *field, struct arena *arena)
-{
-    struct event_value values[VALUES_MAX];
-    uint32_t count = 0;
-
-    if (event_values(event->bytes, arena, values, VALUES_MAX, &count) != TALLY_OK) return NULL;
-    for (uint32_t i = 0; i < count; i++)
-        if (strcmp(values[i].name, field) == 0) return values[i].text;
-    return NULL;
 }
 
 /* ---- the inputs of two versions ---------------------------------------------------------- */
@@ -241,7 +229,7 @@ static enum tally_err read_reference(struct records records, const struct event_
     out_hex(artifact == NULL ? ref->event_hash.bytes : artifact->manifest_root.bytes, root);
     (void)json_object_set_new(json_object_get(run->roots, kind), root, json_null());
     if (ref->rel != REL_PRODUCED_BY) return TALLY_OK;
-    const char *revision = word_of(&named.event, "revision", records.arena);
+    const char *revision = event_value_text(named.event.bytes, "revision", records.arena);
     const char *before = out_text_in(run->shown, "code");
     const bool has_revision = revision != NULL && revision[0] != '\0';
 
@@ -270,7 +258,7 @@ static enum tally_err read_started(struct records records, struct run *run)
                              ? TALLY_E_NO_MEMORY
                              : TALLY_OK;
 
-    set_text(run->shown, "method", word_of(event, "method", records.arena));
+    set_text(run->shown, "method", event_value_text(event->bytes, "method", records.arena));
     set_text(run->shown, "hyper_parameters", out_text_in(payload, "hyper_parameters_digest"));
     set_text(run->shown, "image", out_text_in(payload, "image_digest"));
     set_text(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
@@ -290,11 +278,11 @@ static enum tally_err read_started(struct records records, struct run *run)
     return err;
 }
 
-/* "linear of model/m/version/1 (weight 0.5), ..., recipe 1a2b..." */
-static json_t *merge_text(const json_t *merge)
+/* "linear of model/m/version/1 x 0.5, ..., recipe 1a2b..." */
+static json_t *merge_text(const json_t *merge, struct arena *arena)
 {
     const json_t *sources = json_object_get(merge, "sources");
-    json_t *text = json_sprintf("%s of", out_text_in(merge, "method"));
+    const char *text = "";
 
     for (size_t i = 0; i < json_array_size(sources) && text != NULL; i++) {
         const json_t *source = json_array_get(sources, i),
@@ -302,19 +290,14 @@ static json_t *merge_text(const json_t *merge)
         const struct decimal value = {out_number_in(weight, "value"),
                                       (int32_t)out_number_in(weight, "exponent")};
         char number[METRIC_NUMBER_SIZE];
-        json_t *longer =
-            json_sprintf("%s %s%s%s,", json_string_value(text), out_text_in(source, "version"),
-                         weight == NULL ? "" : " x ",
-                         weight == NULL ? "" : metric_number_print(value, number));
 
-        json_decref(text);
-        text = longer;
+        text = arena_printf(arena, "%s %s%s%s,", text, out_text_in(source, "version"),
+                            weight == NULL ? "" : " x ",
+                            weight == NULL ? "" : metric_number_print(value, number));
     }
-    json_t *whole = text == NULL ? NULL
-                                 : json_sprintf("%s recipe %s", json_string_value(text),
-                                                out_text_in(merge, "recipe_digest"));
-    json_decref(text);
-    return whole;
+    return text == NULL ? NULL
+                        : json_sprintf("%s of%s recipe %s", out_text_in(merge, "method"), text,
+                                       out_text_in(merge, "recipe_digest"));
 }
 
 static enum tally_err read_run(struct records records, const json_t *dossier, struct run *run)
@@ -330,7 +313,7 @@ static enum tally_err read_run(struct records records, const json_t *dossier, st
     json_t *payload = history_payload(&registered.event, records.arena);
 
     if (json_object_get(payload, "merge") != NULL)
-        run->merge = merge_text(json_object_get(payload, "merge"));
+        run->merge = merge_text(json_object_get(payload, "merge"), records.arena);
     json_decref(payload);
     err = records_of_run(records, &registered.event, &run->history);
     return err == TALLY_OK ? read_started(records, run) : err;
@@ -607,7 +590,7 @@ enum tally_err diff_add_training(struct records records, const struct diff_query
     json_t *training = json_pack("{s:o*, s:o*, s:[], s:[], s:[]}", "from", run_json(&old), "to",
                                  run_json(&new), "parts", "missing", "reproduced");
 
-    for (size_t i = 0; i < COUNT(parts) && new.started != NULL &&err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(parts) && err == TALLY_OK && new.started != NULL; i++)
         err = add_part(query, &old, &new, parts[i], training);
     if (old.merge != NULL || new.merge != NULL)
         append_to(training, "parts",

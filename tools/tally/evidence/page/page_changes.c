@@ -20,7 +20,7 @@
 #include "evidence/page/page.h"
 #include "governance/state/registration.h"
 
-enum { INPUTS_MAX = 512, KEYS_MAX = 100, VALUES_MAX = 32 };
+enum { INPUTS_MAX = 512, KEYS_MAX = 100 };
 
 void page_pair(FILE *to, const char *old, const char *new, const char *absent)
 {
@@ -32,11 +32,10 @@ void page_pair(FILE *to, const char *old, const char *new, const char *absent)
 
 const struct event *page_referred(struct page *page, const struct event_ref *ref)
 {
-    for (uint32_t i = 0; i < page->pack->count; i++) {
-        if (!hash_equal(&page->events[i].item.event.hash, &ref->event_hash)) continue;
-        if (page->events[i].allowed) return &page->events[i].item.event;
-        break;
-    }
+    const uint32_t position = page_find(page, &ref->event_hash);
+
+    if (position != UINT32_MAX && page->events[position].allowed)
+        return &page->events[position].item.event;
     if (page->err == TALLY_OK) page->err = TALLY_E_NOT_FOUND;
     return NULL;
 }
@@ -231,19 +230,6 @@ struct training {
     json_t *code;                      /* the set of the manifest roots of its code */
 };
 
-/* Returns a text or enum field of a payload, or NULL if it is absent or empty. */
-static const char *word_of(struct page *page, const struct event *event, const char *field)
-{
-    struct event_value values[VALUES_MAX];
-    uint32_t count = 0;
-
-    if (event_values(event->bytes, page->scratch, values, VALUES_MAX, &count) != TALLY_OK)
-        return NULL;
-    for (uint32_t i = 0; i < count; i++)
-        if (strcmp(values[i].name, field) == 0) return text_or_null(values[i].text);
-    return NULL;
-}
-
 /* Returns a text from the scratch arena, or "" if that ran out of memory. */
 static const char *allocated(struct page *page, const char *text)
 {
@@ -282,7 +268,9 @@ static const char *merge_of(struct page *page, const struct event *version)
 static void add_code(struct page *page, const struct event *code, struct training *training)
 {
     const struct event_artifact *artifact = compare_artifact(code);
-    const char *revision = word_of(page, code, "revision"), *before = training->parts[CODE];
+    const char *revision =
+        text_or_null(event_value_text(code->bytes, "revision", page->scratch));
+    const char *before = training->parts[CODE];
     char root[OUT_HEX_SIZE];
 
     (void)out_hex(artifact == NULL ? code->hash.bytes : artifact->manifest_root.bytes, root);
@@ -318,7 +306,7 @@ static void read_training(struct page *page, const struct event *version,
     json_t *payload = page_payload(page, training->run);
     const long long count = out_number_in(payload, "accelerators_count");
 
-    parts[METHOD] = word_of(page, training->run, "method");
+    parts[METHOD] = event_value_text(training->run->bytes, "method", page->scratch);
     parts[SETTINGS] = member_of(page, payload, "hyper_parameters_digest");
     parts[SEED] = member_of(page, payload, "seed");
     parts[IMAGE] = member_of(page, payload, "image_digest");
