@@ -55,9 +55,10 @@ bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t i
     const size_t wanted = max_u64(count, max_u64(2 * *capacity, CAPACITY_MIN));
 
     memcpy(&items, items_address, sizeof items);
-    items = reallocarray(items, wanted, item_size);
-    if (items == NULL) return false;
-    memcpy(items_address, &items, sizeof items);
+    void *grown = reallocarray(items, wanted, item_size);
+
+    if (grown == NULL) return false;
+    memcpy(items_address, &grown, sizeof grown);
     *capacity = wanted;
     return true;
 }

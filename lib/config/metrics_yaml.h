@@ -17,12 +17,14 @@ struct metrics_yaml_limits {
 };
 
 /* The two fields of a table. `member` is a struct metrics_yaml_limits. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): offsetof() takes no parentheses. */
 #define METRICS_YAML_LIMITS(structure, member, needed)                                         \
     CONFIG_KEY("metrics", structure, member.metrics, MAPS,                                     \
                .table = &metrics_yaml_threshold_table, .required = (needed), .min = 1,         \
                .max = THRESHOLDS_MAX),                                                         \
         CONFIG_KEY("min_samples", structure, member.min_samples, NUMBER, .min = 1,             \
                    .max = UINT32_MAX)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Convert the list, which may be absent, to a valid list in the arena. An invalid entry is
  * reported as a fault of the config, as are max_drop and max_rise unless `relative` is true.

@@ -507,7 +507,7 @@ static void add_score(struct reader *reader, struct results_task *task, struct e
                                own_name ? "/" : "", reducer, reducer[0] == '\0' ? "" : "/");
 
     for (uint32_t n = 0; reader->err == TALLY_OK && n < 2 * metrics.count; n++) {
-        const struct element item = metrics.items[n % metrics.count];
+        const struct element item = metrics.items[n < metrics.count ? n : n - metrics.count];
         const struct elements metric = element_open(reader, item);
         const struct elements parameters = element_enter(reader, metric, "params");
         const struct element value = element_get(metric, "value");

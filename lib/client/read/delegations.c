@@ -67,8 +67,8 @@ static bool fits(const struct validity_item *item, const struct event *event)
 static json_t *cause_of(const struct validity_item *item, const struct event *event)
 {
     static const char *const endings[] = {
-        [DELEGATION_UNKNOWN] = "did not count: it depends on a compromised key ('tally report "
-                               "access' shows this), or the event is an emergency action",
+        [DELEGATION_UNKNOWN] = ("did not count: it depends on a compromised key ('tally report "
+                                "access' shows this), or the event is an emergency action"),
         [DELEGATION_ACTIVE] =
             "is active, but covers no emergency action and no event with eight other parties",
         [DELEGATION_GIVER_SUSPENDED] = "does not count, because its giver was suspended",

@@ -606,6 +606,7 @@ static enum tally_err post_outgoing(struct tally_service *service,
 {
     struct waiter waiter = {.over = service->outbox == NULL};
 
+    ASSERT(outgoing->first != NULL);
     pthread_mutex_lock(&service->lock);
     enum tally_err err = check_capacity(service, outgoing->count, diag);
     if (err != TALLY_OK) {

@@ -1,5 +1,5 @@
-#include "report/impact.h"
 #include "support/command/report_parity.h"
+#include "report/impact.h"
 
 #include <ftw.h>
 #include <jansson.h>

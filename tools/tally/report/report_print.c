@@ -368,8 +368,7 @@ static void print_covers(const struct report *report, const struct source *sourc
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
-    char *filters =
-        json_object_size(report->filters) > 0 ? line_text(report->filters) : NULL;
+    char *filters = json_object_size(report->filters) > 0 ? line_text(report->filters) : NULL;
 
     if (filters != NULL) (void)fprintf(to, "only       %s\n", filters);
     free(filters);
