@@ -113,6 +113,32 @@ START_TEST(help_of_rules)
 }
 END_TEST
 
+static const struct {
+    const char *arguments;
+    uint32_t min, max;
+} arities[] = {
+    {"", 0, 0},
+    {"DIR|ROOT", 1, 1},
+    {"[DIR|ROOT]", 0, 1},
+    {"POLICY CASES", 2, 2},
+    {"[POLICY CASES]", 0, 2},
+    {"[OLD] NEW", 1, 2},
+    {"[PROOF [DIR]]", 0, 2},
+    {"[COMMAND | options | rules [RULE]]", 0, 2},
+    {"FILE...", 1, CLI_ARGUMENTS_MAX},
+    {"[HASH...]", 0, CLI_ARGUMENTS_MAX},
+    {"[DIR] -- COMMAND...", 0, 1},
+};
+
+START_TEST(usage_gives_arity)
+{
+    const struct cli_arity arity = cli_arity(arities[_i].arguments);
+
+    ck_assert_uint_eq(arity.min, arities[_i].min);
+    ck_assert_uint_eq(arity.max, arities[_i].max);
+}
+END_TEST
+
 /* What every entry of the table must have, and what help and the manual page make of it. */
 static void check_command(const struct cli_command *command)
 {
@@ -122,9 +148,11 @@ static void check_command(const struct cli_command *command)
     ck_assert_str_ne(command->description, "");
     ck_assert_str_ne(command->examples, "");
     ck_assert_uint_le(command->options_count, CLI_OPTIONS_MAX);
-    ck_assert_uint_le(command->arguments_max, CLI_ARGUMENTS_MAX);
-    ck_assert_uint_le(command->arguments_min, command->arguments_max);
-    ck_assert_int_eq(command->arguments[0] == '\0', command->arguments_max == 0);
+    const struct cli_arity arity = cli_arity(command->arguments);
+
+    ck_assert_uint_le(arity.max, CLI_ARGUMENTS_MAX);
+    ck_assert_uint_le(arity.min, arity.max);
+    ck_assert_int_eq(command->arguments[0] == '\0', arity.max == 0);
     for (size_t i = 0; i < command->options_count; i++) {
         const struct cli_option *option = &command->options[i];
         char text[128];
@@ -201,6 +229,7 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_add_loop_test(all, wrong_lines, 0, (int)(sizeof wrong / sizeof wrong[0]));
+    tcase_add_loop_test(all, usage_gives_arity, 0, (int)COUNT(arities));
     tcase_add_test(all, no_words);
     tcase_add_test(all, clean_messages);
     tcase_add_test(all, both_forms);

@@ -113,6 +113,25 @@ static size_t find_option(const struct cli *cli, const char *name)
     return i;
 }
 
+struct cli_arity cli_arity(const char *arguments)
+{
+    struct cli_arity arity = {0, 0};
+    uint32_t words = 0, brackets = 0;
+
+    for (const char *at = arguments; *at != '\0' && !text_begins(at, "--"); at++) {
+        const bool begins_word = at == arguments || at[-1] == ' ';
+
+        if (*at == '[') brackets++;
+        if (*at == ']') brackets--;
+        if (text_begins(at, "...")) arity.max = CLI_ARGUMENTS_MAX;
+        if (!begins_word) continue;
+        words = *at == '|' ? 0 : words + 1;
+        if (words > arity.max) arity.max = words;
+        if (brackets == 0) arity.min++;
+    }
+    return arity;
+}
+
 bool cli_has(const struct cli *cli, const char *name)
 {
     return find_option(cli, name) < cli->command->options_count;
@@ -374,7 +393,7 @@ static int check_complete(struct cli *cli, struct texts *texts)
                 command->options[i].argument,
                 command->options[i].variable == NULL ? "" : "; give the option or set $",
                 command->options[i].variable == NULL ? "" : command->options[i].variable);
-    if (cli->arguments_count < command->arguments_min)
+    if (cli->arguments_count < cli_arity(command->arguments).min)
         return usage(cli->output->err, command, "the argument %s is missing",
                      command->arguments);
     return 0;
@@ -415,7 +434,7 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
 
         if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
         argument = keep_text(texts, CLI_TEXT, copy);
-        if (cli->arguments_count == cli->command->arguments_max)
+        if (cli->arguments_count == cli_arity(cli->command->arguments).max)
             status =
                 usage(cli->output->err, cli->command, "unexpected argument '%s'", argument);
         else if (argument[0] == '\0')

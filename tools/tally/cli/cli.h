@@ -75,9 +75,8 @@ struct cli;
 
 struct cli_command {
     const char *name;      /* "genesis new": one or two words */
-    const char *arguments; /* "DIR"; "" when it takes none */
-    uint32_t arguments_min, arguments_max;
-    bool takes_program; /* "--" and the command line of another program must follow */
+    const char *arguments; /* as in the usage line, which cli_arity() reads; "" for none */
+    bool takes_program;    /* "--" and the command line of another program must follow */
     const struct cli_option *options;
     size_t options_count;
     const char *summary;     /* one line, without a full stop */
@@ -115,6 +114,13 @@ struct cli {
 
 /* Return the n-th command, or NULL after the last one. */
 const struct cli_command *cli_command_at(size_t n);
+
+/* How many arguments a usage line allows. Words in brackets are optional, and " | " separates
+ * alternatives there. "..." repeats a word, and what follows "--" is another program's. */
+struct cli_arity {
+    uint32_t min, max;
+};
+struct cli_arity cli_arity(const char *arguments);
 
 /* Run one command line. Returns the exit status. */
 int cli_main(int argc, const char *const *argv, FILE *out, FILE *err);

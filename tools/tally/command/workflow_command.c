@@ -511,8 +511,6 @@ static void make_command(const struct workflow *row, struct cli_command *command
         .arguments = arguments == 0  ? ""
                      : may_be_hosted ? "[DIR|ROOT]"
                                      : "DIR|ROOT",
-        .arguments_min = may_be_hosted ? 0 : arguments,
-        .arguments_max = arguments,
         .options = own,
         .options_count = make_options(row, own),
         .summary = row->summary,

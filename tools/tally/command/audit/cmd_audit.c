@@ -349,8 +349,6 @@ static const struct cli_option status_options[] = {SOURCE_TRUST, AUDIT_JOBS, CLI
 const struct cli_command command_snapshot_status = {
     .name = "snapshot status",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(status_options),
     .summary = "verify a snapshot and show the time of its newest record",
     .description =

@@ -74,8 +74,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_export = {
     .name = "export",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "export the log of a running ledger to files that others can verify",
     .description =

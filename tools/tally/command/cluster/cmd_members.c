@@ -264,7 +264,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_add = {
     .name = "cluster add",
     .arguments = "[LINE]",
-    .arguments_max = 1,
     CLI_OPTIONS(add_options),
     .summary = "add a node to the cluster as a learner",
     .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
@@ -285,8 +284,6 @@ const struct cli_command command_cluster_add = {
 const struct cli_command command_cluster_promote = {
     .name = "cluster promote",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(change_options),
     .summary = "promote a learner to a voter once it has caught up",
     .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
@@ -300,8 +297,6 @@ const struct cli_command command_cluster_promote = {
 const struct cli_command command_cluster_remove = {
     .name = "cluster remove",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(remove_options),
     .summary = "remove a member permanently",
     .description =

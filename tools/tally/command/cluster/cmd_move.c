@@ -168,8 +168,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_move = {
     .name = "cluster move",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "change a member's address",
     .description =

@@ -179,6 +179,8 @@ static enum tally_err take_paths(struct recover *recover)
     return err == TALLY_OK ? err : cli_fail(recover->cli, err, &diag);
 }
 
+_Static_assert((int)CLI_ARGUMENTS_MAX == LIMIT_VOTERS, "each LINE becomes a voter");
+
 static enum tally_err take_members(struct recover *recover)
 {
     struct ledger_config *config = &recover->build.config;
@@ -476,8 +478,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_recover = {
     .name = "cluster recover",
     .arguments = "LINE...",
-    .arguments_min = 1,
-    .arguments_max = LIMIT_VOTERS,
     CLI_OPTIONS(options),
     .summary = "continue the ledger on new nodes from a snapshot, after losing a majority",
     .description =

@@ -122,8 +122,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_transfer = {
     .name = "cluster transfer",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "transfer leadership to another member",
     .description = "Sends a transfer request that is signed with --key and valid for one "

@@ -285,8 +285,6 @@ static const struct cli_exit add_exits[] = {
 const struct cli_command command_documents_add = {
     .name = "documents add",
     .arguments = "FILE...",
-    .arguments_min = 1,
-    .arguments_max = CLI_ARGUMENTS_MAX,
     COMMON(add_exits),
     .summary = "put files that recorded events name into the document store",
     .description =
@@ -327,8 +325,6 @@ static const struct cli_exit restore_exits[] = {
 const struct cli_command command_documents_restore = {
     .name = "documents restore",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     COMMON(restore_exits),
     .summary = "copy documents from a snapshot or from another store",
     .description =
@@ -347,7 +343,6 @@ static const struct cli_exit purge_exits[] = {
 const struct cli_command command_documents_purge = {
     .name = "documents purge",
     .arguments = "[HASH...]",
-    .arguments_max = CLI_ARGUMENTS_MAX,
     COMMON(purge_exits),
     .summary = "delete erased or unreferenced documents from the document store",
     .description =

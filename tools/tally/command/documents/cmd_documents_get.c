@@ -126,8 +126,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_documents_get = {
     .name = "documents get",
     .arguments = "HASH",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "read a document from the document store and verify it",
     .description =

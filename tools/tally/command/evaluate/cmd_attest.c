@@ -587,8 +587,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_attest = {
     .name = "attest",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "record a document or a signed statement about a subject",
     .description =

@@ -92,8 +92,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_append = {
     .name = "append",
     .arguments = "EVENT.json",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "sign and record an event from a JSON file, and save its receipt",
     .description =

@@ -296,8 +296,6 @@ static const struct cli_exit type_exits[] = {
 const struct cli_command command_events_describe = {
     .name = "events describe",
     .arguments = "TYPE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(describe_options),
     .summary = "describe an event type and its fields, with an example",
     .description =
@@ -325,8 +323,6 @@ static enum tally_err run_schema(struct cli *cli)
 const struct cli_command command_schema = {
     .name = "schema",
     .arguments = "TYPE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(describe_options),
     .summary = "print the JSON Schema of an event type",
     .description = "The schema (draft 2020-12) describes the EVENT.json file that 'tally "

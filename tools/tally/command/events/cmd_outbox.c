@@ -205,8 +205,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_outbox = {
     .name = "outbox",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "list or send the events that are queued in a service's outbox",
     .description = "A service that uses tally/service.h or the Python package queues its "

@@ -180,8 +180,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_sign = {
     .name = "sign",
     .arguments = "EVENT.pending",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "add a signature to an event that several keys must sign",
     .description = "'tally append' creates a .pending file for an event that lists several "

@@ -48,7 +48,6 @@ static const struct cli_exit exits[] = {CHECK_EXITS};
 const struct cli_command command_check = {
     .name = "check",
     .arguments = "[DIR]",
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "check whether an artifact may run in an environment",
     .description =

@@ -86,8 +86,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_diff = {
     .name = "diff",
     .arguments = "[OLD] NEW",
-    .arguments_min = 1,
-    .arguments_max = 2,
     CLI_OPTIONS(options),
     .summary = "show everything that differs between two registered versions",
     .description =

@@ -277,7 +277,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_exec = {
     .name = "exec",
     .arguments = "[DIR] -- COMMAND...",
-    .arguments_max = 1,
     .takes_program = true,
     CLI_OPTIONS(options),
     .summary = "run a server for as long as its artifact may run",

@@ -85,7 +85,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_register = {
     .name = "register",
     .arguments = "[DIR]",
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "register an adapter or model directory as a version of a model",
     .description =

@@ -632,7 +632,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_verify = {
     .name = "verify",
     .arguments = "[PROOF [DIR]]",
-    .arguments_max = 2,
     CLI_OPTIONS(options),
     .summary = "verify a receipt, a status proof, an evidence pack or a fork proof, offline",
     .description =

@@ -156,7 +156,6 @@ static const struct cli_exit help_exits[] = {
 const struct cli_command command_help = {
     .name = "help",
     .arguments = "[COMMAND | options | rules [RULE]]",
-    .arguments_max = 2,
     CLI_OPTIONS(help_options),
     .summary = "describe the commands, or the rules that can deny an event",
     .description = "Without arguments, lists the commands by task. With a command, describes "

@@ -87,8 +87,6 @@ static const struct cli_exit invite_exits[] = {
 const struct cli_command command_key_invite = {
     .name = "key invite",
     .arguments = "URL",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(invite_options),
     .summary = "print a link at which a person creates a passkey",
     .description =
@@ -162,8 +160,6 @@ static const struct cli_exit show_exits[] = {
 const struct cli_command command_key_show = {
     .name = "key show",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(show_options),
     .summary = "print the type and id of the key in a public key file",
     .description =

@@ -326,8 +326,6 @@ static const struct cli_exit passphrase_exits[] = {
 const struct cli_command command_key_passphrase = {
     .name = "key passphrase",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(passphrase_options),
     .summary = "add, change or remove the passphrase of a key file",
     .description = "Replaces FILE atomically. The key itself does not change, so the command "

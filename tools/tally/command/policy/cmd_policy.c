@@ -58,8 +58,6 @@ static const struct cli_exit compile_exits[] = {
 const struct cli_command command_policy_compile = {
     .name = "policy compile",
     .arguments = "POLICY",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(compile_options),
     .summary = "compile a YAML policy into the encoding that the ledger stores",
     .description = "Writes the encoded policy and prints its digest, by which every decision "
@@ -296,8 +294,6 @@ static const struct cli_exit test_exits[] = {
 const struct cli_command command_policy_test = {
     .name = "policy test",
     .arguments = "POLICY CASES",
-    .arguments_min = 2,
-    .arguments_max = 2,
     CLI_OPTIONS(test_options),
     .summary = "run test cases against a policy",
     .description = "CASES is a YAML file that defines people and test cases. Each case gives "

@@ -389,8 +389,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_policy_check = {
     .name = "policy check",
     .arguments = "POLICY",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "find ineffective rules, unsatisfiable rules and lock-outs in a policy",
     .description =

@@ -159,7 +159,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_policy_explain = {
     .name = "policy explain",
     .arguments = "[POLICY CASES]",
-    .arguments_max = 2,
     CLI_OPTIONS(options),
     .summary = "explain why an event is allowed or denied",
     .description =

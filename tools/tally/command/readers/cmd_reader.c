@@ -616,8 +616,6 @@ static const struct cli_exit issue_exits[] = {
 const struct cli_command command_reader_issue = {
     .name = "reader issue",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(issue_options),
     .summary = "issue a certificate with which a person or a service reads the ledger",
     .description =
@@ -661,8 +659,6 @@ static const struct cli_exit revoke_exits[] = {
 const struct cli_command command_reader_revoke = {
     .name = "reader revoke",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(revoke_options),
     .summary = "revoke the certificates of a reader",
     .description = "Adds every certificate that was issued to NAME to the authority's "

@@ -283,7 +283,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_reader_renew = {
     .name = "reader renew",
     .arguments = "[NAME...]",
-    .arguments_max = CLI_ARGUMENTS_MAX,
     CLI_OPTIONS(options),
     .summary = "renew the reader certificates that expire soon",
     .description =

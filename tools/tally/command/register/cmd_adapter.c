@@ -130,8 +130,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_adapter_root = {
     .name = "adapter root",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "print the manifest root, the hash that identifies a directory",
     .description =

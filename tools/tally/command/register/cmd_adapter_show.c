@@ -234,8 +234,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_adapter_show = {
     .name = "adapter show",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "inspect an adapter directory, offline",
     .description =

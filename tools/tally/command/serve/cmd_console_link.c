@@ -58,8 +58,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_console_link = {
     .name = "console link",
     .arguments = "URL",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "create an access link for a console",
     .description = "Prints a signed URL. Anyone who opens the URL can read that console until "

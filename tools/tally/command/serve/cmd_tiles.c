@@ -70,8 +70,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_tiles = {
     .name = "tiles",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "serve the log over HTTP to auditors and witnesses",
     .description =

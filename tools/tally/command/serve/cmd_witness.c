@@ -84,8 +84,6 @@ static const struct cli_exit init_exits[] = {
 const struct cli_command command_witness_init = {
     .name = "witness init",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(init_options),
     .summary = "create an auditor's witness for a ledger",
     .description =
@@ -106,8 +104,6 @@ static const struct cli_exit status_exits[] = {
 const struct cli_command command_witness_status = {
     .name = "witness status",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(status_options),
     .summary = "show what a witness has audited and cosigned, and why it stopped",
     .description = "Reads the state in DIR, whether or not the witness is running, and changes "
@@ -155,8 +151,6 @@ static const struct cli_exit accept_exits[] = {
 const struct cli_command command_witness_accept = {
     .name = "witness accept",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(accept_options),
     .summary = "let a witness continue after a disaster recovery of the ledger",
     .description =
@@ -249,8 +243,6 @@ static const struct cli_exit run_exits[] = {
 const struct cli_command command_witness_run = {
     .name = "witness run",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(run_options),
     .summary = "copy and audit a log as it grows, cosign its checkpoints, and send alerts",
     .description =

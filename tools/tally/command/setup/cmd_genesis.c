@@ -224,8 +224,6 @@ static const struct cli_exit sign_exits[] = {
 const struct cli_command command_genesis_sign = {
     .name = "genesis sign",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(sign_options),
     .summary = "sign a genesis with one root key, on the key owner's machine",
     .description = "Adds the signature of --key to FILE, and prints a summary of the genesis "
@@ -311,8 +309,6 @@ static const struct cli_exit seal_exits[] = {
 const struct cli_command command_genesis_seal = {
     .name = "genesis seal",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(seal_options),
     .summary = "finalise a fully signed genesis and write the trust file",
     .description =

@@ -566,8 +566,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_setup = {
     .name = "setup",
     .arguments = "LINE...",
-    .arguments_min = 1,
-    .arguments_max = LIMIT_VOTERS,
     CLI_OPTIONS(options),
     .summary = "create a ledger from the lines that 'tallyd setup' printed on its nodes",
     .description =

@@ -61,7 +61,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_trust_documents = {
     .name = "trust documents",
     .arguments = "[URL]",
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "name the server that stores the documents in a trust file",
     .description =

@@ -331,8 +331,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_snapshot_drill = {
     .name = "snapshot drill",
     .arguments = "SNAPSHOT",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "prove that a snapshot can be recovered, without the root keys",
     .description =

@@ -119,8 +119,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_snapshot_restore = {
     .name = "snapshot restore",
     .arguments = "SNAPSHOT",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "put a server's state and the documents back from a snapshot",
     .description =

@@ -283,8 +283,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_snapshot_save = {
     .name = "snapshot save",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "save the whole ledger to a directory, or update an earlier snapshot",
     .description =
