@@ -150,6 +150,8 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
 #define cli_fail(cli, ...)  output_fail((cli)->output, __VA_ARGS__)
 #define cli_failf(cli, ...) output_failf((cli)->output, __VA_ARGS__)
 #define cli_note(cli, ...)  output_note((cli)->output, __VA_ARGS__)
+/* Prints why a command line is invalid, and yields the status CLI_USAGE. */
+#define cli_usage(cli, ...) (cli_note(cli, __VA_ARGS__), (enum tally_err)CLI_USAGE)
 
 /* Options that several commands share. */
 #define CLI_JSON OPTION_FLAG("json", "print the result as JSON")
@@ -193,9 +195,9 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
                     "give up after this time, such as 90s or 5m (default 30s)")
 
 /* Warns of credentials that expire soon. It looks at the trust file and, if the command can
- * contact nodes, at the reader certificate and
- * --ca. A command that runs for long calls it repeatedly, on its own thread: the files are read
- * at most every ten minutes, and each warning is printed once a day. */
+ * contact nodes, at the reader certificate and --ca. A command that runs for long calls it
+ * repeatedly, on its own thread: the files are read at most every ten minutes, and each warning
+ * is printed once a day. */
 void cli_expiry_warn(struct cli *cli);
 
 #endif

@@ -19,6 +19,15 @@ uint32_t options_threads(const struct cli *cli)
     return (uint32_t)cli_number(cli, "jobs", audit_default_threads());
 }
 
+enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                               cli->arena, ret_trust, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
 /* ---- the cluster ---- */
 
 /* The result lives as long as the calling thread. */

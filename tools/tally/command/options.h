@@ -16,6 +16,10 @@ uint32_t options_timeout_ms(const struct cli *cli, uint32_t default_s);
 /* Returns --jobs, or by default the number of cores. */
 uint32_t options_threads(const struct cli *cli);
 
+/* Reads the file of --trust, which must be given, into cli->arena. Errors, printed: those of
+ * disk_read_trust(). */
+TALLY_NODISCARD enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust);
+
 /* Reads --cluster, --ca, --timeout and --trust, or $TALLY_TRUST if there is no such option. */
 struct cluster_options options_cluster(struct cli *cli);
 /* Calls cluster_open() with those options. */

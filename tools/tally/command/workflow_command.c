@@ -65,11 +65,9 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->context = &cli->context;
     run->row = row;
     if (event_type_info(row->type)->artifact != NULL && cli->arguments_count == 0 &&
-        !register_is_hosted(run->context)) {
-        cli_note(cli, "the argument %s is missing; only --hosted makes it optional",
-                 row == &workflow_register ? "DIR" : "DIR|ROOT");
-        return (enum tally_err)CLI_USAGE;
-    }
+        !register_is_hosted(run->context))
+        return cli_usage(cli, "the argument %s is missing; only --hosted makes it optional",
+                         row == &workflow_register ? "DIR" : "DIR|ROOT");
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
     options_name_receipt(cli, run->subject, row->type, skip, ret_made->out);

@@ -38,8 +38,6 @@ void recoveries_print(FILE *to, const struct json_t *list);
  *
  * The facts are unverified responses from a node. It is not thread-safe. */
 
-struct json_t;
-
 /* Returns the newest recovery as a new JSON object {size, time, subject, event_hash}, or NULL
  * if there is none, if it is acknowledged, or if the node does not respond. */
 struct json_t *recovery_notice_find(struct cluster cluster);

@@ -47,7 +47,6 @@ enum tally_err find_started(struct workflow_run *run)
 static enum tally_err set_deployment(struct workflow_run *run, const char *deployment,
                                      const char *field, const uint8_t manifest_root[32])
 {
-
     if (deployment[0] == '\0')
         return context_failf(
             run->context, TALLY_E_NOT_FOUND,

@@ -245,19 +245,6 @@ static enum tally_err audit(struct cli *cli, struct source *source, struct seen 
     return err;
 }
 
-static enum tally_err read_manifest(struct cli *cli, const struct source *source,
-                                    struct snapshot_manifest *ret_manifest)
-{
-    struct tally_diag diag = {""};
-    enum tally_err err = snapshot_manifest_read(
-        source->directory, &source->checkpoint.checkpoint, ret_manifest, &diag);
-
-    if (err == TALLY_OK) err = server_state_verify(source->directory, ret_manifest, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    snapshot_manifest_warn(cli->output, ret_manifest);
-    return TALLY_OK;
-}
-
 static enum tally_err run(struct cli *cli)
 {
     struct source source = {0};
@@ -270,7 +257,10 @@ static enum tally_err run(struct cli *cli)
                         .is_snapshot = cli->command == &command_snapshot_status};
 
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
-    if (err == TALLY_OK && seen.is_snapshot) err = read_manifest(cli, &source, &seen.manifest);
+    if (err == TALLY_OK && seen.is_snapshot)
+        err = server_state_open(cli->output, &source, &seen.manifest);
+    if (err == TALLY_OK && seen.is_snapshot)
+        snapshot_manifest_warn(cli->output, &seen.manifest);
     if (err == TALLY_OK) err = audit(cli, &source, &seen);
     json_decref(seen.recoveries);
     json_decref(seen.comparison.listed);

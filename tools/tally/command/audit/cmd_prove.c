@@ -15,15 +15,6 @@
 
 enum { ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 
-static enum tally_err read_trust(struct cli *cli, struct arena *arena, struct bytes *ret_trust)
-{
-    struct tally_diag diag = {""};
-    const enum tally_err err =
-        disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, ret_trust, &diag);
-
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
-}
-
 /* ---- --refresh ---- */
 
 static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
@@ -34,24 +25,24 @@ static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, u
 }
 
 static enum tally_err renew_from_directory(struct cli *cli, struct bytes trust,
-                                           struct bytes receipt, struct arena *arena,
-                                           struct bytes *ret_receipt, struct tally_diag *diag)
+                                           struct bytes receipt, struct bytes *ret_receipt,
+                                           struct tally_diag *diag)
 {
     const char *directory = cli_text(cli, "from-log");
     struct log_copy copy = {
-        .links = export_chain_read(directory, arena), .read = read_tile, .context = cli};
+        .links = export_chain_read(directory, cli->arena), .read = read_tile, .context = cli};
     struct receipt_renewer *renewer = NULL;
-    enum tally_err err = export_checkpoint_read(directory, arena, &copy.checkpoint, diag);
+    enum tally_err err = export_checkpoint_read(directory, cli->arena, &copy.checkpoint, diag);
 
     if (err == TALLY_OK) err = receipt_renewer_open(trust, &renewer, diag);
     if (err != TALLY_OK) return err;
     receipt_renewer_use(renewer, &copy);
-    err = receipt_renew(renewer, receipt, arena, ret_receipt, diag);
+    err = receipt_renew(renewer, receipt, cli->arena, ret_receipt, diag);
     receipt_renewer_close(renewer);
     return err;
 }
 
-static enum tally_err refresh(struct cli *cli, struct arena *arena)
+static enum tally_err refresh(struct cli *cli)
 {
     const char *path = cli_text(cli, "refresh"), *from = cli_text(cli, "from-log");
     struct bytes trust = {0}, old = {0}, new = {0};
@@ -65,15 +56,15 @@ static enum tally_err refresh(struct cli *cli, struct arena *arena)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--refresh needs the trust file that the receipt must satisfy; pass --trust");
-    enum tally_err err = read_trust(cli, arena, &trust);
+    enum tally_err err = options_read_trust(cli, &trust);
     if (err != TALLY_OK) return err;
-    err = disk_read(path, LIMIT_PROOF_FILE_SIZE, arena, &old, &diag);
+    err = disk_read(path, LIMIT_PROOF_FILE_SIZE, cli->arena, &old, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = from != NULL && strstr(from, "://") == NULL
-              ? renew_from_directory(cli, trust, old, arena, &new, &diag)
+              ? renew_from_directory(cli, trust, old, &new, &diag)
               : receipt_renew_wait(trust, from, old,
-                                   cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S), arena,
-                                   &new, &diag);
+                                   cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S),
+                                   cli->arena, &new, &diag);
     const bool changed = err == TALLY_OK && !bytes_equal(old, new);
 
     if (changed) err = file_write(path, new, 0644, &diag);
@@ -96,8 +87,8 @@ static enum tally_err refresh(struct cli *cli, struct arena *arena)
 /* ---- a proof from the nodes ---- */
 
 /* Verifies the proof if there is a trust file, and writes it. */
-static enum tally_err save(struct cli *cli, struct tally_client *client, struct arena *arena,
-                           uint64_t deadline_ms, struct bytes proof)
+static enum tally_err save(struct cli *cli, struct tally_client *client, uint64_t deadline_ms,
+                           struct bytes proof)
 {
     const char *out = cli_text(cli, "out");
     struct tally_diag diag = {""};
@@ -106,10 +97,10 @@ static enum tally_err save(struct cli *cli, struct tally_client *client, struct 
     enum tally_err err = TALLY_OK;
 
     if (cli_text(cli, "trust") != NULL) {
-        err = read_trust(cli, arena, &trust);
+        err = options_read_trust(cli, &trust);
         if (err == TALLY_OK)
             err = submit_check(cli->output, client, trust, cli_number(cli, "index", 0), NULL,
-                               deadline_ms, arena, &proof, &unwitnessed);
+                               deadline_ms, cli->arena, &proof, &unwitnessed);
         if (err != TALLY_OK) return err;
     }
     /* An earlier receipt of this record may be witnessed already. */
@@ -117,7 +108,7 @@ static enum tally_err save(struct cli *cli, struct tally_client *client, struct 
         err = file_write(out, proof, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return unwitnessed
-               ? submit_await_witnesses(cli->output, trust, proof, out, deadline_ms, arena)
+               ? submit_await_witnesses(cli->output, trust, proof, out, deadline_ms, cli->arena)
                : TALLY_OK;
 }
 
@@ -136,7 +127,7 @@ static bool exists_elsewhere(struct cli *cli, struct tally_client *client, uint6
     return exists;
 }
 
-static enum tally_err prove(struct cli *cli, struct tally_client *client, struct arena *arena)
+static enum tally_err prove(struct cli *cli, struct tally_client *client)
 {
     const uint64_t timeout_ms = cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S);
     const uint64_t deadline_ms = cluster_now_ms() + timeout_ms;
@@ -150,10 +141,11 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
     if (err == TALLY_E_NOT_FOUND && exists_elsewhere(cli, client, index))
         err = cluster_calls->prove(client, index, 0, wait_ms, &result, &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    struct bytes proof = arena_copy(arena, bytes_of(result->proof.data, result->proof.size));
+    struct bytes proof =
+        arena_copy(cli->arena, bytes_of(result->proof.data, result->proof.size));
     cluster_calls->free_result(result);
     if (proof.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = save(cli, client, arena, deadline_ms, proof);
+    err = save(cli, client, deadline_ms, proof);
     if (err != TALLY_OK) return err;
     const bool checked = cli_text(cli, "trust") != NULL;
     if (cli_flag(cli, "json"))
@@ -170,13 +162,13 @@ static enum tally_err run_prove(struct cli *cli)
 {
     struct tally_client *client = NULL;
 
-    if (cli_text(cli, "refresh") != NULL) return refresh(cli, cli->arena);
+    if (cli_text(cli, "refresh") != NULL) return refresh(cli);
     if (cli_text(cli, "from-log") != NULL)
         return cli_failf(cli, TALLY_E_INVALID, "--from-log applies only to --refresh");
     enum tally_err err = options_open_cluster(cli, false, &client);
 
     if (err != TALLY_OK) return err;
-    err = prove(cli, client, cli->arena);
+    err = prove(cli, client);
     cluster_calls->close(client);
     return err;
 }

@@ -44,14 +44,13 @@ enum tally_err export_steps_prepare(struct export_steps *steps)
 {
     struct cli *cli = steps->cli;
     struct tally_diag diag = {""};
-    enum tally_err err = arena_open(0, &steps->arena);
 
     steps->job =
         (struct export_job){.directory = cli->arguments[0],
                             .source = &steps->source,
                             .reuse = true,
                             .progress = cli_flag(cli, "json") ? NULL : cli->output->err};
-    if (err == TALLY_OK) err = prepare(&steps->job, steps->arena, &steps->old, &diag);
+    const enum tally_err err = prepare(&steps->job, cli->arena, &steps->old, &diag);
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
@@ -148,5 +147,4 @@ void export_steps_close(struct export_steps *steps)
 {
     json_decref(steps->recoveries);
     source_close(&steps->source);
-    arena_close(steps->arena);
 }

@@ -16,7 +16,6 @@ struct export_steps {
     struct source source;
     struct export_checkpoint old; /* of the directory; zeros if it had none */
     struct export_job job;
-    struct arena *arena;
     struct json_t *recoveries;
 };
 

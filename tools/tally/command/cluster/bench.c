@@ -8,6 +8,7 @@
 #include <tally/client.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -16,7 +17,7 @@
 #include "formats/record/batch.h"
 
 enum {
-    SAMPLES_MAX = 4 * 1000 * 1000,
+    SAMPLES_MAX = 2 * 1024 * 1024,
     DISK_BLOCK = 4096,
     PROOF_EVENTS_MAX = 64, /* limit for a request that waits for proofs */
 };
@@ -35,18 +36,12 @@ struct worker {
 
 /* ---- times --------------------------------------------------------------------------- */
 
+/* Without space, the samples so far are sufficient. */
 static void times_add(struct bench_times *times, uint64_t value)
 {
-    if (times->count == times->capacity) {
-        const size_t capacity = times->capacity == 0 ? 1024 : 2 * times->capacity;
-        uint32_t *items =
-            capacity > SAMPLES_MAX ? NULL : realloc(times->items, capacity * sizeof *items);
-
-        if (items == NULL) return; /* the samples so far are sufficient */
-        times->items = items;
-        times->capacity = capacity;
-    }
-    times->items[times->count++] = value > UINT32_MAX ? UINT32_MAX : (uint32_t)value;
+    if (times->count < SAMPLES_MAX &&
+        ARRAY_RESERVE(times->items, times->capacity, times->count + 1))
+        times->items[times->count++] = (uint32_t)min_u64(value, UINT32_MAX);
 }
 
 static void times_merge(struct bench_times *to, struct bench_times *from)

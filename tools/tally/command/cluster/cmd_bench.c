@@ -1,6 +1,5 @@
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
 
@@ -236,18 +235,14 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
     const struct survey before = survey_nodes(cli, 0);
     const uint64_t begin_ms = clock_monotonic_ms();
     struct cluster_options cluster = options_cluster(cli);
-    char *rotated = NULL;
 
     /* Clients that began at a follower would all connect again during the measurement. */
-    if (before.leader_at > 0) {
-        if (asprintf(&rotated, "%s,%.*s", cluster.urls + before.leader_at,
-                     (int)before.leader_at - 1, cluster.urls) < 0)
-            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        cluster.urls = rotated;
-    }
+    if (before.leader_at > 0)
+        cluster.urls = arena_printf(cli->arena, "%s,%.*s", cluster.urls + before.leader_at,
+                                    (int)before.leader_at - 1, cluster.urls);
+    if (cluster.urls == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = bench_run(load, &cluster, &result);
 
-    free(rotated);
     if (err != TALLY_OK) return err;
     const uint64_t after =
         before.written > 0 ? survey_nodes(cli, clock_monotonic_ms() - begin_ms).written : 0;
@@ -271,9 +266,8 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
     return err;
 }
 
-static enum tally_err bench(struct cli *cli, struct user_key *key, struct arena *arena)
+static enum tally_err bench(struct cli *cli, struct user_key *key)
 {
-    const char *subject = cli_text(cli, "subject");
     const char *directory = cli_text(cli, "disk");
     struct tally_diag diag = {""};
     struct bench_disk disk = {0};
@@ -289,9 +283,9 @@ static enum tally_err bench(struct cli *cli, struct user_key *key, struct arena 
 
     enum tally_err err = ask_ledger(cli, &load.ledger_id);
     if (err != TALLY_OK) return err;
-    err =
-        bench_event(key, &load.ledger_id, subject == NULL ? "model/bench" : subject,
-                    cli_number(cli, "size", 1024), arena, &load.event, &load.id_offset, &diag);
+    err = bench_event(key, &load.ledger_id, cli_text_or(cli, "subject", "model/bench"),
+                      cli_number(cli, "size", 1024), cli->arena, &load.event, &load.id_offset,
+                      &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if ((load.event.size + 16) * load.batch_events > LIMIT_BLOCK_SIZE)
         return cli_failf(cli, TALLY_E_TOO_LARGE,
@@ -314,7 +308,7 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = bench(cli, &key, cli->arena);
+    err = bench(cli, &key);
     keyfile_user_wipe(&key);
     return err;
 }

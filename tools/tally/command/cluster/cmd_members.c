@@ -94,12 +94,10 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "pass either --node or the line that 'tallyd setup' printed, not both");
-    if (cli->arguments_count == 0 && (file == NULL || site == NULL)) {
-        (void)cli_failf(cli, TALLY_E_INVALID,
-                        "no node is specified; pass the line that 'tallyd setup' printed on it "
-                        "(tally cluster add LINE), or both --node and --site");
-        return (enum tally_err)CLI_USAGE;
-    }
+    if (cli->arguments_count == 0 && (file == NULL || site == NULL))
+        return cli_usage(
+            cli, "no node is specified; pass the line that 'tallyd setup' printed on it "
+                 "(tally cluster add LINE), or both --node and --site");
     if (cli->arguments_count > 0) {
         err = member_line_take(cli->arguments[0], member, &diag);
     } else {

@@ -139,12 +139,9 @@ static enum tally_err move(struct change *change)
 static enum tally_err run(struct cli *cli)
 {
     if (cli_text(cli, "address") == NULL && cli_text(cli, "peer-url") == NULL &&
-        cli_text(cli, "client-url") == NULL) {
-        (void)cli_failf(cli, TALLY_E_INVALID,
-                        "no new address is specified; pass --address, --peer-url or "
-                        "--client-url");
-        return (enum tally_err)CLI_USAGE;
-    }
+        cli_text(cli, "client-url") == NULL)
+        return cli_usage(cli, "no new address is specified; pass --address, --peer-url or "
+                              "--client-url");
     return change_run(cli, cli->arguments[0], move);
 }
 

@@ -4,7 +4,7 @@
  * The holders of the root keys may sign on different machines. Until all have signed, the
  * event stays in recovery.pending, and a repeated command must reproduce it byte for byte,
  * so that nobody signs for one snapshot and recovers another. The trust file is written only
- * then. */
+ * when all have signed. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -153,14 +153,12 @@ struct recover {
     struct snapshot_manifest manifest;
     struct recovery_build build;
     struct pending pending;
-    uint8_t authorities[LIMIT_READER_AUTHORITIES_SIZE], revoked[LIMIT_READER_SERIALS_SIZE];
 };
 
 /* ---- the input ------------------------------------------------------------------------- */
 
 static enum tally_err take_paths(struct recover *recover)
 {
-
     struct tally_diag diag = {""};
 
     recover->directory = cli_text_or(recover->cli, "out", "recovered");
@@ -223,29 +221,17 @@ static enum tally_err take_signers(struct recover *recover, const char *option)
 static enum tally_err take_authorities(struct recover *recover)
 {
     const char *folders = cli_text(recover->cli, "authority");
-    struct bytes_writer authorities =
-        bytes_writer(recover->authorities, sizeof recover->authorities);
-    struct bytes_writer revoked = bytes_writer(recover->revoked, sizeof recover->revoked);
+    struct recovery_build *build = &recover->build;
     struct tally_diag diag = {""};
-    enum tally_err err = TALLY_OK;
-    char folder[DISK_PATH_MAX];
 
     if (folders == NULL) return TALLY_OK;
-    while (err == TALLY_OK && text_part(&folders, folder, sizeof folder))
-        err =
-            reader_folder_public(folder, recover->source.arena, &authorities, &revoked, &diag);
+    const enum tally_err err =
+        reader_folder_public(folders, recover->cli->arena, "a recovery",
+                             &build->reader_authorities, &build->revoked_readers, &diag);
+
     if (err != TALLY_OK) return cli_fail(recover->cli, err, &diag);
-    if (authorities.bad || revoked.bad)
-        return cli_failf(recover->cli, TALLY_E_TOO_LARGE,
-                         "a recovery holds %zu bytes of authorities and %zu revocations; name "
-                         "fewer authorities, or start a new one with 'tally reader init'",
-                         sizeof recover->authorities,
-                         sizeof recover->revoked / sizeof(uint64_t));
-    if (authorities.at == 0)
-        return cli_failf(recover->cli, TALLY_E_INVALID, "--authority names no directory");
-    recover->build.reader_authorities = bytes_of(recover->authorities, authorities.at);
-    recover->build.revoked_readers = bytes_of(recover->revoked, revoked.at);
-    return TALLY_OK;
+    if (build->reader_authorities.size > 0) return TALLY_OK;
+    return cli_failf(recover->cli, TALLY_E_INVALID, "--authority names no directory");
 }
 
 /* ---- the event ------------------------------------------------------------------------- */

@@ -77,11 +77,10 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
         members_pause();
     }
     if (err != TALLY_OK) return err;
-    tally_diag_set(&diag,
-                   "%s has not become the leader after %d s; check that it is a voter, is "
-                   "running and has caught up",
-                   member->name, TRANSFER_S);
-    return cli_fail(cli, TALLY_E_TIMEOUT, &diag);
+    return cli_failf(cli, TALLY_E_TIMEOUT,
+                     "%s has not become the leader after %d s; check that it is a voter, is "
+                     "running and has caught up",
+                     member->name, TRANSFER_S);
 }
 
 /* A transfer records no event, so only the client, key and arena of `submit` are used. */

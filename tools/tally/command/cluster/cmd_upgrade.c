@@ -249,11 +249,8 @@ static enum tally_err run(struct cli *cli)
     struct changes changes = {.unknown = false};
     enum tally_err err;
 
-    if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL) {
-        (void)cli_failf(cli, TALLY_E_INVALID,
-                        "--key=FILE is required unless --dry-run is given");
-        return (enum tally_err)CLI_USAGE;
-    }
+    if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL)
+        return cli_usage(cli, "--key=FILE is required unless --dry-run is given");
     changes.items = json_array();
     if (changes.items == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     err = cli_flag(cli, "dry-run") ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);

@@ -1,7 +1,6 @@
 /* `tally documents check`, `add`, `upload`, `restore` and `purge`: maintain a document store
  * according to an audited log. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/documents/documents_client.h"
@@ -120,13 +119,12 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
     if (disk_exists(from.path))
         err = reconcile_update(cli->output, inventory, NULL, &from, &changes);
     if (err != TALLY_OK) return err;
-    own.entries = calloc((size_t)inventory->count + 1, sizeof *own.entries);
+    own.entries = arena_zalloc(cli->arena, (size_t)inventory->count + 1, sizeof *own.entries);
     if (own.entries == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     for (uint32_t i = 0; i < inventory->count; i++)
         if (!inventory->entries[i].erased && documents_has(&from, &inventory->entries[i].id))
             own.entries[own.count++] = inventory->entries[i];
     err = reconcile_update(cli->output, &own, &from, store, &changes);
-    free(own.entries);
     if (err != TALLY_OK) return err;
     if (changes.missing > 0)
         return cli_failf(cli, TALLY_E_CORRUPT,

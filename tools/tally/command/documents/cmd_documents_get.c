@@ -3,19 +3,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/limits.h"
 #include "base/os/file.h"
-#include "cli/cli.h"
+#include "command/options.h"
 #include "formats/note/trust.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
 
 /* Opens the store. The trust file supplies the ledger's id, which selects the default store. */
-static enum tally_err open_store(struct cli *cli, struct arena *arena,
-                                 struct documents *ret_store)
+static enum tally_err open_store(struct cli *cli, struct documents *ret_store)
 {
     const char *path = cli_text(cli, "trust");
-    struct trust *trust = arena_alloc(arena, sizeof *trust);
+    struct trust *trust = arena_alloc(cli->arena, sizeof *trust);
     struct tally_diag diag = {""};
     struct bytes text;
 
@@ -26,11 +24,11 @@ static enum tally_err open_store(struct cli *cli, struct arena *arena,
             cli, TALLY_E_INVALID,
             "give --documents=DIR, or --trust=FILE for the ledger's default store");
     if (trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    enum tally_err err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    enum tally_err err = options_read_trust(cli, &text);
+    if (err != TALLY_OK) return err;
     err = trust_parse(text.data, text.size, trust, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    return reconcile_open_store(&cli->context, cli_text(cli, "documents"),
+    return reconcile_open_store(&cli->context, NULL,
                                 trust->has_ledger ? &trust->ledger_id : NULL, ret_store);
 }
 
@@ -84,7 +82,6 @@ static enum tally_err run(struct cli *cli)
 {
     const char *hex = cli->arguments[0];
     struct tally_diag diag = {""};
-
     struct document document;
     struct documents store;
     struct tally_hash hash;
@@ -93,7 +90,7 @@ static enum tally_err run(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID,
                          "'%.200s' is not the hash of a document (64 lower-case hex digits)",
                          hex);
-    enum tally_err err = open_store(cli, cli->arena, &store);
+    enum tally_err err = open_store(cli, &store);
 
     if (err != TALLY_OK) return err;
     err = documents_find(&store, &hash, &document, &diag);

@@ -516,7 +516,6 @@ static enum tally_err append_event(struct cli *cli, struct submit *submit,
 static enum tally_err run(struct cli *cli)
 {
     struct attest_found found = {.trust_option = NULL};
-
     char receipt[DISK_PATH_MAX];
     struct submit submit;
     enum tally_err err = check_options(cli);
@@ -535,7 +534,6 @@ static enum tally_err run(struct cli *cli)
     workflow_drop_staged(&staging);
     tally_manifest_free(&found.manifest);
     submit_close(&submit);
-
     return err;
 }
 

@@ -3,43 +3,34 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/arena.h"
+#include "base/text/text.h"
 #include "command/workflow_command.h"
 #include "formats/event/event.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/roles.h"
 #include "output/out.h"
 
-enum { ARENA_SIZE_MAX = 4 * 1024 * 1024, WHO_SIZE = 256 };
+enum { WHO_SIZE = 256 };
 
 /* "author, deployer", or "nobody: <why>". Returns `to`. */
 static const char *who_may(const struct event_type_info *info, char to[WHO_SIZE])
 {
-    size_t size = 0;
+    struct text text = text_begin(to, WHO_SIZE);
 
-    if (info->closed != NULL) {
-        (void)snprintf(to, WHO_SIZE, "nobody: %s", info->closed);
-        return to;
-    }
-    if (info->type == EVENT_ROOT_ROTATED) {
-        (void)snprintf(to, WHO_SIZE, "the root keys");
-        return to;
-    }
-    if (info->type == EVENT_DELEGATION_GRANTED || info->type == EVENT_DELEGATION_REVOKED) {
-        (void)snprintf(to, WHO_SIZE, "the person responsible for the service%s",
-                       info->type == EVENT_DELEGATION_REVOKED ? ", admin" : "");
-        return to;
-    }
-    if (role_may(ROLE_NONE, (uint32_t)info->type)) {
-        (void)snprintf(to, WHO_SIZE, "the %s itself",
-                       info->subject == SUBJECT_PRINCIPAL ? "principal" : "subject");
-        return to;
-    }
-    for (int role = ROLE_NONE + 1; role < ROLES_END; role++) {
-        if (!role_may((enum role)role, (uint32_t)info->type)) continue;
-        size += (size_t)snprintf(to + size, WHO_SIZE - size, "%s%s", size > 0 ? ", " : "",
-                                 role_name((enum role)role));
-    }
+    if (info->closed != NULL)
+        text_put(&text, "nobody: %s", info->closed);
+    else if (info->type == EVENT_ROOT_ROTATED)
+        text_put(&text, "the root keys");
+    else if (info->type == EVENT_DELEGATION_GRANTED || info->type == EVENT_DELEGATION_REVOKED)
+        text_put(&text, "the person responsible for the service%s",
+                 info->type == EVENT_DELEGATION_REVOKED ? ", admin" : "");
+    else if (role_may(ROLE_NONE, (uint32_t)info->type))
+        text_put(&text, "the %s itself",
+                 info->subject == SUBJECT_PRINCIPAL ? "principal" : "subject");
+    if (text.at > 0) return to;
+    for (int role = ROLE_NONE + 1; role < ROLES_END; role++)
+        if (role_may((enum role)role, (uint32_t)info->type))
+            text_put(&text, "%s%s", text.at > 0 ? ", " : "", role_name((enum role)role));
     return to;
 }
 
@@ -47,14 +38,11 @@ static const char *who_may(const struct event_type_info *info, char to[WHO_SIZE]
 static const char *facts_of(const struct event_type_info *info, char to[WHO_SIZE])
 {
     static const char *const names[] = {"environment", "tier", "kind"};
-    size_t size = 0;
+    struct text text = text_begin(to, WHO_SIZE);
 
-    to[0] = '\0';
-    for (int i = 0; i < 3; i++) {
+    for (size_t i = 0; i < COUNT(names); i++)
         if ((info->facts >> i & 1) != 0)
-            size += (size_t)snprintf(to + size, WHO_SIZE - size, "%s%s", size > 0 ? ", " : "",
-                                     names[i]);
-    }
+            text_put(&text, "%s%s", text.at > 0 ? ", " : "", names[i]);
     return to;
 }
 
@@ -147,32 +135,15 @@ const struct cli_command command_events = {
 
 /* ---- events describe ----------------------------------------------------------------- */
 
-static const struct event_type_info *find_type(struct cli *cli)
-{
-    return event_type_named(cli->arguments[0]);
-}
-
-static enum tally_err no_type(struct cli *cli)
-{
-    return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "unknown event type '%s'; run 'tally events' to list the types",
-                     cli->arguments[0]);
-}
-
 /* A list of texts as "a, b"; a dash when it is empty. */
 static const char *joined(const json_t *list, const char *between, char *to, size_t size)
 {
-    size_t at = 0, i;
-    const json_t *item;
+    struct text text = text_begin(to, size);
 
-    (void)snprintf(to, size, "-");
-    json_array_foreach(list, i, item)
-    {
-        if (at >= size) break;
-        at += (size_t)snprintf(to + at, size - at, "%s%s", i > 0 ? between : "",
-                               json_string_value(item));
-    }
-    return to;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        text_put(&text, "%s%s", i > 0 ? between : "",
+                 json_string_value(json_array_get(list, i)));
+    return json_array_size(list) == 0 ? "-" : to;
 }
 
 static void print_fields(struct cli *cli, const json_t *fields)
@@ -254,39 +225,36 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
 }
 
 /* Generates the JSON description or the schema of the type named on the command line. */
-static enum tally_err make_text(struct cli *cli, struct arena **ret_arena, bool schema,
-                                struct bytes *ret_text)
+static enum tally_err make_text(struct cli *cli, bool schema, struct bytes *ret_text)
 {
-    const struct event_type_info *info = find_type(cli);
-    enum tally_err err;
+    const struct event_type_info *info = event_type_named(cli->arguments[0]);
 
-    *ret_arena = NULL;
-    if (info == NULL) return no_type(cli);
-    err = arena_open(ARENA_SIZE_MAX, ret_arena);
-    if (err == TALLY_OK) {
-        err = schema ? event_schema(info->type, *ret_arena, ret_text)
-                     : event_description(info->type, *ret_arena, ret_text);
-    }
+    if (info == NULL)
+        return cli_failf(cli, TALLY_E_NOT_FOUND,
+                         "unknown event type '%s'; run 'tally events' to list the types",
+                         cli->arguments[0]);
+    const enum tally_err err = schema ? event_schema(info->type, cli->arena, ret_text)
+                                      : event_description(info->type, cli->arena, ret_text);
+
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, NULL);
 }
 
 static enum tally_err run_describe(struct cli *cli)
 {
-    struct arena *arena = NULL;
     struct bytes text = {0};
-    enum tally_err err = make_text(cli, &arena, false, &text);
-    json_t *json = NULL;
+    const enum tally_err err = make_text(cli, false, &text);
 
-    if (err == TALLY_OK && cli_flag(cli, "json")) {
+    if (err != TALLY_OK) return err;
+    if (cli_flag(cli, "json")) {
         (void)fprintf(cli->output->out, "%s\n", (const char *)text.data);
-    } else if (err == TALLY_OK) {
-        json = json_loadb((const char *)text.data, text.size, 0, NULL);
-        if (json == NULL) err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        if (json != NULL) print_description(cli, find_type(cli), json);
-        json_decref(json);
+        return TALLY_OK;
     }
-    arena_close(arena);
-    return err;
+    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+
+    if (json == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    print_description(cli, event_type_named(cli->arguments[0]), json);
+    json_decref(json);
+    return TALLY_OK;
 }
 
 static const struct cli_option describe_options[] = {CLI_JSON};
@@ -311,12 +279,10 @@ const struct cli_command command_events_describe = {
 
 static enum tally_err run_schema(struct cli *cli)
 {
-    struct arena *arena = NULL;
     struct bytes text = {0};
-    const enum tally_err err = make_text(cli, &arena, true, &text);
+    const enum tally_err err = make_text(cli, true, &text);
 
     if (err == TALLY_OK) (void)fprintf(cli->output->out, "%s\n", (const char *)text.data);
-    arena_close(arena);
     return err;
 }
 

@@ -53,10 +53,9 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
 }
 
 /* A signer may be offline, so a failed request ends only a command with --dry-run. */
-static enum tally_err dry_run(struct cli *cli, const struct event *event, struct arena *arena,
-                              json_t *object)
+static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t *object)
 {
-    struct preview preview = {.arena = arena, .event = event};
+    struct preview preview = {.arena = cli->arena, .event = event};
     struct tally_diag diag = {""};
     enum tally_err err = ask(cli, &preview, &diag);
 
@@ -86,11 +85,11 @@ static enum tally_err print_json(struct cli *cli, const struct pending *pending,
     return out_json(cli->output, object);
 }
 
-static void print_event(struct cli *cli, const struct event *event, struct arena *arena)
+static void print_event(struct cli *cli, const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
-    if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, arena);
+    if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, cli->arena);
     out_line(cli->output, "event", "%s, %s by %s", info == NULL ? "?" : info->name,
              event->subject, out_actor(event->actor));
 }
@@ -109,8 +108,7 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
 }
 
 /* The file is read again, because another signer may have changed it during the dry run. */
-static enum tally_err sign(struct cli *cli, const struct event *shown, struct arena *arena,
-                           json_t *dry_run)
+static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *dry_run)
 {
     const char *path = cli->arguments[0];
     struct tally_diag diag = {""};
@@ -120,13 +118,13 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, struct ar
     enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = pending_read(path, arena, &pending, &diag);
+    err = pending_read(path, cli->arena, &pending, &diag);
     if (err == TALLY_OK && !bytes_equal(pending.event.bytes, shown->bytes))
         err = fail(&diag, TALLY_E_CONFLICT,
                    "'%s' now contains a different event; run the command again", path);
     if (err == TALLY_OK) err = pending_sign(&pending, &key.signer, &added, &diag);
     keyfile_user_wipe(&key);
-    if (err == TALLY_OK && added) err = pending_write(path, &pending, arena, &diag);
+    if (err == TALLY_OK && added) err = pending_write(path, &pending, cli->arena, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json")) return print_json(cli, &pending, added, dry_run);
     print_text(cli, &pending, added);
@@ -143,15 +141,15 @@ static enum tally_err run(struct cli *cli)
     json_t *object = json_pack("{s:o}", "effects", effects_json(NULL));
 
     if (object == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    if (!cli_flag(cli, "json")) print_event(cli, &pending.event, cli->arena);
+    if (!cli_flag(cli, "json")) print_event(cli, &pending.event);
     /* No node decides a recovery. */
     if (pending.event.type != EVENT_LEDGER_RECOVERED)
-        err = dry_run(cli, &pending.event, cli->arena, object);
+        err = dry_run(cli, &pending.event, object);
     else if (cli_flag(cli, "dry-run"))
         err =
             cli_failf(cli, TALLY_E_INVALID,
                       "a recovery has no dry run, because no node decides it; omit --dry-run");
-    if (err == TALLY_OK) err = sign(cli, &pending.event, cli->arena, object);
+    if (err == TALLY_OK) err = sign(cli, &pending.event, object);
     json_decref(object);
     return err;
 }

@@ -91,18 +91,18 @@ static bool take_line(struct bytes *text, const char *name, struct tally_hash *r
 }
 
 /* Makes `question` one about the artifact and the base in the file. It then borrows from
- * `arena`. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
-static enum tally_err roots_file_read(struct cli *cli, const char *path, struct arena *arena,
+ * cli->arena. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
+static enum tally_err roots_file_read(struct cli *cli, const char *path,
                                       struct question *question)
 {
     struct tally_hash *weights =
-        arena_zalloc(arena, TALLY_QUESTION_WEIGHTS_MAX, sizeof *weights);
+        arena_zalloc(cli->arena, TALLY_QUESTION_WEIGHTS_MAX, sizeof *weights);
     struct tally_question *asked = &question->asked;
     struct tally_diag diag = {""};
     struct bytes text;
 
     if (weights == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = disk_read(path, FILE_SIZE_MAX, arena, &text, &diag);
+    const enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &text, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const bool has_root = take_line(&text, "root", &question->artifact.manifest.root);
@@ -406,7 +406,7 @@ static enum tally_err read_trust(struct check *check)
 
     if (path == NULL) return TALLY_OK;
     const enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->cli->arena, &trust, &diag);
     if (err == TALLY_E_NOT_FOUND)
         return cli_failf(check->cli, err,
                          "the trust file '%s' does not exist, so no answer can be verified; "
@@ -453,12 +453,10 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
     enum tally_err err = check_options(cli, directory);
 
     *check = (struct check){.cli = cli};
-    if (err == TALLY_OK) err = arena_open(0, &check->arena);
     if (err == TALLY_OK) err = read_cache_options(check, watches);
     if (err == TALLY_OK) err = read_trust(check);
     if (err == TALLY_OK) err = question_read(cli, directory, accept_name, &check->question);
-    if (err == TALLY_OK && roots != NULL)
-        err = roots_file_read(cli, roots, check->arena, &check->question);
+    if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
     check->question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = options_open_cluster(cli, true, &check->client);
     if (err == TALLY_OK) err = question_find_base(cli, check->client, &check->question);
@@ -471,5 +469,4 @@ void check_close(struct check *check)
     tally_gate_result_free(check->result);
     if (check->client != NULL) cluster_calls->close(check->client);
     question_free(&check->question);
-    arena_close(check->arena);
 }

@@ -58,9 +58,8 @@ static enum tally_err run(struct cli *cli)
     const char *path = cli_text(cli, "key");
     struct tally_diag diag = {""};
     struct user_key key = {0};
-    enum tally_err err = sign_init();
+    enum tally_err err = path == NULL ? TALLY_OK : keyfile_user_load(path, &key, &diag);
 
-    if (err == TALLY_OK && path != NULL) err = keyfile_user_load(path, &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (path != NULL) cli->context.documents->signer = &key.signer;
     err = compare(cli);

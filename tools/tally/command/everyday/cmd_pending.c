@@ -515,10 +515,8 @@ static enum tally_err list(struct cli *cli, struct user_key *key)
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
     json_t *review = NULL;
-    enum tally_err err = sign_init();
+    enum tally_err err = find_me(cli, key, me);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = find_me(cli, key, me);
     if (err == TALLY_OK && wanted != NULL)
         err = workflow_subject(&cli->context, "version", SUBJECT_VERSION, wanted, version);
     if (err == TALLY_OK) err = options_open_cluster(cli, true, &client);

@@ -400,10 +400,9 @@ static enum tally_err find_story(struct record_reader *reader, const char *subje
     const struct tally_subject_result *result = NULL;
     struct tally_diag diag = {""};
     struct bytes trust = {0};
-    enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
-                                         reader->arena, &trust, &diag);
+    enum tally_err err = options_read_trust(cli, &trust);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (err != TALLY_OK) return err;
     err = tally_client_subject_proof(reader->client, subject, &result, &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     err =

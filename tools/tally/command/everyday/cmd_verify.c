@@ -540,11 +540,8 @@ static enum tally_err run(struct cli *cli)
     if (cli->arguments_count > 0) cli_default(cli, "proof", cli->arguments[0]);
     const char *file = cli_text(cli, "proof");
 
-    if (file == NULL) {
-        (void)cli_failf(cli, TALLY_E_INVALID,
-                        "no proof was given; pass it as PROOF or with --proof=FILE");
-        return (enum tally_err)CLI_USAGE;
-    }
+    if (file == NULL)
+        return cli_usage(cli, "no proof was given; pass it as PROOF or with --proof=FILE");
     if (!present && check_options(cli) != TALLY_OK) return TALLY_E_INVALID;
     if (present && cli_text(cli, "hosted") == NULL && (directory != NULL) == (root != NULL))
         return cli_failf(cli, TALLY_E_INVALID,

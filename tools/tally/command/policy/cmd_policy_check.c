@@ -1,7 +1,6 @@
 /* The command 'tally policy check', which finds ineffective rules, rules that nobody can
  * satisfy, and lock-outs. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -333,11 +332,12 @@ static void survey(struct report *report, struct policy_findings findings[2])
 
 static enum tally_err run(struct cli *cli)
 {
-    struct policy_findings *findings = calloc(2, sizeof *findings);
+    struct policy_findings *findings = arena_zalloc(cli->arena, 2, sizeof *findings);
     const char *persons = cli_text(cli, "persons");
     struct policy_load load;
-    struct report report = {.cli = cli, .load = &load, .list = json_array()};
 
+    if (findings == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    struct report report = {.cli = cli, .load = &load, .list = json_array()};
     enum tally_err err = policy_load_open(cli->output, cli->arguments[0], &load);
     if (err == TALLY_OK && persons != NULL)
         err = policy_load_cases(cli->output, persons, true, &load);
@@ -345,15 +345,11 @@ static enum tally_err run(struct cli *cli)
         err = cli_failf(cli, TALLY_E_INVALID,
                         "--one-away requires --persons=FILE, which lists the people");
     if (err == TALLY_OK) err = judge_result(&report);
-    if (err == TALLY_OK && findings == NULL) err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    if (err == TALLY_OK && findings != NULL) {
-        survey(&report, findings);
-        err = sum_up(&report);
-    }
+    if (err == TALLY_OK) survey(&report, findings);
+    if (err == TALLY_OK) err = sum_up(&report);
     json_decref(report.list);
     json_decref(report.result);
     policy_load_close(&load);
-    free(findings);
     return err;
 }
 

@@ -1,7 +1,6 @@
 /* The command 'tally policy explain', which explains why a test case, a record or a new event
  * is allowed or denied. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "command/options.h"
@@ -28,10 +27,8 @@ static json_t *json_case(const struct policy_why *why, const struct policy_case 
 {
     json_t *object = json_pack("{s:s, s:i, s:b}", "case", test->name, "line",
                                (int)test->location.line, "allowed", why->decision.allowed);
-    json_t *rules = policy_why_json(why);
 
-    (void)json_object_update(object, rules);
-    json_decref(rules);
+    (void)json_object_update_new(object, policy_why_json(why));
     return object;
 }
 
@@ -39,7 +36,7 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
 {
     const char *wanted = cli_text(cli, "case");
     struct policy_why why = {.policy = &load->file.policy,
-                             .misses = malloc(sizeof *why.misses),
+                             .misses = arena_alloc(cli->arena, sizeof *why.misses),
                              .path = cli->arguments[0],
                              .locations = load->file.locations};
     json_t *list = json_array();
@@ -67,7 +64,6 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
     else if (err == TALLY_OK && cli_flag(cli, "json"))
         err = out_json(cli->output, json_pack("{s:O}", "cases", list));
     json_decref(list);
-    free(why.misses);
     return err;
 }
 

@@ -202,31 +202,18 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
 
 static enum tally_err run_restrict(struct cli *cli)
 {
-    const char *folders = folder_of(cli);
-    uint8_t certificates[LIMIT_READER_AUTHORITIES_SIZE], serials[LIMIT_READER_SERIALS_SIZE];
-    struct bytes_writer authorities = bytes_writer(certificates, sizeof certificates);
-    struct bytes_writer revoked = bytes_writer(serials, sizeof serials);
     struct tally_diag diag = {""};
+    struct admission admission;
+    const enum tally_err err =
+        reader_folder_public(folder_of(cli), cli->arena, "one event", &admission.authorities,
+                             &admission.revoked, &diag);
 
-    char folder[DISK_PATH_MAX];
-    enum tally_err err = TALLY_OK;
-
-    while (err == TALLY_OK && text_part(&folders, folder, sizeof folder))
-        err = reader_folder_public(folder, cli->arena, &authorities, &revoked, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (authorities.bad || revoked.bad)
-        return cli_failf(cli, TALLY_E_TOO_LARGE,
-                         "one event holds %d bytes of authorities and %zu revocations; name "
-                         "fewer authorities, or start a new one with 'tally reader init'",
-                         LIMIT_READER_AUTHORITIES_SIZE, sizeof serials / sizeof(uint64_t));
-    const struct admission admission = {bytes_of(certificates, authorities.at),
-                                        bytes_of(serials, revoked.at)};
-
     return change_reading(
         cli,
         json_pack("{s:s, s:o, s:o*}", "reading", "READING_RESTRICTED", "authorities",
                   message_json_bytes(admission.authorities), "revoked",
-                  revoked.at == 0 ? NULL : message_json_bytes(admission.revoked)),
+                  admission.revoked.size == 0 ? NULL : message_json_bytes(admission.revoked)),
         &admission, "restricted",
         "restricted to the readers of these authorities, on every present and future member");
 }

@@ -175,9 +175,9 @@ enum tally_err reader_folder_create(const char *path, struct tally_diag *diag)
     return err;
 }
 
-enum tally_err reader_folder_public(const char *path, struct arena *arena,
-                                    struct bytes_writer *certificates,
-                                    struct bytes_writer *serials, struct tally_diag *diag)
+static enum tally_err put_public(const char *path, struct arena *arena,
+                                 struct bytes_writer *certificates,
+                                 struct bytes_writer *serials, struct tally_diag *diag)
 {
     struct issuer_files files = {0};
     char file[PATH_SIZE];
@@ -192,6 +192,32 @@ enum tally_err reader_folder_public(const char *path, struct arena *arena,
                 "readers.ca and readers.crl in %.80s are damaged, or an authority in the "
                 "first has no list in the second; restore them from a backup",
                 path);
+}
+
+enum tally_err reader_folder_public(const char *paths, struct arena *arena, const char *holder,
+                                    struct bytes *ret_certificates, struct bytes *ret_serials,
+                                    struct tally_diag *diag)
+{
+    uint8_t *space =
+        arena_alloc(arena, LIMIT_READER_AUTHORITIES_SIZE + LIMIT_READER_SERIALS_SIZE);
+    enum tally_err err = TALLY_OK;
+    char path[DISK_PATH_MAX];
+
+    if (space == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer certificates = bytes_writer(space, LIMIT_READER_AUTHORITIES_SIZE);
+    struct bytes_writer serials =
+        bytes_writer(space + LIMIT_READER_AUTHORITIES_SIZE, LIMIT_READER_SERIALS_SIZE);
+
+    while (err == TALLY_OK && text_part(&paths, path, sizeof path))
+        err = put_public(path, arena, &certificates, &serials, diag);
+    *ret_certificates = bytes_of(space, certificates.at);
+    *ret_serials = bytes_of(space + LIMIT_READER_AUTHORITIES_SIZE, serials.at);
+    if (err != TALLY_OK || (!certificates.bad && !serials.bad)) return err;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "%s holds %d bytes of authorities and %zu revocations; name fewer authorities, "
+                "or start a new one with 'tally reader init'",
+                holder, LIMIT_READER_AUTHORITIES_SIZE,
+                LIMIT_READER_SERIALS_SIZE / sizeof(uint64_t));
 }
 
 static enum tally_err read_files(struct reader_folder *folder, struct tally_diag *diag)

@@ -39,11 +39,13 @@ TALLY_NODISCARD enum tally_err reader_folder_write(const char *path,
                                                    const struct issuer_files *files,
                                                    struct tally_diag *diag);
 void reader_folder_wipe(struct bytes secret);
-/* Append what the ledger records about an authority, as authority_public() does. It needs only
- * readers.ca and readers.crl. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
-TALLY_NODISCARD enum tally_err reader_folder_public(const char *path, struct arena *arena,
-                                                    struct bytes_writer *certificates,
-                                                    struct bytes_writer *serials,
+/* Collect what the ledger records about the authorities in a comma-separated list of folders, as
+ * authority_public() does. It needs only readers.ca and readers.crl. Errors: TALLY_E_MALFORMED,
+ * TALLY_E_TOO_LARGE (for the event that `holder` names), and those of disk_read(). */
+TALLY_NODISCARD enum tally_err reader_folder_public(const char *paths, struct arena *arena,
+                                                    const char *holder,
+                                                    struct bytes *ret_certificates,
+                                                    struct bytes *ret_serials,
                                                     struct tally_diag *diag);
 /* Call reader_folder_close() even after an error. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED,
  * and those of file_read_private(). */

@@ -242,7 +242,6 @@ static enum tally_err finish(const struct renewing *renewing)
 
 static enum tally_err run(struct cli *cli)
 {
-
     struct renewing renewing = {.cli = cli,
                                 .out = cli_text_or(cli, "out", "renewed"),
                                 .now_s = clock_wall_ms() / 1000,

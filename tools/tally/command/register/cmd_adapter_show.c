@@ -208,7 +208,6 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
 static enum tally_err run(struct cli *cli)
 {
     struct tally_manifest manifest = {0};
-
     enum tally_err err = folder_read(&cli->context, cli->arguments[0], NULL, &manifest);
 
     if (err != TALLY_OK) return err;

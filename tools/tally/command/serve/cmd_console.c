@@ -69,10 +69,7 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT(
-        "listen", "ADDRESS:PORT",
-        "address to listen on (default 127.0.0.1:7700); serving other machines requires "
-        "--tls-cert"),
+    HTTP_OPTION_LISTEN("127.0.0.1:7700"),
     OPTION_TEXT(
         "tls-cert", "FILE",
         "serve HTTPS with this PEM certificate chain, which browsers must trust; the file "

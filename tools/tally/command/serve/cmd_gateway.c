@@ -7,12 +7,7 @@
 
 enum { MIB = 1024 * 1024 };
 
-static struct http_listen listen_of(const struct cli *cli)
-{
-    return options_listen(cli, "127.0.0.1:7800");
-}
-
-static enum tally_err check_needs(struct cli *cli)
+static enum tally_err check_needs(struct cli *cli, const char *address)
 {
     static const char *const needs[][2] = {{"tls-cert", "tls-key"},
                                            {"tls-key", "tls-cert"},
@@ -34,12 +29,12 @@ static enum tally_err check_needs(struct cli *cli)
         if (cli_text(cli, needs[i][0]) != NULL && cli_text(cli, needs[i][1]) == NULL)
             return cli_failf(cli, TALLY_E_INVALID, "--%s requires --%s", needs[i][0],
                              needs[i][1]);
-    if (!http_address_is_loopback(listen_of(cli).address) && cli_text(cli, "tls-cert") == NULL)
+    if (!http_address_is_loopback(address) && cli_text(cli, "tls-cert") == NULL)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--listen=%s is not a loopback ADDRESS:PORT, so it requires HTTPS; add "
             "--tls-cert=FILE --tls-key=FILE",
-            listen_of(cli).address);
+            address);
     return TALLY_OK;
 }
 
@@ -53,7 +48,8 @@ static enum tally_err read_access(struct cli *cli, const char *option, enum acce
                      text);
 }
 
-static enum tally_err read_callers(struct cli *cli, struct access_settings *callers)
+static enum tally_err read_callers(struct cli *cli, const char *address,
+                                   struct access_settings *callers)
 {
     enum tally_err err = read_access(cli, "proxy-access", &callers->proxy);
 
@@ -75,8 +71,8 @@ static enum tally_err read_callers(struct cli *cli, struct access_settings *call
             "no caller would have access; create a token with 'tally gateway token' "
             "and pass --tokens=FILE, or use --client-ca, --proxy-access or --anonymous");
     if (callers->anonymous == ACCESS_FULL &&
-        (!http_address_is_loopback(listen_of(cli).address) ||
-         cli_text(cli, "public-url") != NULL || cli_text(cli, "upload-quota") != NULL))
+        (!http_address_is_loopback(address) || cli_text(cli, "public-url") != NULL ||
+         cli_text(cli, "upload-quota") != NULL))
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--anonymous=full requires a loopback address, and cannot be used with "
@@ -85,17 +81,17 @@ static enum tally_err read_callers(struct cli *cli, struct access_settings *call
 }
 
 /* Every caller with full access can sign as the service, so only a local token may grant it. */
-static enum tally_err check_sidecar(struct cli *cli)
+static enum tally_err check_sidecar(struct cli *cli, const char *address)
 {
     static const char *const excluded[] = {"public-url", "full-clients", "proxy-access"};
     const char *anonymous = cli_text(cli, "anonymous");
 
     if (cli_text(cli, "key") == NULL) return TALLY_OK;
-    if (!http_address_is_loopback(listen_of(cli).address))
+    if (!http_address_is_loopback(address))
         return cli_failf(cli, TALLY_E_INVALID,
                          "--key requires a loopback address, but --listen is %s; other "
                          "machines can sign for themselves with /v1/drafts and /v1/batches",
-                         listen_of(cli).address);
+                         address);
     for (size_t i = 0; i < COUNT(excluded); i++)
         if (cli_text(cli, excluded[i]) != NULL)
             return cli_failf(cli, TALLY_E_INVALID,
@@ -111,7 +107,7 @@ static enum tally_err check_sidecar(struct cli *cli)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct server_settings settings = options_server(cli, listen_of(cli).address);
+    struct server_settings settings = options_server(cli, "127.0.0.1:7800");
 
     if (cli_flag(cli, "openapi")) return out_json(cli->output, openapi_describe(false));
     settings.gateway = true;
@@ -123,18 +119,15 @@ static enum tally_err run(struct cli *cli)
     settings.key_access = cli_flag(cli, "enrolled-keys");
     settings.sidecar_key = cli_text(cli, "key");
     settings.sidecar_state = cli_text(cli, "state");
-    enum tally_err err = check_needs(cli);
+    enum tally_err err = check_needs(cli, settings.listen.address);
 
-    if (err == TALLY_OK) err = check_sidecar(cli);
-    if (err == TALLY_OK) err = read_callers(cli, &settings.access);
+    if (err == TALLY_OK) err = check_sidecar(cli, settings.listen.address);
+    if (err == TALLY_OK) err = read_callers(cli, settings.listen.address, &settings.access);
     return err == TALLY_OK ? server_run(cli->output, &settings) : err;
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT(
-        "listen", "ADDRESS:PORT",
-        "address to listen on (default 127.0.0.1:7800); serving other machines requires "
-        "--tls-cert"),
+    HTTP_OPTION_LISTEN("127.0.0.1:7800"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
     OPTION_TEXT(

@@ -33,10 +33,7 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     OPTION_TEXT("trust", "FILE", "trust file that the served checkpoints must satisfy",
                 .required = true, .variable = "TALLY_TRUST"),
-    OPTION_TEXT(
-        "listen", "ADDRESS:PORT",
-        "address to listen on (default 127.0.0.1:7900); serving other machines requires "
-        "--tls-cert"),
+    HTTP_OPTION_LISTEN("127.0.0.1:7900"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
     OPTION_TEXT(

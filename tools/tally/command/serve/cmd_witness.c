@@ -59,11 +59,10 @@ static enum tally_err run_init(struct cli *cli)
 {
     struct tally_diag diag = {""};
     struct bytes trust = {0};
-    enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
-                                         cli->arena, &trust, &diag);
+    enum tally_err err = options_read_trust(cli, &trust);
 
-    if (err == TALLY_OK)
-        err = witness_create(cli->arguments[0], cli_text(cli, "name"), trust, &diag);
+    if (err != TALLY_OK) return err;
+    err = witness_create(cli->arguments[0], cli_text(cli, "name"), trust, &diag);
     return err == TALLY_OK ? run_status(cli) : cli_fail(cli, err, &diag);
 }
 
@@ -197,33 +196,29 @@ static enum tally_err run(struct cli *cli)
     return cli_fail(cli, err, &diag);
 }
 
-#define TEXT_OPTION(option, value, help) OPTION_TEXT((option), (value), (help))
 static const struct cli_option run_options[] = {
-    TEXT_OPTION("from-log", "URL", "URL of the log's tiles (default: the trust file's)"),
-    TEXT_OPTION(
-        "listen", "ADDRESS:PORT",
-        "address to listen on (default 127.0.0.1:7901); serving other machines requires "
-        "--tls-cert"),
+    OPTION_TEXT("from-log", "URL", "URL of the log's tiles (default: the trust file's)"),
+    HTTP_OPTION_LISTEN("127.0.0.1:7901"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
-    TEXT_OPTION(
+    OPTION_TEXT(
         "token-file", "FILE",
         "serve the copy and the metrics only to requests whose bearer token is the line "
         "in this file"),
     HTTP_OPTION_PUBLIC_URL,
     RUNTIME_OPTIONS,
-    TEXT_OPTION("watch", "LIST",
+    OPTION_TEXT("watch", "LIST",
                 "also alert on events that involve these comma-separated subject prefixes, "
                 "principals or key ids"),
-    TEXT_OPTION("exec", "PROGRAM",
+    OPTION_TEXT("exec", "PROGRAM",
                 "run this absolute path for each alert, with the alert on standard input"),
     OPTION_NUMBER(
         "alerts-from", "INDEX", 0, INT64_MAX,
         "send no alerts about records before this one, except for faults (default 0)"),
-    TEXT_OPTION("interval", "DURATION", "time between two polls of the log (default 10s)"),
-    TEXT_OPTION("wait", "DURATION",
+    OPTION_TEXT("interval", "DURATION", "time between two polls of the log (default 10s)"),
+    OPTION_TEXT("wait", "DURATION",
                 "time for which a submitted checkpoint may wait for its audit (default 3s)"),
-    TEXT_OPTION("alert-after", "DURATION",
+    OPTION_TEXT("alert-after", "DURATION",
                 "alert if the log, or the records of a signed checkpoint, cannot be read for "
                 "this long (default 10m)"),
     OPTION_DURATION("timeout", "DURATION", 1, 3600,

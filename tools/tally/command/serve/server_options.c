@@ -6,9 +6,7 @@
 
 struct http_listen options_listen(const struct cli *cli, const char *default_address)
 {
-    const char *address = cli_text(cli, "listen");
-
-    return (struct http_listen){.address = address == NULL ? default_address : address,
+    return (struct http_listen){.address = cli_text_or(cli, "listen", default_address),
                                 .certificate = cli_text(cli, "tls-cert"),
                                 .key = cli_text(cli, "tls-key"),
                                 .public_url = cli_text(cli, "public-url")};

@@ -25,6 +25,10 @@ TALLY_NODISCARD enum tally_err options_period(struct cli *cli, const char *name,
         OPTION_FLAG("access-log", "log one line for each request")
 
 /* Rows of a table of struct cli_option, for the fields of struct http_server_options. */
+#define HTTP_OPTION_LISTEN(address)                                                            \
+    OPTION_TEXT("listen", "ADDRESS:PORT",                                                      \
+                "address to listen on (default " address "); serving other machines requires " \
+                "--tls-cert")
 #define HTTP_OPTION_TLS_CERT                                                                   \
     OPTION_TEXT("tls-cert", "FILE",                                                            \
                 "serve HTTPS with this PEM certificate chain; the file is reloaded when it "   \

@@ -35,23 +35,26 @@ static void take_roots(struct renewal *renewal, uint32_t threshold, uint32_t cou
     for (uint32_t i = 0; i < count; i++) sign_key_id(keys[i], &renewal->roots[i]);
 }
 
-/* Marks the keys of the old trust file that appear in the current Config. */
-static void meet(struct renewal *renewal)
+static void meet_log_key(struct renewal *renewal, const uint8_t key[32])
 {
-    for (uint32_t j = 0; renewal->old != NULL && j < renewal->old->logs_count; j++)
-        if (memcmp(renewal->old->logs[j].key.public_key, renewal->config.log_key, 32) == 0)
-            renewal->logs_met |= UINT32_C(1) << j;
-    for (uint32_t i = 0; i < renewal->config.members_count && renewal->old != NULL; i++) {
+    for (uint32_t i = 0; i < renewal->old->logs_count; i++)
+        if (memcmp(renewal->old->logs[i].key.public_key, key, 32) == 0)
+            renewal->logs_met |= UINT32_C(1) << i;
+}
+
+/* Marks the keys of the old trust file that appear in the current Config. */
+static void meet_old_keys(struct renewal *renewal)
+{
+    const struct trust *old = renewal->old;
+
+    meet_log_key(renewal, renewal->config.log_key);
+    for (uint32_t i = 0; i < renewal->config.members_count; i++) {
         const struct ledger_member *member = &renewal->config.members[i];
 
-        for (uint32_t j = 0; j < renewal->old->logs_count; j++) {
-            if (memcmp(renewal->old->logs[j].key.public_key, member->log_key, 32) == 0)
-                renewal->logs_met |= UINT32_C(1) << j;
-        }
-        for (uint32_t j = 0; j < renewal->old->witnesses_count; j++) {
-            if (memcmp(renewal->old->witnesses[j].key.public_key, member->cosign_key, 32) == 0)
+        meet_log_key(renewal, member->log_key);
+        for (uint32_t j = 0; j < old->witnesses_count; j++)
+            if (memcmp(old->witnesses[j].key.public_key, member->cosign_key, 32) == 0)
                 renewal->witnesses_met |= UINT32_C(1) << j;
-        }
     }
 }
 
@@ -60,7 +63,7 @@ static enum tally_err take_config(struct renewal *renewal, struct bytes config)
     const enum tally_err err =
         ledger_config_decode(config, renewal->arena, &renewal->config, NULL);
 
-    if (err == TALLY_OK) meet(renewal);
+    if (err == TALLY_OK && renewal->old != NULL) meet_old_keys(renewal);
     return err;
 }
 
@@ -104,13 +107,6 @@ static enum tally_err replay(struct cli *cli, struct source *source, struct rene
                      result.diag.text);
 }
 
-static void put_roots(const struct renewal *renewal, struct trust *trust)
-{
-    trust->roots_threshold = renewal->roots_threshold;
-    trust->roots_count = renewal->roots_count;
-    memcpy(trust->roots, renewal->roots, sizeof trust->roots);
-}
-
 /* Checks the log's checkpoint against the file that was made from that log. The usual remedy,
  * to update the file, does not apply to it. */
 static enum tally_err check_made(const struct source *source, const struct trust *trust,
@@ -141,7 +137,6 @@ static enum tally_err read_expiry(struct cli *cli, uint64_t *ret_s)
 static enum tally_err say(struct cli *cli, const struct renewal *renewal,
                           const struct trust *trust, const char *out)
 {
-
     const int outsiders = __builtin_popcount(trust_outsiders(trust));
 
     if (cli_flag(cli, "json"))
@@ -259,7 +254,9 @@ static enum tally_err describe(struct cli *cli, const struct renewal *renewal,
         err = trust_file_make(renewal->name, &renewal->old->ledger_id, &renewal->config, policy,
                               ret_now, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    put_roots(renewal, ret_now);
+    ret_now->roots_threshold = renewal->roots_threshold;
+    ret_now->roots_count = renewal->roots_count;
+    memcpy(ret_now->roots, renewal->roots, sizeof ret_now->roots);
     ret_now->has_checkpoint = true;
     ret_now->checkpoint_size = renewal->size;
     ret_now->checkpoint_root = renewal->root;
@@ -324,9 +321,9 @@ static enum tally_err update(struct cli *cli, struct source *source)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     renewal->arena = source->arena;
     renewal->old = known; /* the source's copy may have followed the members */
-    enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &old, &diag);
-    if (err == TALLY_OK) err = trust_parse(old.data, old.size, known, &diag);
+    enum tally_err err = options_read_trust(cli, &old);
+    if (err != TALLY_OK) return err;
+    err = trust_parse(old.data, old.size, known, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = replay(cli, source, renewal);
     /* The members in the file may have joined in records that a recovery lost. */

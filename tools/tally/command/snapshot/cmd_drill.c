@@ -228,17 +228,13 @@ static enum tally_err check_documents(struct drill *drill)
 static enum tally_err open_snapshot(struct drill *drill)
 {
     struct cli *cli = drill->cli;
-    struct tally_diag diag = {""};
 
     drill->source.asked = SOURCE_EARLIER;
     enum tally_err err =
         options_open_source(cli, source_open_directory, cli->arguments[0], &drill->source);
 
+    if (err == TALLY_OK) err = server_state_open(cli->output, &drill->source, &drill->manifest);
     if (err != TALLY_OK) return err;
-    err = snapshot_manifest_read(cli->arguments[0], &drill->source.checkpoint.checkpoint,
-                                 &drill->manifest, &diag);
-    if (err == TALLY_OK) err = server_state_verify(cli->arguments[0], &drill->manifest, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (!drill->manifest.confirmed && cli_flag(cli, "strict")) {
         /* The general text of the code names cosignatures, which are not the cause. */
         cli_note(cli, "the snapshot is unconfirmed, so it may lack records; save it again "

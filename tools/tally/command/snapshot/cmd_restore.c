@@ -21,18 +21,13 @@ static enum tally_err open_snapshot(struct restore *restore)
     const struct source_options options = {
         .location = restore->snapshot,
         .trust_file = server_config_settings(restore->config)->api.cluster.trust_file};
-    struct tally_diag diag = {""};
 
     restore->source.asked = SOURCE_EARLIER;
     enum tally_err err = source_open_directory(cli->output, &options, &restore->source);
 
-    if (err != TALLY_OK) return err;
-    err = snapshot_manifest_read(restore->snapshot, &restore->source.checkpoint.checkpoint,
-                                 &restore->manifest, &diag);
     if (err == TALLY_OK)
-        err = server_state_verify(restore->snapshot, &restore->manifest, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (restore->manifest.server > 0) return TALLY_OK;
+        err = server_state_open(cli->output, &restore->source, &restore->manifest);
+    if (err != TALLY_OK || restore->manifest.server > 0) return err;
     return cli_failf(
         cli, TALLY_E_NOT_FOUND,
         "the snapshot '%s' was saved without --server-config; restore only its documents "

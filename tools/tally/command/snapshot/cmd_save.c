@@ -215,12 +215,9 @@ static enum tally_err run(struct cli *cli)
                         .lock = -1};
     enum tally_err err = TALLY_OK;
 
-    if (server == NULL && cli_text(cli, "cluster") == NULL) {
-        (void)cli_failf(
-            cli, TALLY_E_INVALID,
-            "no node is named; pass --cluster or --server-config, or set TALLY_CLUSTER");
-        return (enum tally_err)CLI_USAGE;
-    }
+    if (server == NULL && cli_text(cli, "cluster") == NULL)
+        return cli_usage(
+            cli, "no node is named; pass --cluster or --server-config, or set TALLY_CLUSTER");
     if (server != NULL) err = server_config_load(cli->output, server, &save.config);
     if (err == TALLY_OK) err = begin(&save);
     if (err == TALLY_OK) err = open_source(&save);

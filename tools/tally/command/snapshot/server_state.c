@@ -237,9 +237,9 @@ void server_state_prune(const char *snapshot, uint64_t kept)
 
 /* ---- verifying and restoring --------------------------------------------------------- */
 
-enum tally_err server_state_verify(const char *snapshot,
-                                   const struct snapshot_manifest *manifest,
-                                   struct tally_diag *diag)
+static enum tally_err verify_copy(const char *snapshot,
+                                  const struct snapshot_manifest *manifest,
+                                  struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX];
     struct tally_hash found;
@@ -252,6 +252,17 @@ enum tally_err server_state_verify(const char *snapshot,
                 "the server's state in '%.120s' is damaged or incomplete; save the snapshot "
                 "again with --server-config",
                 copy_path(snapshot, manifest->server, "", path));
+}
+
+enum tally_err server_state_open(struct output *output, const struct source *snapshot,
+                                 struct snapshot_manifest *ret_manifest)
+{
+    struct tally_diag diag = {""};
+    enum tally_err err = snapshot_manifest_read(
+        snapshot->directory, &snapshot->checkpoint.checkpoint, ret_manifest, &diag);
+
+    if (err == TALLY_OK) err = verify_copy(snapshot->directory, ret_manifest, &diag);
+    return err == TALLY_OK ? TALLY_OK : output_fail(output, err, &diag);
 }
 
 static enum tally_err check_empty(const char *folder, struct tally_diag *diag)

@@ -9,6 +9,7 @@
 #define SNAPSHOT_SERVER_STATE_H
 
 #include "log/snapshot_manifest.h"
+#include "log/source/source.h"
 #include "server/serve/settings.h"
 
 /* Makes a new copy, also while the server is running, and names it in the manifest. The copy is
@@ -20,10 +21,11 @@ TALLY_NODISCARD enum tally_err server_state_save(const struct server_settings *s
                                                  struct tally_diag *diag);
 /* Deletes every copy except number `kept`. What it cannot delete is left for the next call. */
 void server_state_prune(const char *snapshot, uint64_t kept);
-/* Verifies the copy that the manifest names, if any. Further error: TALLY_E_CORRUPT. */
-TALLY_NODISCARD enum tally_err server_state_verify(const char *snapshot,
-                                                   const struct snapshot_manifest *manifest,
-                                                   struct tally_diag *diag);
+/* Reads a snapshot's manifest, and verifies the copy that it names, if any. It prints its
+ * errors. Further errors: TALLY_E_MALFORMED, TALLY_E_CORRUPT. */
+TALLY_NODISCARD enum tally_err server_state_open(struct output *output,
+                                                 const struct source *snapshot,
+                                                 struct snapshot_manifest *ret_manifest);
 /* Puts a verified copy, and the snapshot's log up to the note `latest`, into the server's
  * folders. Further error: TALLY_E_CONFLICT (they are not empty). */
 TALLY_NODISCARD enum tally_err server_state_restore(const char *snapshot,
