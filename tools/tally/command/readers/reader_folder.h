@@ -39,9 +39,9 @@ TALLY_NODISCARD enum tally_err reader_folder_write(const char *path,
                                                    const struct issuer_files *files,
                                                    struct tally_diag *diag);
 void reader_folder_wipe(struct bytes secret);
-/* Collect what the ledger records about the authorities in a comma-separated list of folders, as
- * authority_public() does. It needs only readers.ca and readers.crl. Errors: TALLY_E_MALFORMED,
- * TALLY_E_TOO_LARGE (for the event that `holder` names), and those of disk_read(). */
+/* Collect what the ledger records about the authorities in a comma-separated list of folders,
+ * as authority_public() does. It needs only readers.ca and readers.crl. Errors, besides those
+ * of disk_read(): TALLY_E_MALFORMED, TALLY_E_TOO_LARGE (for the event that `holder` names). */
 TALLY_NODISCARD enum tally_err reader_folder_public(const char *paths, struct arena *arena,
                                                     const char *holder,
                                                     struct bytes *ret_certificates,
