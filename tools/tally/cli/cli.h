@@ -75,9 +75,8 @@ struct cli;
 
 struct cli_command {
     const char *name;      /* "genesis new": one or two words */
-    const char *arguments; /* "DIR"; "" when it takes none */
-    uint32_t arguments_min, arguments_max;
-    bool takes_program; /* "--" and the command line of another program must follow */
+    const char *arguments; /* as in the usage line, which cli_arity() reads; "" for none */
+    bool takes_program;    /* "--" and the command line of another program must follow */
     const struct cli_option *options;
     size_t options_count;
     const char *summary;     /* one line, without a full stop */
@@ -116,6 +115,13 @@ struct cli {
 /* Return the n-th command, or NULL after the last one. */
 const struct cli_command *cli_command_at(size_t n);
 
+/* How many arguments a usage line allows. Words in brackets are optional, and " | " separates
+ * alternatives there. "..." repeats a word, and what follows "--" is another program's. */
+struct cli_arity {
+    uint32_t min, max;
+};
+struct cli_arity cli_arity(const char *arguments);
+
 /* Run one command line. Returns the exit status. */
 int cli_main(int argc, const char *const *argv, FILE *out, FILE *err);
 
@@ -144,6 +150,8 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
 #define cli_fail(cli, ...)  output_fail((cli)->output, __VA_ARGS__)
 #define cli_failf(cli, ...) output_failf((cli)->output, __VA_ARGS__)
 #define cli_note(cli, ...)  output_note((cli)->output, __VA_ARGS__)
+/* Prints why a command line is invalid, and yields the status CLI_USAGE. */
+#define cli_usage(cli, ...) (cli_note(cli, __VA_ARGS__), (enum tally_err)CLI_USAGE)
 
 /* Options that several commands share. */
 #define CLI_JSON OPTION_FLAG("json", "print the result as JSON")
@@ -187,9 +195,9 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
                     "give up after this time, such as 90s or 5m (default 30s)")
 
 /* Warns of credentials that expire soon. It looks at the trust file and, if the command can
- * contact nodes, at the reader certificate and
- * --ca. A command that runs for long calls it repeatedly, on its own thread: the files are read
- * at most every ten minutes, and each warning is printed once a day. */
+ * contact nodes, at the reader certificate and --ca. A command that runs for long calls it
+ * repeatedly, on its own thread: the files are read at most every ten minutes, and each warning
+ * is printed once a day. */
 void cli_expiry_warn(struct cli *cli);
 
 #endif

@@ -94,12 +94,10 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "pass either --node or the line that 'tallyd setup' printed, not both");
-    if (cli->arguments_count == 0 && (file == NULL || site == NULL)) {
-        (void)cli_failf(cli, TALLY_E_INVALID,
-                        "no node is specified; pass the line that 'tallyd setup' printed on it "
-                        "(tally cluster add LINE), or both --node and --site");
-        return (enum tally_err)CLI_USAGE;
-    }
+    if (cli->arguments_count == 0 && (file == NULL || site == NULL))
+        return cli_usage(
+            cli, "no node is specified; pass the line that 'tallyd setup' printed on it "
+                 "(tally cluster add LINE), or both --node and --site");
     if (cli->arguments_count > 0) {
         err = member_line_take(cli->arguments[0], member, &diag);
     } else {
@@ -264,7 +262,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_add = {
     .name = "cluster add",
     .arguments = "[LINE]",
-    .arguments_max = 1,
     CLI_OPTIONS(add_options),
     .summary = "add a node to the cluster as a learner",
     .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
@@ -285,8 +282,6 @@ const struct cli_command command_cluster_add = {
 const struct cli_command command_cluster_promote = {
     .name = "cluster promote",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(change_options),
     .summary = "promote a learner to a voter once it has caught up",
     .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
@@ -300,8 +295,6 @@ const struct cli_command command_cluster_promote = {
 const struct cli_command command_cluster_remove = {
     .name = "cluster remove",
     .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(remove_options),
     .summary = "remove a member permanently",
     .description =

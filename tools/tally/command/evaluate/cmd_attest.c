@@ -516,7 +516,6 @@ static enum tally_err append_event(struct cli *cli, struct submit *submit,
 static enum tally_err run(struct cli *cli)
 {
     struct attest_found found = {.trust_option = NULL};
-
     char receipt[DISK_PATH_MAX];
     struct submit submit;
     enum tally_err err = check_options(cli);
@@ -535,7 +534,6 @@ static enum tally_err run(struct cli *cli)
     workflow_drop_staged(&staging);
     tally_manifest_free(&found.manifest);
     submit_close(&submit);
-
     return err;
 }
 
@@ -587,8 +585,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_attest = {
     .name = "attest",
     .arguments = "FILE",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "record a document or a signed statement about a subject",
     .description =

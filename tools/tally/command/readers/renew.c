@@ -242,7 +242,6 @@ static enum tally_err finish(const struct renewing *renewing)
 
 static enum tally_err run(struct cli *cli)
 {
-
     struct renewing renewing = {.cli = cli,
                                 .out = cli_text_or(cli, "out", "renewed"),
                                 .now_s = clock_wall_ms() / 1000,
@@ -283,7 +282,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_reader_renew = {
     .name = "reader renew",
     .arguments = "[NAME...]",
-    .arguments_max = CLI_ARGUMENTS_MAX,
     CLI_OPTIONS(options),
     .summary = "renew the reader certificates that expire soon",
     .description =

@@ -208,7 +208,6 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
 static enum tally_err run(struct cli *cli)
 {
     struct tally_manifest manifest = {0};
-
     enum tally_err err = folder_read(&cli->context, cli->arguments[0], NULL, &manifest);
 
     if (err != TALLY_OK) return err;
@@ -234,8 +233,6 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_adapter_show = {
     .name = "adapter show",
     .arguments = "DIR",
-    .arguments_min = 1,
-    .arguments_max = 1,
     CLI_OPTIONS(options),
     .summary = "inspect an adapter directory, offline",
     .description =
