@@ -166,7 +166,8 @@ enum tally_err service_put(const struct entries *entries, const struct tally_has
 static bool key_of_index(const char *endpoint, const struct tally_hash *root,
                          struct entry_key *ret_key)
 {
-    const struct bytes parts[] = {text_bytes(endpoint), hash_bytes(root == NULL ? NULL : root)};
+    const struct bytes parts[] = {text_bytes(endpoint),
+                                  root == NULL ? text_bytes("") : hash_bytes(root)};
 
     if (parts[0].size > strlen("endpoint/") + LIMIT_NAME_SIZE) return false;
     entry_key_parts('E', parts, root == NULL ? 1 : 2, ret_key);
