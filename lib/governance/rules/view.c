@@ -1,10 +1,13 @@
-/* Builds the view on which a policy decides: the persons, the facts about the subject, the
- * results and the votes (view.h).
+/* Builds the view on which a policy decides: the facts about the subject, the persons, the
+ * results and the votes (view.h). The policy reads nothing else.
  *
- * The policy reads nothing but this view, so every look-up in the state happens here. Persons
- * are referred to by their position in the view, and so the order of the steps matters:
- * results come before the request, the versions in use come last, and the thresholds are
- * applied after all of them. */
+ * Everything refers to a person by a position in one list of limited size, so the persons who
+ * can permit the event come first: the actor, the signers and, from feature level 3 on, the
+ * voters. Those who recorded baselines come last. If the list overflows below level 3, the
+ * event is marked `too_many`; from level 3 on, the further persons are left out.
+ *
+ * The thresholds are applied after the baselines are known, and then decide which votes have
+ * lost their evidence. */
 #include "governance/rules/view.h"
 
 #include <stdio.h>

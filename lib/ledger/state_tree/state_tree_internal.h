@@ -1,8 +1,6 @@
 /* state_tree_internal - Data structures shared by the files that implement the state tree.
- *   state_tree.c        tree updates and versions
- *   state_tree_copy.c   copying changed nodes to another tree
- *   state_tree_prove.c  proof generation
- *   state_tree_file.c   saving and loading */
+ *   state_tree.c       updates, versions, copies of changed nodes, and proofs
+ *   state_tree_file.c  saving and loading */
 #ifndef STATE_TREE_STATE_TREE_INTERNAL_H
 #define STATE_TREE_STATE_TREE_INTERNAL_H
 

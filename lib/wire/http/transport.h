@@ -1,4 +1,4 @@
-/* transport - The interface between client.c, its two transports and reply.c. */
+/* transport - The interface between client.c and its two transports. */
 #ifndef HTTP_TRANSPORT_H
 #define HTTP_TRANSPORT_H
 

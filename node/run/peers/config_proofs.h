@@ -24,14 +24,8 @@ bool run_follow_has(const struct run *run, uint64_t version);
  * recovery, or has a stored proof. */
 bool run_follow_config(struct run *run, uint64_t version, struct publish_config *ret_config);
 
-/* ---- client ---------------------------------------------------------------------------- */
-
-/* Opens a client with which this node asks another one for proofs. Thread-safe. */
-
-struct run;
-
-/* The client presents the node's TLS key, and trusts any server, because the node verifies the
- * proofs. Errors: those of tally_client_open(). */
+/* Open a client that asks another node for proofs. It presents the node's TLS key, and trusts
+ * any server, because the node verifies the proofs. Errors: those of tally_client_open(). */
 TALLY_NODISCARD enum tally_err run_client_open(const struct run *run, const char *url,
                                                uint32_t timeout_ms,
                                                struct tally_client **ret_client);

@@ -2,9 +2,9 @@
  * overrides, and their part of the policy's view (assertions.h).
  *
  * Ledgers record decisions that were made on this state, so neither the entries that are
- * written nor the facts that are gathered may change. Up to level 2 a status attaches to an
- * artifact. At level 3 it also attaches to its weights, both overall and for each owning
- * subject. */
+ * written nor the facts that are gathered may change. At all three levels an assertion is
+ * stored for the artifact and for its weights, both overall and for each owning subject. Levels
+ * 1 and 2 decide by the artifact alone, and only level 3 has overrides. */
 #include "governance/rules/legacy/assertions.h"
 
 #include <tally/err.h>
@@ -25,10 +25,6 @@
  * registering under a new name does not remove a taint. The declarations of each owning subject
  * (owning_subject_of()) are also stored separately. Only these can end an existing approval,
  * and other subjects cannot add to them. */
-
-struct entries;
-struct event;
-struct facts;
 
 /* Selects whose declarations are gathered: those of one owning subject, or of all. */
 struct claims {

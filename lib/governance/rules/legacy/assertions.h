@@ -18,6 +18,7 @@
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/rules/view.h"
 
+struct batch;
 struct event;
 struct facts;
 struct govern;
@@ -38,11 +39,6 @@ TALLY_NODISCARD enum tally_err assertions_change(struct govern *govern,
  * people who hold a role without a scope that may revoke versions. Without overrides, anyone
  * could block a public base permanently by registering it under another name and revoking
  * it. */
-
-struct batch;
-struct event;
-struct facts;
-struct govern;
 
 TALLY_NODISCARD enum tally_err objections_gather(struct govern *govern,
                                                  const struct batch *batch,

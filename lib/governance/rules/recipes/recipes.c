@@ -1,10 +1,11 @@
 /* The rules for recipes, and the comparison of a version with the recipe that is to approve it
- * automatically (recipes.h).
+ * automatically (recipes.h). The origin of each data set and run, and of each version that
+ * names a run, is stored here for that comparison, whether or not a recipe exists.
  *
  * People approve a recipe once, and a service then applies it, so nothing that the service
  * controls alone may decide the match: neither a name, nor a repeated test, nor a baseline.
- * The comparison covers the scope, the origin of the version, its results and its history. A
- * mismatch is not an error. It is stored as a sentence for the rule that it fails, and the
+ * The comparison covers the scope, the approvers, and the version's origin, results and
+ * history. A mismatch is not an error. It is a sentence in the facts about the event, and the
  * first sentence of each rule is kept. */
 #include "governance/rules/recipes/recipes.h"
 

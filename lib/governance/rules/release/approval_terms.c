@@ -1,10 +1,13 @@
 /* Computes and stores the terms of a new approval (approval_terms.h).
  *
  * The terms are what later checks compare with the state: its voters, its tier and expiry, the
- * requirements that the policy set, and the results that met them. From feature level 5 on
- * they keep the newest result that each clause counts in each suite, and the values of the
- * versions in use that it was compared with, so that a replacement can be judged by the same
- * limits. */
+ * requirements of the policy and of a recipe, and the results that it depends on. Below feature
+ * level 5 these are the results that the request lists or that met the recipe. From level 5 on
+ * they include the newest result that each clause counts in each suite, with the baselines that
+ * it was compared with, and the newest pass of every other suite.
+ *
+ * From level 5 on the terms are also computed before the decision, because a failure that they
+ * do not clear denies the approval. */
 #include "governance/rules/release/approval_terms.h"
 
 #include "crypto/hash.h"

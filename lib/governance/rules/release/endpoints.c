@@ -1,9 +1,12 @@
 /* Applies allowed deployments, observations and aliases to the serving state (endpoints.h).
  *
- * An event changes the list of one endpoint. The count of live endpoints of an approval, the
- * time since which an artifact serves, the versions in use and the index of the endpoint all
- * follow from that change, and are updated with it. Having served can turn a no into a yes, so
- * an observation counts as service only while the artifact may run. */
+ * An event changes one alias or the list of one endpoint. The versions in use, the time since
+ * which an artifact serves, and an approval's count of live endpoints are updated with it. From
+ * feature level 5 on, the index of the endpoint and the marks of rollouts and observations
+ * follow from comparing the old list with the new one.
+ *
+ * Having served can turn a no into a yes, so an observation that names a replica counts as
+ * service only while the artifact may run. One that names none always counts. */
 #include "governance/rules/release/endpoints.h"
 
 #include "crypto/hash.h"

@@ -1,10 +1,11 @@
 /* Decides whether an approval request is still open, whether a vote for it counts, and who may
  * comment on it (requests.h).
  *
- * A vote is judged by the policy's view of the transition to which it leads. A request ends
- * when a later decision supersedes it, or when another policy is published, so old votes can
- * neither renew an approval nor bring back one that was withdrawn. From feature level 5 on
- * that includes decisions about other versions of the model with the same behaviour. */
+ * From feature level 3 on, a vote is judged by the policy's view of the transition to which it
+ * leads, and a newer policy ends a request. From level 4 on, so does a later approval or
+ * withdrawal, so that old votes can neither renew an approval nor bring one back. From level 5
+ * on, so do a request that replaces it, and a rejection or a withdrawal for a version of the
+ * model with the same behaviour. These ends and expiry are never stored in the request. */
 #include "governance/rules/release/requests.h"
 
 #include "crypto/hash.h"
