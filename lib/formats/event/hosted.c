@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
@@ -422,6 +423,7 @@ static const char *read_form(const char *text, struct hosted_form *ret_form)
     struct hosted_form *form = ret_form;
     char *id = form->id;
 
+    ASSERT(strlen(text) < HOSTED_TEXT_SIZE);
     *form = (struct hosted_form){.movable = NULL};
     copy_text(id, text);
     const struct provider *known = drop_provider(id);

@@ -199,6 +199,7 @@ enum tally_err merkle_range(const struct merkle_reader *reader, uint64_t begin, 
             hash = left;
         started = true;
     }
+    ASSERT(started);
     *ret_hash = hash;
     return TALLY_OK;
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/lines.h"
 #include "formats/note/trust_history.h"
@@ -90,6 +91,7 @@ static struct bytes take_line(struct bytes *text)
 {
     struct bytes line;
 
+    ASSERT(text->size > 0);
     if (lines_take(text, &line)) return line;
     line = *text;
     text->size = 0;

@@ -267,6 +267,7 @@ bool trust_chain_follow(struct trust_chain *chain, struct bytes link)
     struct arena *arena = NULL;
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
+    ASSERT(atomic_load(&chain->holders) == 1); /* a shared chain never changes */
     if (err == TALLY_OK) err = follow(chain, link, arena, &diag);
     arena_close(arena);
     if (err == TALLY_OK)

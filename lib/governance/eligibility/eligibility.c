@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -200,6 +201,7 @@ static const struct provenance_item *base_of(const struct verdict *verdict)
 /* Turn a yes into a no, which has no warnings. */
 static void turn_down(struct candidate *candidate, enum reason reason, const char *why)
 {
+    ASSERT(reason != REASON_NONE);
     candidate->reason = reason;
     candidate->why = why;
     candidate->warnings.count = 0;
@@ -298,6 +300,7 @@ static enum tally_err judge_version(struct inquiry *inquiry,
             "not approved for this environment as %s; the artifact is registered as %s",
             question->version != NULL ? question->version : question->model, version);
     if (candidate->reason != REASON_NONE) return TALLY_OK;
+    ASSERT(verdict->reasons == 0 && candidate->fits);
     warnings_of_recovery(inquiry, &candidate->warnings);
     warnings_of_findings(inquiry, verdict, &candidate->warnings);
     err = warnings_of_history(inquiry, verdict, &candidate->warnings);

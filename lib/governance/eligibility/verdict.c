@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
@@ -21,6 +22,7 @@ enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
 static void add_cause(struct verdict *verdict, const struct concern *concern)
 {
+    ASSERT(concern->reason != REASON_NONE);
     verdict->reasons |= UINT32_C(1) << concern->reason;
     if (verdict->causes[concern->reason] == NULL) verdict->causes[concern->reason] = concern;
 }
@@ -219,7 +221,10 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
     for (uint32_t i = 0; i < verdict->concerns.count && err == TALLY_OK; i++)
         err = judge_concern(inquiry, verdict, i);
     if (err == TALLY_OK) err = judge_approval(inquiry, verdict);
-    return err;
+    if (err != TALLY_OK || verdict->reasons != 0) return err;
+    ASSERT(verdict->stage.approved);
+    ASSERT(verdict->valid_until_ms == 0 || verdict->valid_until_ms > inquiry->time_ms);
+    return TALLY_OK;
 }
 
 enum tally_err verdict_versions(const struct entries *entries, const struct tally_hash *root,

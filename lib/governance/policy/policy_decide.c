@@ -111,6 +111,8 @@ static void leave(struct search *search, uint32_t person)
 {
     const struct policy_seats *seats = search->seats;
     const uint32_t number = seats->holds[person];
+
+    ASSERT(number < seats->clauses_count);
     const struct policy_seats_clause *clause = &seats->clauses[number];
     const uint64_t *groups = groups_of(seats, clause->distinct);
 
@@ -126,6 +128,7 @@ static void move_up(struct search *search, uint32_t person)
     for (;;) {
         const uint32_t next = search->from[person];
 
+        ASSERT((search->seats->clauses[search->via[person]].eligible >> person & 1) != 0);
         search->seats->holds[person] = search->via[person];
         if (next == NOBODY) return;
         person = next;

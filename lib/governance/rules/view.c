@@ -367,6 +367,8 @@ static enum tally_err gather_request(struct view_maker *maker)
 static void apply_limits(struct view_maker *maker)
 {
     struct facts_view *to = maker->to;
+
+    ASSERT(maker->votes_count <= to->view.approvals_count);
     struct policy_approval *votes =
         &to->approvals[to->view.approvals_count - maker->votes_count];
 

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
@@ -57,6 +58,7 @@ struct match {
     match_fault(match, rule, inquiry_text(&(match)->inquiry, __VA_ARGS__))
 static void match_fault(struct match *match, enum rule rule, const char *text)
 {
+    ASSERT(rule >= RULE_RECIPE_ABSENT && rule <= RULE_RECIPE_OTHER);
     const char **fault = &match->facts->facts.recipe.faults[rule - RULE_RECIPE_ABSENT];
 
     if (*fault == NULL) *fault = text;

@@ -5,7 +5,7 @@
  * leads, and a newer policy ends a request. From level 4 on, so does a later approval or
  * withdrawal, so that old votes can neither renew an approval nor bring one back. From level 5
  * on, so do a request that replaces it, and a rejection or a withdrawal for a version of the
- * model with the same behaviour. These ends and expiry are never stored in the request. */
+ * model with the same behaviour. These ends, like expiry, are derived on each reading. */
 #include "governance/rules/release/requests.h"
 
 #include "crypto/hash.h"
