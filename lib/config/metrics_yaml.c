@@ -36,8 +36,9 @@ static const struct config_field metric_fields[] = {
 const struct config_table metrics_yaml_metric_table =
     CONFIG_TABLE(metric_fields, struct raw_metric);
 
-bool metrics_yaml_number(struct config *config, const struct config_text *text,
-                         struct decimal *ret_number)
+/* Convert a number. Returns false if it is absent, and after reporting a fault. */
+static bool metrics_yaml_number(struct config *config, const struct config_text *text,
+                                struct decimal *ret_number)
 {
     if (!policy_yaml_given(text)) return false;
     if (metric_number_parse(text->text, ret_number)) return true;

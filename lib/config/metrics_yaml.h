@@ -37,8 +37,5 @@ TALLY_NODISCARD enum tally_err metrics_yaml_metrics(struct config *config,
                                                     const struct config_maps *raw,
                                                     struct arena *arena,
                                                     struct metrics *ret_metrics);
-/* Convert a number. Returns false if it is absent, and after reporting a fault. */
-bool metrics_yaml_number(struct config *config, const struct config_text *text,
-                         struct decimal *ret_number);
 
 #endif

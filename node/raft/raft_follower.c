@@ -26,7 +26,8 @@ static struct raft_message *reply_to_leader(struct raft *raft)
     return m;
 }
 
-struct raft_message *raft_acknowledge(struct raft *raft)
+/* Send our match index to the leader. Returns the message, or NULL if there is no leader. */
+static struct raft_message *raft_acknowledge(struct raft *raft)
 {
     struct raft_message *m;
 

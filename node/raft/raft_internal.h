@@ -107,7 +107,6 @@ void raft_campaign_later(struct raft *raft);
 /* Return true if this is a valid membership for a Config. */
 bool raft_members_valid(const struct raft_members *members);
 uint32_t raft_position(const struct raft *raft, uint32_t id); /* count: not a member */
-uint32_t raft_voters(const struct raft *raft);
 uint32_t raft_majority(const struct raft *raft);
 bool raft_was_voter(const struct raft *raft);   /* by the Config before an uncommitted one */
 bool raft_config_fits(const struct raft *raft); /* for one more Config above the commit index */
@@ -168,8 +167,6 @@ void raft_on_append(struct raft *raft, const struct raft_message *m,
 void raft_on_remembered(struct raft *raft, const struct raft_lost *lost);
 void raft_on_committed(struct raft *raft, uint64_t term, uint64_t index);
 void raft_on_heartbeat(struct raft *raft, const struct raft_message *m);
-/* Send our match index to the leader. Returns the message, or NULL if there is no leader. */
-struct raft_message *raft_acknowledge(struct raft *raft);
 void raft_acknowledge_more(struct raft *raft); /* only if the match index has advanced */
 
 #endif

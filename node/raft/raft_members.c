@@ -54,7 +54,7 @@ bool raft_was_voter(const struct raft *raft)
            votes_in(&raft->configs[raft->configs_count - 2].members, raft->config.self);
 }
 
-uint32_t raft_voters(const struct raft *raft)
+static uint32_t raft_voters(const struct raft *raft)
 {
     const struct raft_members *members = raft_members(raft);
     uint32_t voters = 0;

@@ -45,7 +45,9 @@ const char *public_file_code(const struct public_file *file, char to[PUBLIC_FILE
     return to;
 }
 
-void public_file_challenge(const struct public_file *file, struct tally_hash *ret_challenge)
+/* Computes the challenge of the file's trial assertion. */
+static void public_file_challenge(const struct public_file *file,
+                                  struct tally_hash *ret_challenge)
 {
     static const char tag[] = "tally/enrol/v1\n";
     struct tally_hash hashes[3] = {file->ledger_id};

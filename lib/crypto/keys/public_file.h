@@ -35,9 +35,6 @@ struct public_file {
 /* Writes the start of the key id in groups, for people to compare aloud. Returns `to`. */
 const char *public_file_code(const struct public_file *file, char to[PUBLIC_FILE_CODE_SIZE]);
 
-/* Computes the challenge of the file's trial assertion. */
-void public_file_challenge(const struct public_file *file, struct tally_hash *ret_challenge);
-
 /* Writes the whole text with a NUL, and returns its length. `name` must pass
  * keyfile_name_valid(), and the key must have a known type (both are asserted). */
 size_t public_file_format(const char *name, struct bytes key,

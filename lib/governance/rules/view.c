@@ -32,14 +32,10 @@
 /* Copy a string into the arena. If memory runs out, set *err and return "". */
 static const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
 {
-    char *text = arena_zalloc(maker->entries->arena, 1, bytes.size + 1);
+    const char *text = (const char *)arena_copy(maker->entries->arena, bytes).data;
 
-    if (text == NULL) {
-        *err = TALLY_E_NO_MEMORY;
-        return "";
-    }
-    if (bytes.size > 0) memcpy(text, bytes.data, bytes.size);
-    return text;
+    if (text == NULL) *err = TALLY_E_NO_MEMORY;
+    return text == NULL ? "" : text;
 }
 
 /* ---- results --------------------------------------------------------------------------- */
@@ -664,7 +660,6 @@ static enum tally_err put_environment(struct view_maker *maker)
 /* Find the version that the event is about, and load its facts. */
 static enum tally_err find_version(struct view_maker *maker, enum event_subject_kind kind)
 {
-
     maker->version = kind == SUBJECT_VERSION ? maker->event->subject : maker->facts->version;
     if (maker->version == NULL) return TALLY_OK;
     if (kind == SUBJECT_VERSION) {

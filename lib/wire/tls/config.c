@@ -137,7 +137,7 @@ static bool configure(SSL *ssl, struct tls_config *config)
     const bool checks = config->trusted != NULL;
 
     if (SSL_set_ex_data(ssl, config_index, config) != 1) return false;
-    (void)tls_config_hold(config);
+    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
     if (checks && SSL_set1_verify_cert_store(ssl, config->trusted) != 1) return false;
     SSL_set_verify(ssl, checks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0,
                    tls_session_verify);
@@ -260,12 +260,6 @@ struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
     if (why == NULL) return config;
     tls_config_release(config);
     return NULL;
-}
-
-struct tls_config *tls_config_hold(struct tls_config *config)
-{
-    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
-    return config;
 }
 
 void tls_config_release(struct tls_config *config)

@@ -25,7 +25,6 @@ struct tls_fault {
 /* Create a configuration with one reference. On failure, return NULL and fill `ret_fault`. */
 struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
                                   struct tls_fault *ret_fault);
-struct tls_config *tls_config_hold(struct tls_config *config);
 void tls_config_release(struct tls_config *config); /* NULL is accepted */
 
 bool tls_config_server(const struct tls_config *config);

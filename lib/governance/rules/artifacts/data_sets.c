@@ -44,8 +44,7 @@ static enum tally_err add_from_first(const struct entries *entries,
 
     if (err != TALLY_OK || path[0] == '\0') return err;
     err = registration_get(entries, path, &first);
-    for (uint32_t i = 0; i < first.inputs.count && err == TALLY_OK; i++)
-        err = names_add(entries->arena, &data->inputs, first.inputs.items[i]);
+    if (err == TALLY_OK) err = names_add_all(entries->arena, &data->inputs, &first.inputs);
     for (uint32_t i = 0; i < first.shared.count && err == TALLY_OK; i++)
         if (needs_key(data, &first.shared.items[i]))
             err = hashes_add(entries->arena, &data->shared, &first.shared.items[i]);

@@ -303,8 +303,7 @@ static enum tally_err check_input(struct match *match, const char *input, struct
         ORIGIN_FAULT(match, "the recipe does not permit %s", input);
         return err;
     }
-    for (uint32_t i = 0; i < registration.inputs.count && err == TALLY_OK; i++)
-        err = names_add(match->entries->arena, inputs, registration.inputs.items[i]);
+    err = names_add_all(match->entries->arena, inputs, &registration.inputs);
     return err == TALLY_OK ? check_named_data(match, input, &registration) : err;
 }
 
@@ -330,8 +329,7 @@ static enum tally_err check_run(struct match *match, const char *path,
             ORIGIN_FAULT(match, "%s ran code that does not have a manifest root in the recipe",
                          path);
     /* The inputs of a version include those of its run. */
-    for (uint32_t i = 0; i < version->inputs.count && err == TALLY_OK; i++)
-        err = names_add(match->entries->arena, &inputs, version->inputs.items[i]);
+    err = names_add_all(match->entries->arena, &inputs, &version->inputs);
     for (uint32_t i = 0; i < inputs.count && err == TALLY_OK; i++)
         err = check_input(match, inputs.items[i], &inputs, &has_data);
     for (uint32_t i = 0; i < version->inputs.count; i++)
