@@ -70,21 +70,6 @@ struct bytes pubkey_origin(struct bytes key)
     return pubkey_is_passkey(key) ? claimed_origin(key) : (struct bytes){0};
 }
 
-struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin)
-{
-    const bool ecdsa = pubkey_type(plain) == PUBKEY_P256;
-    struct pubkey key = {0};
-    struct bytes_writer writer = bytes_writer(key.data, sizeof key.data);
-
-    ASSERT((ecdsa || pubkey_type(plain) == PUBKEY_ED25519) && webauthn_origin_valid(origin));
-    bytes_put_u8(&writer, ecdsa ? PUBKEY_PASSKEY_ES256 : PUBKEY_PASSKEY_ED25519);
-    bytes_put(&writer, ecdsa ? plain.data + 1 : plain.data,
-              ecdsa ? P256_POINT_BYTES : SIGN_PUBLIC_BYTES);
-    bytes_put(&writer, origin.data, origin.size);
-    key.size = (uint16_t)writer.at;
-    return key;
-}
-
 struct pubkey pubkey_plain(struct bytes key)
 {
     if (!pubkey_is_passkey(key)) return pubkey_of(key);

@@ -50,8 +50,6 @@ static inline struct bytes pubkey_bytes(const struct pubkey *key)
 struct pubkey pubkey_of(struct bytes key);
 struct pubkey pubkey_of_ed25519(const uint8_t key[SIGN_PUBLIC_BYTES]);
 struct pubkey pubkey_of_p256(const uint8_t point[P256_POINT_BYTES]);
-/* Encodes a passkey from an Ed25519 or P-256 key and a valid origin (both asserted). */
-struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin);
 /* Returns the Ed25519 or P-256 key inside a passkey, and any other key unchanged. RSA keys
  * exist only inside passkeys; for those it returns the type and the modulus, which identify the
  * key. */

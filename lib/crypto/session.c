@@ -26,13 +26,6 @@ _Static_assert(SESSION_MAC_KEY_BYTES <= crypto_generichash_KEYBYTES_MAX, "MAC ke
 static const char kdf_context[crypto_kdf_CONTEXTBYTES] = {'t', 'a', 'l', 'l',
                                                           'y', 'm', 'a', 'c'};
 
-void session_ephemeral_new(struct session_ephemeral *ret_ephemeral)
-{
-    const int failed = crypto_kx_keypair(ret_ephemeral->public_key, ret_ephemeral->secret);
-
-    ASSERT(failed == 0);
-}
-
 void session_ephemeral_from_seed(const uint8_t seed[32],
                                  struct session_ephemeral *ret_ephemeral)
 {
@@ -41,11 +34,6 @@ void session_ephemeral_from_seed(const uint8_t seed[32],
         crypto_kx_seed_keypair(ret_ephemeral->public_key, ret_ephemeral->secret, seed);
 
     ASSERT(failed == 0);
-}
-
-void session_ephemeral_wipe(struct session_ephemeral *ephemeral)
-{
-    secret_wipe(ephemeral, sizeof *ephemeral);
 }
 
 static void hello_message(const struct session_hello *hello, uint8_t ret_message[HELLO_BYTES])

@@ -28,7 +28,7 @@ enum session_channel {
     SESSION_CHANNELS = 2,
 };
 
-/* One use only. Secret: wipe it with session_ephemeral_wipe() once keys are derived. */
+/* One use only. Secret: wipe it with secret_wipe() once keys are derived. */
 struct session_ephemeral {
     uint8_t public_key[SESSION_EPHEMERAL_BYTES];
     uint8_t secret[32];
@@ -54,12 +54,10 @@ struct session {
     uint64_t received[SESSION_CHANNELS]; /* highest counter accepted; 0: none */
 };
 
-void session_ephemeral_new(struct session_ephemeral *ret_ephemeral);
 /* Derive the key pair from 32 fresh random bytes, for code that must not use the random source
  * itself. */
 void session_ephemeral_from_seed(const uint8_t seed[32],
                                  struct session_ephemeral *ret_ephemeral);
-void session_ephemeral_wipe(struct session_ephemeral *ephemeral);
 
 /* Sign "tally/hello/v1\n" || ledger id || u32 node id || u32 receiver id || u64 incarnation ||
  * ephemeral || own nonce || nonce with the sender's peer key. */

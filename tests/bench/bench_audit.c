@@ -23,6 +23,7 @@
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/log_dir.h"
+#include "support/pair_signer.h"
 
 enum { EVENTS = 20000, CHECKS = 20000, CHECKPOINT = 1000 /* records */ };
 

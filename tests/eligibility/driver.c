@@ -14,6 +14,7 @@
 #include "governance/policy/policy.h"
 #include "governance/rule_table/rules.h"
 #include "support/ledger/policy_run.h"
+#include "support/pair_signer.h"
 #include "support/store_mem.h"
 
 enum { PEOPLE_MAX = 64, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };

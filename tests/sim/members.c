@@ -65,7 +65,11 @@ const struct ledger_config *members_now(const struct world *world)
 
 bool members_has(const struct world *world, uint32_t index)
 {
-    return ledger_config_member(members_now(world), index + 1) != NULL;
+    const struct ledger_config *config = members_now(world);
+
+    for (uint32_t i = 0; i < config->members_count; i++)
+        if (config->members[i].id == index + 1) return true;
+    return false;
 }
 
 uint32_t members_mask(const struct world *world)

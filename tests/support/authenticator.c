@@ -9,6 +9,22 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "crypto/webauthn.h"
+
+struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin)
+{
+    const bool ecdsa = pubkey_type(plain) == PUBKEY_P256;
+    struct pubkey key = {0};
+    struct bytes_writer writer = bytes_writer(key.data, sizeof key.data);
+
+    ASSERT((ecdsa || pubkey_type(plain) == PUBKEY_ED25519) && webauthn_origin_valid(origin));
+    bytes_put_u8(&writer, ecdsa ? PUBKEY_PASSKEY_ES256 : PUBKEY_PASSKEY_ED25519);
+    bytes_put(&writer, ecdsa ? plain.data + 1 : plain.data,
+              ecdsa ? P256_POINT_BYTES : SIGN_PUBLIC_BYTES);
+    bytes_put(&writer, origin.data, origin.size);
+    key.size = (uint16_t)writer.at;
+    return key;
+}
 
 /* The key is random, and is kept until the process ends. */
 static EVP_PKEY *rsa_key(uint64_t seed)

@@ -23,6 +23,9 @@ struct authenticator {
     size_t extension_size;             /* zero bytes after the first 37 of authenticator data */
 };
 
+/* Encodes a passkey from an Ed25519 or P-256 key and a valid origin (both asserted). */
+struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin);
+
 /* The same type and seed give the same raw key; for RS256, only within one process and for
  * seeds below 4. `origin` is borrowed. */
 struct authenticator authenticator_new(enum pubkey_type type, uint64_t seed,

@@ -1,4 +1,5 @@
 #include "support/genesis_words.h"
+#include "support/pair_signer.h"
 
 #include <check.h>
 #include <stdio.h>

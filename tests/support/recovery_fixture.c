@@ -11,6 +11,7 @@
 #include "formats/record/genesis.h"
 #include "formats/record/record.h"
 #include "formats/record/recovered_genesis.h"
+#include "support/pair_signer.h"
 
 static struct proof_extra sign(struct bytes encoded, uint64_t index,
                                const struct sign_key *keys, uint32_t keys_count,

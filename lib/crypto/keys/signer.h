@@ -19,8 +19,6 @@ TALLY_NODISCARD enum tally_err signer_sign(const struct tally_signer *signer,
 
 /* Returns a signer without a name for a key pair in memory, which the signer borrows. */
 struct tally_signer signer_of_pair(const struct sign_key *pair);
-/* The same as a pointer, which is valid until the end of the enclosing block. */
-#define SIGNER_OF_PAIR(pair) ((const struct tally_signer[]){signer_of_pair(pair)})
 
 /* ---- program --------------------------------------------------------------------------- */
 

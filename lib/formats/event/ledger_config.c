@@ -209,15 +209,6 @@ void ledger_config_digest(struct bytes encoded, struct tally_hash *ret_digest)
     hash_sha256(encoded.data, encoded.size, ret_digest);
 }
 
-const struct ledger_member *ledger_config_member(const struct ledger_config *config,
-                                                 uint32_t id)
-{
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (config->members[i].id == id) return &config->members[i];
-    }
-    return NULL;
-}
-
 const struct ledger_member *ledger_config_named(const struct ledger_config *config,
                                                 const char *name)
 {

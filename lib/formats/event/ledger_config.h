@@ -83,9 +83,7 @@ TALLY_NODISCARD enum tally_err ledger_config_decode(struct bytes bytes, struct a
 struct bytes ledger_config_encode(const struct ledger_config *config, struct arena *arena);
 /* Compute the SHA-256 of the encoding, which the next version refers to. */
 void ledger_config_digest(struct bytes encoded, struct tally_hash *ret_digest);
-/* The member with this id or name, or NULL. */
-const struct ledger_member *ledger_config_member(const struct ledger_config *config,
-                                                 uint32_t id);
+/* The member with this name, or NULL. */
 const struct ledger_member *ledger_config_named(const struct ledger_config *config,
                                                 const char *name);
 /* Does one of the Config's members have any key of `member`? */

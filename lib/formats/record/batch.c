@@ -333,17 +333,6 @@ enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
     return batch_sign_message(message, meaning, key, ret_signer, diag);
 }
 
-void batch_sign(const struct bytes *events, uint32_t events_count,
-                const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
-                struct batch_signer *ret_signer)
-{
-    const struct tally_signer signer = signer_of_pair(key);
-    const enum tally_err err =
-        batch_sign_by(events, events_count, ledger_id, meaning, &signer, ret_signer, NULL);
-
-    ASSERT(err == TALLY_OK);
-}
-
 struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
                           const struct batch_signer *signers, uint32_t signers_count,
                           struct arena *arena)

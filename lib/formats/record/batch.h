@@ -123,10 +123,6 @@ TALLY_NODISCARD enum tally_err batch_sign_message(const uint8_t message[BATCH_ME
                                                   const struct tally_signer *key,
                                                   struct batch_signer *ret_signer,
                                                   struct tally_diag *diag);
-/* As batch_sign_by(), with a key pair in memory. */
-void batch_sign(const struct bytes *events, uint32_t events_count,
-                const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
-                struct batch_signer *ret_signer);
 /* Encode a Batch into the arena; signers are put in order of their key ids. The data is NULL
  * without memory. */
 struct bytes batch_encode(const struct bytes *events, uint32_t events_count,

@@ -8,6 +8,7 @@
 #include "event.pb-c.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
+#include "support/pair_signer.h"
 
 static const char *const names[FIXTURE_PEOPLE] = {
     "admin", "author", "evaluator", "approver", "everyone", "nobody", "stranger", "second",

@@ -15,6 +15,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/receipt/trust_file.h"
 #include "formats/record/genesis.h"
+#include "support/pair_signer.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)
 {

@@ -22,6 +22,7 @@
 #include "support/ledger/random_history.h"
 #include "support/ledger/stage_run.h"
 #include "support/ledger/status_run.h"
+#include "support/pair_signer.h"
 #include "support/store_mem.h"
 
 #define RECOVER "cluster recover --snapshot=log --trust=trust --jobs=1 "

@@ -8,6 +8,7 @@
 #include "server/console/readers.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/pair_signer.h"
 #include "wire/http/url.h"
 
 #define HOST "console.example"

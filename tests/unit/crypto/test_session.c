@@ -10,17 +10,23 @@
 static struct session low;  /* node 1 */
 static struct session high; /* node 2 */
 
+static void new_ephemeral(struct session_ephemeral *ret_ephemeral)
+{
+    uint8_t seed[32];
+
+    secret_random(seed, sizeof seed);
+    session_ephemeral_from_seed(seed, ret_ephemeral);
+}
+
 static void setup(void)
 {
     struct session_ephemeral one;
     struct session_ephemeral two;
 
-    session_ephemeral_new(&one);
-    session_ephemeral_new(&two);
+    new_ephemeral(&one);
+    new_ephemeral(&two);
     ck_assert_int_eq(session_derive(&one, two.public_key, true, &low), TALLY_OK);
     ck_assert_int_eq(session_derive(&two, one.public_key, false, &high), TALLY_OK);
-    session_ephemeral_wipe(&one);
-    ck_assert_uint_eq(one.secret[0] | one.secret[31], 0);
 }
 
 START_TEST(both_sides_agree)
@@ -147,7 +153,7 @@ START_TEST(refuses_small_order)
     struct session_ephemeral own;
     struct session session;
 
-    session_ephemeral_new(&own);
+    new_ephemeral(&own);
     ck_assert_int_eq(session_derive(&own, zero, true, &session), TALLY_E_INVALID);
     ck_assert_int_eq(session_derive(&own, one, false, &session), TALLY_E_INVALID);
 }

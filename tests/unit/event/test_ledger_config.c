@@ -121,9 +121,6 @@ START_TEST(lookups)
 {
     make(5, 3);
     ck_assert_uint_eq(ledger_config_voters(&config), 3);
-    ck_assert_ptr_eq(ledger_config_member(&config, 5), &config.members[4]);
-    ck_assert_ptr_null(ledger_config_member(&config, 0));
-    ck_assert_ptr_null(ledger_config_member(&config, 6));
     ck_assert_ptr_eq(ledger_config_named(&config, "node-2"), &config.members[1]);
     ck_assert_ptr_null(ledger_config_named(&config, "node-"));
 }

@@ -7,6 +7,7 @@
 #include "formats/record/batch.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/pair_signer.h"
 
 static struct fixture fixture;
 static struct bytes events[3];

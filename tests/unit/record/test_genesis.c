@@ -10,6 +10,7 @@
 #include "formats/record/record.h"
 #include "support/check_main.h"
 #include "support/genesis_words.h"
+#include "support/pair_signer.h"
 
 START_TEST(order_means_nothing)
 {

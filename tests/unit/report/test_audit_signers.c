@@ -11,6 +11,7 @@
 #include "support/command/audit_rows.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/paper_ledger.h"
+#include "support/pair_signer.h"
 
 static void setup(void)
 {

@@ -13,6 +13,7 @@
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/policy_run.h"
 #include "support/ledger/trust_run.h"
+#include "support/pair_signer.h"
 
 #define ORIGIN   "https://tally.example"
 #define ADMIN    FIXTURE_ADMIN

@@ -10,6 +10,7 @@
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"
 #include "support/ledger/trust_run.h"
+#include "support/pair_signer.h"
 
 #define ADMIN    FIXTURE_ADMIN
 #define AUTHOR   FIXTURE_AUTHOR
