@@ -1,10 +1,13 @@
-/* Builds the view on which a policy decides: the persons, the facts about the subject, the
- * results and the votes (view.h).
+/* Builds the view on which a policy decides: the facts about the subject, the persons, the
+ * results and the votes (view.h). The policy reads nothing else.
  *
- * The policy reads nothing but this view, so every look-up in the state happens here. Persons
- * are referred to by their position in the view, and so the order of the steps matters:
- * results come before the request, the versions in use come last, and the thresholds are
- * applied after all of them. */
+ * Everything refers to a person by a position in one list of limited size, so the persons who
+ * can permit the event come first: the actor, the signers and, from feature level 3 on, the
+ * voters. Those who recorded baselines come last. If the list overflows below level 3, the
+ * event is marked `too_many`; from level 3 on, the further persons are left out.
+ *
+ * The thresholds are applied after the baselines are known, and then decide which votes have
+ * lost their evidence. */
 #include "governance/rules/view.h"
 
 #include <stdio.h>
@@ -29,14 +32,10 @@
 /* Copy a string into the arena. If memory runs out, set *err and return "". */
 static const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
 {
-    char *text = arena_zalloc(maker->entries->arena, 1, bytes.size + 1);
+    const char *text = (const char *)arena_copy(maker->entries->arena, bytes).data;
 
-    if (text == NULL) {
-        *err = TALLY_E_NO_MEMORY;
-        return "";
-    }
-    if (bytes.size > 0) memcpy(text, bytes.data, bytes.size);
-    return text;
+    if (text == NULL) *err = TALLY_E_NO_MEMORY;
+    return text == NULL ? "" : text;
 }
 
 /* ---- results --------------------------------------------------------------------------- */
@@ -364,6 +363,8 @@ static enum tally_err gather_request(struct view_maker *maker)
 static void apply_limits(struct view_maker *maker)
 {
     struct facts_view *to = maker->to;
+
+    ASSERT(maker->votes_count <= to->view.approvals_count);
     struct policy_approval *votes =
         &to->approvals[to->view.approvals_count - maker->votes_count];
 
@@ -659,7 +660,6 @@ static enum tally_err put_environment(struct view_maker *maker)
 /* Find the version that the event is about, and load its facts. */
 static enum tally_err find_version(struct view_maker *maker, enum event_subject_kind kind)
 {
-
     maker->version = kind == SUBJECT_VERSION ? maker->event->subject : maker->facts->version;
     if (maker->version == NULL) return TALLY_OK;
     if (kind == SUBJECT_VERSION) {

@@ -1,16 +1,18 @@
 /* The rules for recipes, and the comparison of a version with the recipe that is to approve it
- * automatically (recipes.h).
+ * automatically (recipes.h). The origin of each data set and run, and of each version that
+ * names a run, is stored here for that comparison, whether or not a recipe exists.
  *
  * People approve a recipe once, and a service then applies it, so nothing that the service
  * controls alone may decide the match: neither a name, nor a repeated test, nor a baseline.
- * The comparison covers the scope, the origin of the version, its results and its history. A
- * mismatch is not an error. It is stored as a sentence for the rule that it fails, and the
+ * The comparison covers the scope, the approvers, and the version's origin, results and
+ * history. A mismatch is not an error. It is a sentence in the facts about the event, and the
  * first sentence of each rule is kept. */
 #include "governance/rules/recipes/recipes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
@@ -56,6 +58,7 @@ struct match {
     match_fault(match, rule, inquiry_text(&(match)->inquiry, __VA_ARGS__))
 static void match_fault(struct match *match, enum rule rule, const char *text)
 {
+    ASSERT(rule >= RULE_RECIPE_ABSENT && rule <= RULE_RECIPE_OTHER);
     const char **fault = &match->facts->facts.recipe.faults[rule - RULE_RECIPE_ABSENT];
 
     if (*fault == NULL) *fault = text;
@@ -300,8 +303,7 @@ static enum tally_err check_input(struct match *match, const char *input, struct
         ORIGIN_FAULT(match, "the recipe does not permit %s", input);
         return err;
     }
-    for (uint32_t i = 0; i < registration.inputs.count && err == TALLY_OK; i++)
-        err = names_add(match->entries->arena, inputs, registration.inputs.items[i]);
+    err = names_add_all(match->entries->arena, inputs, &registration.inputs);
     return err == TALLY_OK ? check_named_data(match, input, &registration) : err;
 }
 
@@ -327,8 +329,7 @@ static enum tally_err check_run(struct match *match, const char *path,
             ORIGIN_FAULT(match, "%s ran code that does not have a manifest root in the recipe",
                          path);
     /* The inputs of a version include those of its run. */
-    for (uint32_t i = 0; i < version->inputs.count && err == TALLY_OK; i++)
-        err = names_add(match->entries->arena, &inputs, version->inputs.items[i]);
+    err = names_add_all(match->entries->arena, &inputs, &version->inputs);
     for (uint32_t i = 0; i < inputs.count && err == TALLY_OK; i++)
         err = check_input(match, inputs.items[i], &inputs, &has_data);
     for (uint32_t i = 0; i < version->inputs.count; i++)
