@@ -632,6 +632,7 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
     view->after = true;
     remarks->after = overlay_entries(view);
     if (judge != NULL) err = judge(remarks);
+    if (err == TALLY_OK) remarks_of_consents(remarks, &overlay);
     return err == TALLY_OK ? remarks_of_changes(remarks, &overlay) : err;
 }
 

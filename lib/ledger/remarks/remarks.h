@@ -69,6 +69,8 @@ TALLY_NODISCARD enum tally_err remarks_obstacle(const struct entries *entries,
  * the overlay is out of date (changes.c). */
 TALLY_NODISCARD enum tally_err remarks_of_changes(struct remarks *remarks,
                                                   const struct overlay *overlay);
+/* The delegations and the approvals of recipes that the event ends (consents.c). */
+void remarks_of_consents(struct remarks *remarks, const struct overlay *overlay);
 /* An event that should let an artifact run, end a finding, or stop an artifact, and after which
  * the answer says otherwise (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);

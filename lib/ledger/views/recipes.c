@@ -94,7 +94,12 @@ static enum tally_err explain_loss(const struct trial *trial, const struct facts
         err = compromise_check_record(trial->entries, &facts->compromises, approval->index,
                                       &compromised);
     if (given->person == POLICY_NOBODY || !view->persons[given->person].active) {
-        to->lost = "the approver is suspended, or was registered with a compromised key";
+        struct principal approver = {.suspended = false};
+
+        if (err == TALLY_OK) err = principal_get(trial->entries, to->by, &found, &approver);
+        to->lost = approver.suspended
+                       ? "the approver is suspended"
+                       : "the approver was registered or reinstated with a compromised key";
     } else if (bytes_equal(approval->by, text_bytes(facts->view.responsible[view->actor]))) {
         to->lost = "the approver is responsible for the service";
     } else if ((view->persons[given->person].roles & need->roles) == 0) {
@@ -106,7 +111,7 @@ static enum tally_err explain_loss(const struct trial *trial, const struct facts
         else if (key.revoked && !key.rotated)
             to->lost = "the key that signed it was revoked";
         else if ((given->roles & need->roles) == 0)
-            to->lost = "the approver has since been suspended or without the role";
+            to->lost = "the approver was suspended or lacked the role after approving";
         else if (need->max_age_ms != 0 && view->now_ms - given->time_ms > need->max_age_ms)
             to->lost = "it is older than the policy permits";
         to->again = to->lost != NULL;

@@ -157,7 +157,10 @@ START_TEST(a_recipe_shows_and_asks_for_the_approval_that_it_lost)
     ck_assert_int_eq(cli_run("recipe show --recipe=s --cluster=u"), 0);
     cli_must_print("open; it needs 1 more approval");
     cli_must_print("it does not count, because the approver is suspended");
+    ck_assert_ptr_null(strstr(cli_run_out, "compromised"));
     team_do(ADMINS, "principal reinstate --principal=eve");
+    ck_assert_int_eq(cli_run("recipe show --recipe=s --cluster=u"), 0);
+    cli_must_print("was suspended or lacked the role after approving");
     ck_assert_int_eq(cli_run("recipe list --cluster=u"), 0);
     cli_must_print("1 approval; it needs 1 more");
     ck_assert_int_eq(cli_run("pending --key=eve --cluster=u"), 0);
@@ -165,6 +168,64 @@ START_TEST(a_recipe_shows_and_asks_for_the_approval_that_it_lost)
     ck_assert_int_eq(cli_run("pending --key=val --cluster=u"), 0);
     ck_assert_ptr_null(strstr(cli_run_out, "recipe/s"));
     team_close();
+}
+END_TEST
+
+START_TEST(a_command_says_which_consents_it_ends)
+{
+    static const struct {
+        const char *command, *remark; /* NULL: it ends nothing */
+    } cases[] = {
+        {"principal suspend --principal=eve --cause=investigation",
+         "recipe/s by principal/eve no longer counts, because the approver is suspended; a "
+         "reinstatement does not restore it"},
+        {"principal suspend --principal=ann --cause=investigation",
+         "to principal/ci no longer counts, because its giver was suspended; a reinstatement"},
+        {"principal suspend --principal=ci --cause=investigation", "ci is interrupted"},
+        {"role revoke --principal=eve --role=approver",
+         "after this event, recipe/s is no longer approved for production"},
+        {"role revoke --principal=ann --role=owner", "its giver has kept no role"},
+        {"key revoke --principal=eve --public-key=eve.pub", "that signed it was revoked"},
+        {"key revoke --principal=ann --public-key=ann.pub", "its giver lost every key"},
+        {"principal update --principal=ci --responsible=ria", "is no longer responsible"},
+        {"principal suspend --principal=ria --cause=investigation", NULL},
+        {"delegation revoke --principal=ci", NULL}};
+
+    open_service(LEVEL_NEWEST);
+    delegate("d");
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        team_do(ADMINS, "%s --dry-run", cases[i].command);
+        const char *wanted = cases[i].remark == NULL ? "after this event" : cases[i].remark;
+
+        ck_assert_msg((strstr(cli_run_err, wanted) != NULL) == (cases[i].remark != NULL),
+                      "%s:\n%s", cases[i].command, cli_run_err);
+    }
+    team_do(ADMINS, "key revoke --principal=ann --public-key=ann.pub --compromised-since=%llu",
+            story.granted);
+    cli_must_say("because it depends on a compromised key");
+    cli_run_write_text("none.yaml",
+                       "name: none\nroles: [owner]\nrules: [{id: 1100, permit: all}]\n");
+    team_do(ADMINS, "policy publish --policy=none --file=none.yaml --delay=1h --dry-run");
+    cli_must_say("when the policy takes effect, recipe/s is no longer approved for production, "
+                 "because no rule");
+    publish("owner", "count: 3");
+    cli_must_say("recipe/s is no longer approved");
+    ck_assert_ptr_null(strstr(cli_run_err, "the delegation of"));
+    team_close();
+}
+END_TEST
+
+START_TEST(a_stop_is_recorded_although_its_remarks_are_incomplete)
+{
+    open_service(LEVEL_NEWEST);
+    for (unsigned i = 0; i < 21; i++) {
+        team_do("ann", "recipe propose --recipe=s%u --file=s.yaml", i);
+        team_do("val", "recipe approve --recipe=s%u", i);
+        team_do("eve", "recipe approve --recipe=s%u", i);
+    }
+    team_do(ADMINS, "principal suspend --principal=eve --cause=investigation");
+    cli_must_say("did not examine every recipe and delegation");
+    cli_people_close();
 }
 END_TEST
 
@@ -363,6 +424,8 @@ int main(void)
     tcase_add_test(tests, a_delegation_ends_with_the_key_that_named_its_giver);
     tcase_add_test(tests, a_released_node_cannot_tell_what_depends_on_a_key);
     tcase_add_test(tests, a_recipe_shows_and_asks_for_the_approval_that_it_lost);
+    tcase_add_test(tests, a_command_says_which_consents_it_ends);
+    tcase_add_test(tests, a_stop_is_recorded_although_its_remarks_are_incomplete);
     tcase_add_test(tests, a_long_list_comes_in_pages);
     tcase_add_loop_test(tests, the_lists_predict_the_decisions, 0, SEEDS);
     suite_add_tcase(suite, tests);
