@@ -272,6 +272,19 @@ def people_and_recipes(pages, ledger):
     check([NAME in text for text in pages.texts("#approvals li")] == [True], "the approver is not named")
 
 
+def purpose_after_compromise(pages, ledger):
+    ledger.record("officer", "annotate", subject="model/scorer", kind="purpose", file=ledger.write("q", "Forged use"))
+    index = json.loads(ledger.tally("log", "--json", subject="model/scorer").splitlines()[-1])["index"]
+    ledger.publish()
+    pages.open("model/scorer", "Forged use")
+    key = ledger.keys / "officer.pub"
+    ledger.record("admin admin2", "key revoke", principal="officer", public_key=key, compromised_since=str(index))
+    ledger.publish()
+    pages.open("inventory", HTML.format("use"))
+    pages.open("model/scorer", HTML.format("use"), f"The purpose in record {index} is ignored")
+    check("Forged use" not in pages.texts("main")[0], "the page shows a purpose from a compromised key")
+
+
 def history(pages):
     def listed(filters):
         pages.open("model/scorer/history/" + filters)
@@ -362,6 +375,7 @@ def main():
                 for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
                 people_and_recipes(Pages(browser), ledger)
+                purpose_after_compromise(Pages(browser), ledger)
                 # Version 99, a bad date, an unknown owner, and a slow first start.
                 expected = "api/version", "2026-02-30", "owner=nobody", "status of 503"
                 complaints = [text for text in browser.complaints if not any(part in text for part in expected)]

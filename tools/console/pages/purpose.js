@@ -1,28 +1,45 @@
-// The purpose of a model: its newest note of the kind `purpose`, or else a quotation from a model card.
+// The purpose of a model: its newest note of the kind `purpose`, or else a quotation from a model card. As in the
+// inventory, a note does not count if it was recorded during a compromise of its actor's key.
 import { documentOf, loadDocument, showDocument } from '../ui/documents.js';
 import { purposeOf } from '../ui/markdown.js';
 import { personLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
-import { recordPage } from './registry.js';
+import { allRecords, recordPage } from './registry.js';
 import { versionLink } from './sentences.js';
 import { h } from '../ui/ui.js';
 
 /** @typedef {import('./registry.js').Row} Row */
-/** @typedef {{stated?: Row, unsearched: number}} Purpose Records before `unsearched` may have a purpose. */
+/**
+ * @typedef {object} Purpose
+ * @property {Row} [stated]
+ * @property {Row} [ignored] The newest note, if it does not count.
+ * @property {number} unsearched Records before this one may have a purpose.
+ */
 
 const CARD_PARSED = 1 << 14; // characters
 const REQUESTS_MAX = 2; // the ledger has no index of kinds, and each request examines up to 10,000 notes
 
+/** The rule of naming_is_compromised() in lib/ledger/views/naming.c. @param {Row} note */
+async function isCompromised({ actor, index }) {
+  const revocations = actor ? await allRecords({ subject: actor, type: 'key.revoked' }) : [];
+  return revocations.some(
+    ({ allowed, index: declared, payload: { compromised_since: since } }) =>
+      allowed && since && Number(since.index ?? 0) <= index && index < declared,
+  );
+}
+
 /** @param {string} subject A model. @returns {Promise<Purpose>} */
 export async function findPurpose(subject) {
-  let to;
+  let to, ignored;
   for (let i = 0; i < REQUESTS_MAX && to !== 0; i++) {
     const { rows, next } = await recordPage({ subject, type: 'annotation.added', kind: 'purpose', limit: 10 }, to);
-    const stated = rows.find((row) => row.allowed);
-    if (stated) return { stated, unsearched: 0 };
+    for (const note of rows.filter((row) => row.allowed)) {
+      if (!(await isCompromised(note))) return { stated: note, ignored, unsearched: 0 };
+      ignored ??= note;
+    }
     to = next;
   }
-  return { unsearched: to ?? 0 };
+  return { ignored, unsearched: to ?? 0 };
 }
 
 /** @param {Row | undefined} version */
@@ -36,15 +53,20 @@ async function quotation(version) {
 }
 
 /** @param {Purpose} purpose @param {Row} [version] The registration whose model card is quoted. */
-export async function purposeView({ stated, unsearched }, version) {
+export async function purposeView({ stated, ignored, unsearched }, version) {
   const named = documentOf(stated, 'purpose');
+  const warning =
+    ignored &&
+    h.div({ class: 'note' }, `The purpose in record ${ignored.index} is ignored: a key of its author was compromised.`);
   if (named)
     return [
       h.div({ class: 'purpose' }, showDocument(named, await loadDocument(named))),
       h.div({ class: 'note' }, 'Stated by ', personLink(stated.actor), ' ', rowMark(stated)),
+      warning,
     ];
   return [
     (await quotation(version)) ?? h.span({ class: 'quiet' }, unsearched > 0 ? 'Not found.' : 'Not stated.'),
+    warning,
     unsearched > 0 &&
       h.div({ class: 'note' }, `This model has many notes. Those before record ${unsearched} were not searched.`),
   ];
