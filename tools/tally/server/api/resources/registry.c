@@ -61,13 +61,16 @@ static const struct api_field models_fields[] = {
     ITEM_FIELDS,
     TITLE_FIELD,
     TEXT("owner", "The subject of its owner.", OR_NULL),
-    TEXT("tier", "Its risk tier.", TIERS, OR_NULL),
+    TEXT("tier", "Its own risk tier. A higher one can apply to a version.", TIERS, OR_NULL),
     TEXT("state", "Whether it was archived.", .words = model_states),
 };
 static const struct api_field models_filters[] = {
     NAME_FILTER,
     FILTER("owner", "List only the models of this principal."),
-    FILTER("tier", "List only models of this risk tier.", TIERS),
+    FILTER("tier",
+           "List only models whose own risk tier is this one. /v1/inventory filters by the "
+           "tier that applies.",
+           TIERS),
     FILTER("state", "List only models in this state.", .words = model_states),
     LIST_PARAMETERS,
 };
@@ -395,7 +398,10 @@ static const struct api_field versions_filters[] = {
     ARTIFACT_FILTERS(version_states),
     FILTER("model", "List only the versions of this model."),
     FILTER("owner", "List only the versions of this principal's models."),
-    FILTER("tier", "List only the versions of models of this risk tier.", TIERS),
+    FILTER("tier",
+           "List only the versions of models whose own risk tier is this one. A higher tier "
+           "can apply to a version, which /v1/inventory shows.",
+           TIERS),
     FILTER("author", "List only versions that this principal registered or trained."),
     FILTER("kind", "List only versions of this kind.", .words = version_kinds),
     FILTER("base", "List only versions that name this base. /v1/impact follows its weights."),
