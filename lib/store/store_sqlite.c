@@ -209,7 +209,7 @@ enum statement {
     ROW_ERASE,
     ROW_ADD,      /* with history: inserts a row unless the key exists */
     ROW_REMEMBER, /* with history: keeps the row's value if a mark has it */
-    ROW_SCAN,     /* prepared for each use, because a visitor may scan too */
+    ROW_SCAN,
     ROW_SCAN_BACK,
     ROW_STATEMENTS,
 };
@@ -225,7 +225,7 @@ struct store_sqlite {
     const struct store_dialect *dialect;
     char *path;
     sqlite3 *db;
-    sqlite3_stmt *statements[ROW_SCAN];
+    sqlite3_stmt *statements[ROW_STATEMENTS];
     uint64_t mark; /* store_sqlite_marked() */
     struct store_alarm alarm;
     bool damaged;
@@ -385,11 +385,15 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
                                  void *context, struct tally_diag *diag)
 {
     struct store_sqlite *self = lock_store(store);
-    sqlite3_stmt *statement = NULL;
+    sqlite3_stmt *statement = self->statements[which];
+    /* A visitor may scan too, and then needs a statement of its own. */
+    const bool nested = sqlite3_stmt_busy(statement) != 0;
     struct row_key first, end;
     struct bytes key, value;
-    int code = sqlite3_prepare_v2(self->db, self->dialect->sql[which], -1, &statement, NULL);
+    int code = SQLITE_OK;
 
+    if (nested)
+        code = sqlite3_prepare_v2(self->db, self->dialect->sql[which], -1, &statement, NULL);
     if (code != SQLITE_OK) return unlock_with(self, code, diag);
     make_key(family, start, &first);
     make_key(family, prefix, &end);
@@ -404,7 +408,7 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
         if (code != SQLITE_ROW || !visit(context, bytes_of(key.data + 1, key.size - 1), value))
             break;
     }
-    (void)sqlite3_finalize(statement);
+    (void)(nested ? sqlite3_finalize(statement) : sqlite3_reset(statement));
     return unlock_with(self, code, diag);
 }
 
@@ -483,7 +487,7 @@ static void close_sqlite(struct store *store)
     const bool deletes = self->damaged && self->dialect != &reader;
     char path[PATH_MAX + sizeof "-wal"];
 
-    for (size_t i = 0; i < ROW_SCAN; i++) (void)sqlite3_finalize(self->statements[i]);
+    for (size_t i = 0; i < ROW_STATEMENTS; i++) (void)sqlite3_finalize(self->statements[i]);
     (void)sqlite3_close(self->db);
     /* If the process ends in between, SQLite deletes the log of the missing database. */
     for (size_t i = 0; deletes && i < COUNT(suffixes); i++) {
@@ -519,7 +523,7 @@ static int prepare(struct store_sqlite *self)
                 sqlite3_file_control(self->db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
     }
     if (code == SQLITE_OK) code = execute(self, self->dialect->setup);
-    for (size_t i = 0; i < ROW_SCAN && code == SQLITE_OK; i++)
+    for (size_t i = 0; i < ROW_STATEMENTS && code == SQLITE_OK; i++)
         if (self->dialect->sql[i] != NULL)
             code = sqlite3_prepare_v2(self->db, self->dialect->sql[i], -1, &self->statements[i],
                                       NULL);
