@@ -5,7 +5,7 @@ from demo_ledger import Ledger
 from filling import FIRST
 
 # Each of these filters matches few items, so that the server must examine all of them.
-INVENTORY_FILTERS = ("serving=refused", "incidents=open", "attention=true", "name=nothing", "owner=admin")
+INVENTORY_FILTERS = ("serving=refused", "incidents=open", "attention=true", "tier=medium", "name=nothing", "owner=admin")
 INPUTS = ("base/finance-lm-1b", "dataset/loans-2025")  # of every version
 LISTS = """models models?owner=admin versions versions?author=admin versions?name=nothing bases datasets endpoints
     endpoints?name=nothing requests requests?requester=admin people"""

@@ -3,11 +3,15 @@
  * A filter and the member of an item that it refers to are computed by the same function, from
  * the same uses, so a model is selected exactly if its item says so. The models that serve
  * something which may not run come first. That order depends only on the replay's size and the
- * moment, which a cursor fixes, so pages neither skip nor repeat a model. */
+ * moment, which a cursor fixes, so pages neither skip nor repeat a model.
+ *
+ * Whatever depends on the moment lowers survey->changes_ms, until which the selection holds. */
 #include <jansson.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "governance/eligibility/inquiry.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/subject.h"
 #include "ledger/views/keys.h"
@@ -118,14 +122,21 @@ static const char *owner_missing(struct survey *survey, const struct model_uses 
     return owner.had_key && owner.keys_count == 0 ? "keys_revoked" : NULL;
 }
 
+static bool ends_soon(struct survey *survey, const struct tally_answer *answer)
+{
+    if (answer->valid_until_ms == 0) return false;
+    if (answer->valid_until_ms <= report_moment(survey->report) + notice_ms) return true;
+    survey->changes_ms = time_earlier(survey->changes_ms, answer->valid_until_ms - notice_ms);
+    return false;
+}
+
 static bool use_needs_attention(struct survey *survey, struct use *use)
 {
     const struct tally_answer *answer = use_answer(survey, use);
 
     return answer != NULL && use_is_listed(survey, use) &&
            (use->differs || answer->check.answer != TALLY_OK || answer->warnings_count > 0 ||
-            (answer->valid_until_ms != 0 &&
-             answer->valid_until_ms <= report_moment(survey->report) + notice_ms));
+            ends_soon(survey, answer));
 }
 
 static bool needs_attention(struct survey *survey, struct model_uses *model)
@@ -364,17 +375,20 @@ static void add_models(struct survey *survey, const struct state_keys *paths, bo
          i < paths->count && survey_ok(survey, report_continues(survey->report)); i++) {
         struct model_uses model = uses_of_model(survey, (const char *)paths->items[i].data);
         const uint64_t position = refused ? i : (uint64_t)paths->count + i;
+        bool *selected = &page->selection.selected[position];
 
         arena_reset(survey->of_model, 0);
-        if ((refused && model.serving_count == 0) || !matches_name(survey->filter, &model) ||
-            !read_model(survey, &model) || !matches(survey, &model, refused))
-            continue;
+        if (survey->selecting)
+            *selected = (!refused || model.serving_count > 0) &&
+                        matches_name(survey->filter, &model) && read_model(survey, &model) &&
+                        matches(survey, &model, refused);
+        if (!*selected) continue;
         page->total++;
         if (position < page->first || page->next != 0) continue;
-        if (page->limit == 0 || survey->taken++ < page->limit)
-            add_item(survey, &model, page);
-        else
+        if (page->limit != 0 && survey->taken++ >= page->limit)
             page->next = position;
+        else if (survey->selecting || read_model(survey, &model))
+            add_item(survey, &model, page);
     }
 }
 
@@ -384,15 +398,25 @@ static void add_items(struct survey *survey, struct model_page *page)
 {
     struct report *report = survey->report;
     struct model_uses unknown = uses_of_model(survey, "");
+    struct model_selection *selection = &page->selection;
     struct state_keys paths;
 
     (void)survey_ok(survey, state_keys_read(report->replay, 'N', text_bytes("model/"),
                                             report->arena, &paths, &report->refusal));
+    if (survey->selecting) {
+        selection->count = 2 * (size_t)paths.count;
+        selection->selected = arena_zalloc(report->arena, selection->count, sizeof(bool));
+    }
+    if (!survey_has(survey, selection->selected)) return;
+    ASSERT(selection->count == 2 * (size_t)paths.count);
     add_models(survey, &paths, true, page);
     if (unknown.uses.count > 0 && matches_name(survey->filter, &unknown) &&
         matches(survey, &unknown, count_refused(survey, &unknown) > 0))
         add_item(survey, &unknown, page);
     if (survey->filter->serving != SERVING_REFUSED) add_models(survey, &paths, false, page);
+    if (!survey->selecting) return;
+    selection->from_ms = report_moment(report);
+    selection->until_ms = time_earlier(survey->changes_ms, UINT64_MAX);
 }
 
 enum tally_err model_inventory_read(struct report *report, const struct documents *store,
@@ -403,6 +427,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                             .filter = filter,
                             .size = replay_size(report->replay),
                             .entries = *replay_entries(report->replay, &report->refusal),
+                            .selecting = page->selection.selected == NULL,
                             .incidents.arena = report->arena,
                             .people = json_object()};
 

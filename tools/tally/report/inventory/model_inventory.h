@@ -8,7 +8,8 @@
 
 #include "report/report.h"
 
-/* The strings are borrowed. A NULL or zero member selects everything. */
+/* The strings are borrowed. A NULL or zero member selects everything. A new member also belongs
+ * in the key of server/api/selections.c. */
 struct model_filter {
     const char *model, *owner; /* subjects */
     const char *name;          /* a part of the model's name in its subject, in any case */
@@ -25,6 +26,13 @@ TALLY_NODISCARD enum tally_err model_filter_read(const struct json_t *values,
                                                  struct model_filter *ret_filter,
                                                  struct tally_diag *diag);
 
+/* The models that a filter selects from certain records. */
+struct model_selection {
+    bool *selected; /* by position in the list; NULL: they are not known */
+    size_t count;
+    uint64_t from_ms, until_ms; /* it holds while from_ms <= moment < until_ms */
+};
+
 struct model_page {
     uint64_t first;    /* the `next` of the previous page at the same size, or 0 */
     uint32_t limit;    /* of the items; 0: all */
@@ -32,6 +40,9 @@ struct model_page {
     /* Receives each item, and releases it. The artifacts that serve but belong to no model
      * are on every page, as an item whose `model` is "". */
     enum tally_err (*take)(struct report *report, struct json_t *item);
+    /* An earlier selection for the same records and filter, which holds at this moment; or
+     * zeros, which model_inventory_read() replaces with one in report->arena. */
+    struct model_selection selection;
     /* Set by model_inventory_read(): */
     uint64_t next;  /* 0: no page follows */
     uint64_t total; /* the matching models of all pages */

@@ -47,6 +47,8 @@ struct survey {
     struct entries entries;     /* its arena is scratch space, which survey_entries() resets */
     struct arena *of_model;     /* for the model that is being examined */
     struct uses serving;        /* in the filter's environment, ordered by model */
+    uint64_t changes_ms;        /* when a fact that was read can next change; 0: never */
+    bool selecting;             /* the page has no earlier selection */
     uint32_t taken;             /* items of the page */
     struct incidents incidents; /* the open ones */
     struct json_t *people;      /* principal/<id> -> its description */

@@ -59,6 +59,7 @@ const struct tally_answer *use_answer(struct survey *survey, struct use *use)
                                : report_serving_answer(report, report->replay, use->target,
                                                        use->item, &eligibility)))
         return NULL;
+    survey->changes_ms = time_earlier(survey->changes_ms, eligibility.changes_ms);
     use->answer = answer_copy(&copier, &eligibility.answer);
     if (copier.no_memory) (void)survey_has(survey, NULL);
     return use->answer;
@@ -112,7 +113,9 @@ uint32_t use_tier(struct survey *survey, struct use *use)
 {
     struct version_facts facts;
 
-    return read_facts(survey, use, &facts) ? facts.tier : 0;
+    if (!read_facts(survey, use, &facts)) return 0;
+    survey->changes_ms = time_earlier(survey->changes_ms, facts.inquiry.changes_ms);
+    return facts.tier;
 }
 
 void use_incidents(struct survey *survey, const struct use *use, struct names *found)

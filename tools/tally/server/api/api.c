@@ -25,6 +25,7 @@
 #include "log/cluster.h"
 #include "server/api/erased.h"
 #include "server/api/key_callers.h"
+#include "server/api/selections.h"
 #include "server/api/uploads.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
@@ -304,6 +305,7 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
     *api = (struct api){.output = output,
                         .settings = *settings,
                         .erased = erased_open(),
+                        .selections = selections_open(),
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .trust_file.watched.path = cluster->trust_file,
                         .tls_files = {{.watched.path = cluster->ca_file},
@@ -364,6 +366,7 @@ void api_close(struct api *api)
     key_callers_close(api->key_callers);
     uploads_close(api->uploads);
     erased_close(api->erased);
+    selections_close(api->selections);
     arena_close(api->trust_arena);
     free(api);
 }

@@ -46,6 +46,7 @@ struct api {
     struct key_callers *key_callers;     /* NULL: enrolled keys give no access to documents */
     const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased *erased;
+    struct selections *selections;
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */
     struct writer *writer; /* the state of the routes that record events, or NULL */

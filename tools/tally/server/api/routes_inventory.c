@@ -7,6 +7,7 @@
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
+#include "server/api/selections.h"
 
 enum { USES_MAX = 100 }; /* of an item in a page */
 
@@ -191,8 +192,8 @@ static enum tally_err open_state(struct request *request)
 static enum tally_err read_models(struct request *request, struct model_page *page)
 {
     struct call *call = request->call;
-    const enum tally_err err =
-        model_inventory_read(&request->report, call->api->documents, &request->filter, page);
+    const enum tally_err err = selections_read(call->api->selections, &request->report,
+                                               call->api->documents, &request->filter, page);
 
     if (err != TALLY_OK) call->diag = request->report.refusal;
     return err;
