@@ -494,6 +494,21 @@ START_TEST(the_changes_of_a_model_have_its_incidents)
 }
 END_TEST
 
+START_TEST(a_note_about_an_unknown_endpoint_stops_no_report)
+{
+    go_live("a/1", 1, "");
+    ck_assert_int_eq(cli_run("check --cluster=u --json --environment=production --version=a/1"),
+                     0);
+    report = json_loads(cli_run_out, 0, NULL);
+    AS("everyone", 0, "annotate --subject=endpoint/none --file=report --kind=%s",
+       out_text_in(report, "manifest_root"));
+    cli_fleet_export();
+    ck_assert_msg(cli_run("report changes --model=a --from-log=log --jobs=1") == 0, "%s",
+                  cli_run_err);
+    cli_must_print("annotation.added  endpoint/none");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_inventory");
@@ -516,6 +531,7 @@ int main(void)
     tcase_add_test(all, an_approval_that_ends_soon_needs_attention);
     tcase_add_test(all, the_filter_uses_the_tier_that_applies);
     tcase_add_test(all, the_changes_of_a_model_have_its_incidents);
+    tcase_add_test(all, a_note_about_an_unknown_endpoint_stops_no_report);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

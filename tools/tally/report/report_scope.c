@@ -156,6 +156,7 @@ static enum tally_err find_at_endpoint(struct report *report, const struct entri
     const struct incident_query query = {
         .environment = place.environment, .endpoint = endpoint, .since = UINT64_MAX};
 
+    if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* a note can be about any subject */
     for (uint32_t i = 0; err == TALLY_OK && i < place.served.count; i++)
         if (belongs(scope, out_hex(place.served.items[i].manifest_root.bytes, hex)))
             return incidents_find(&report->incidents, entries, &query, report->arena, found);
