@@ -3,64 +3,56 @@
  * question loads two subjects at most: the principal and the actor that named it. */
 #include "ledger/views/naming.h"
 
-#include <jansson.h>
-
-#include "base/text/out_values.h"
+struct naming_compromise {
+    struct naming_compromise *next;
+    uint64_t since, declared; /* record indexes */
+};
 
 const enum event_type naming_types[] = {EVENT_PRINCIPAL_NAMED, EVENT_KEY_REVOKED,
                                         EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, 0};
 
 void naming_free(struct naming_index *index)
 {
-    json_decref(index->names);
-    json_decref(index->compromises);
-    json_decref(index->loaded);
     erasure_index_free(&index->erasures);
-    arena_close(index->scratch);
+    arena_close(index->arena);
 }
 
-/* Sets a member of an object that may not exist yet, and takes `value`. */
-static enum tally_err set_member(json_t **object, const char *key, json_t *value)
+/* Returns NULL without memory. */
+static struct naming_facts *facts_of(struct naming_index *index, const char *subject)
 {
-    if (*object == NULL) *object = json_object();
-    return json_object_set_new(*object, key, value) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (index->arena == NULL && arena_open(0, &index->arena) != TALLY_OK) return NULL;
+    return MAP_PUT(index->arena, &index->subjects, subject);
 }
 
 static enum tally_err add_name(struct naming_index *index, uint64_t record,
                                const struct event *event)
 {
+    struct naming_facts *facts = facts_of(index, event->subject);
     struct event_documents named;
 
-    if ((uint64_t)out_number_in(json_object_get(index->names, event->subject), "index") >
-        record)
-        return TALLY_OK;
-    if (index->scratch == NULL && arena_open(0, &index->scratch) != TALLY_OK)
+    if (facts == NULL || event_documents(event, index->arena, &named) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
-    arena_reset(index->scratch, 0);
-    if (event_documents(event, index->scratch, &named) != TALLY_OK) return TALLY_E_NO_MEMORY;
+    if (facts->index > record) return TALLY_OK;
+    facts->actor = arena_strdup(index->arena, event->actor);
+    facts->index = record;
+    facts->event = event->hash;
     /* Decoding has checked that this commitment exists. */
-    const struct tally_hash *document = &event_document(&named, "name")->id.hash;
-
-    return set_member(&index->names, event->subject,
-                      json_pack("{s:o, s:o, s:s, s:I}", "event",
-                                out_json_hex(event->hash.bytes, TALLY_HASH_BYTES), "document",
-                                out_json_hex(document->bytes, TALLY_HASH_BYTES), "actor",
-                                event->actor, "index", (json_int_t)record));
+    facts->document = event_document(&named, "name")->id.hash;
+    return facts->actor == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err add_compromise(struct naming_index *index, uint64_t record,
                                      const struct event *event)
 {
-    if (json_object_get(index->compromises, event->subject) == NULL &&
-        set_member(&index->compromises, event->subject, json_array()) != TALLY_OK)
-        return TALLY_E_NO_MEMORY;
-    json_t *range =
-        json_pack("[II]", (json_int_t)event->key_revoked.compromised_since, (json_int_t)record);
+    struct naming_facts *facts = facts_of(index, event->subject);
+    struct naming_compromise *added =
+        facts == NULL ? NULL : arena_alloc(index->arena, sizeof *added);
 
-    return json_array_append_new(json_object_get(index->compromises, event->subject), range) ==
-                   0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    if (added == NULL) return TALLY_E_NO_MEMORY;
+    *added = (struct naming_compromise){facts->compromises,
+                                        event->key_revoked.compromised_since, record};
+    facts->compromises = added;
+    return TALLY_OK;
 }
 
 enum tally_err naming_add(struct naming_index *index, uint64_t record,
@@ -72,59 +64,53 @@ enum tally_err naming_add(struct naming_index *index, uint64_t record,
     return erasure_index_add(&index->erasures, record, event);
 }
 
-/* Returns false if the events about the subject are not known. The root keys are no subject. */
-static bool load_subject(struct naming_index *index, const char *subject)
+/* Returns NULL if the events about the subject are not known. The root keys are no subject. */
+static const struct naming_facts *load_subject(struct naming_index *index, const char *subject)
 {
-    if (index->err == TALLY_OK && index->load != NULL && subject[0] != '\0' &&
-        json_object_get(index->loaded, subject) == NULL) {
+    struct naming_facts *facts = facts_of(index, subject);
+
+    if (facts == NULL && index->err == TALLY_OK) index->err = TALLY_E_NO_MEMORY;
+    if (facts == NULL || index->err != TALLY_OK) return NULL;
+    if (!facts->loaded && index->load != NULL && subject[0] != '\0')
         index->err = index->load(index->context, index, subject);
-        if (index->err == TALLY_OK)
-            index->err = set_member(&index->loaded, subject, json_true());
-    }
-    return index->err == TALLY_OK;
+    facts->loaded = true;
+    return index->err == TALLY_OK ? facts : NULL;
 }
 
 bool naming_is_erased(struct naming_index *index, const struct event *event,
                       const struct tally_hash *document)
 {
-    return !load_subject(index, event->subject) ||
+    return load_subject(index, event->subject) == NULL ||
            erasure_index_find(&index->erasures, &event->hash, document, NULL);
 }
 
 /* Every key of the actor is suspect until the declaration, because an attacker can rotate the
- * compromised key. */
+ * compromised key. The console's pages/purpose.js has the same rule. */
 bool naming_is_compromised(struct naming_index *index, const char *actor, uint64_t record,
                            uint64_t size)
 {
-    const json_t *range;
-    size_t i;
+    const struct naming_facts *facts = load_subject(index, actor);
 
-    if (!load_subject(index, actor)) return true;
-    json_array_foreach(json_object_get(index->compromises, actor), i, range)
-    {
-        const uint64_t since = (uint64_t)json_integer_value(json_array_get(range, 0));
-        const uint64_t declared = (uint64_t)json_integer_value(json_array_get(range, 1));
-
-        if (since <= record && record < declared && declared < size) return true;
-    }
+    if (facts == NULL) return true;
+    for (const struct naming_compromise *each = facts->compromises; each != NULL;
+         each = each->next)
+        if (each->since <= record && record < each->declared && each->declared < size)
+            return true;
     return false;
 }
 
 struct naming naming_find(struct naming_index *index, const char *principal)
 {
-    /* A faulty node can replace the entry while the actor is loaded. */
-    json_t *name = json_incref(
-        load_subject(index, principal) ? json_object_get(index->names, principal) : NULL);
-    const uint64_t record = (uint64_t)out_number_in(name, "index");
-    struct naming found = {NAMING_RECORDED, .document.salted = true};
-    struct tally_hash event;
+    const struct naming_facts *facts = load_subject(index, principal);
 
-    if (!out_hash_in(name, "event", &event) ||
-        !out_hash_in(name, "document", &found.document.hash) ||
-        naming_is_compromised(index, out_text_in(name, "actor"), record, UINT64_MAX))
+    if (facts == NULL || facts->actor == NULL) return (struct naming){.state = NAMING_NONE};
+    /* A faulty node can replace the name while its actor is loaded. */
+    const struct naming_facts name = *facts;
+    struct naming found = {NAMING_RECORDED, {.hash = name.document, .salted = true}};
+
+    if (naming_is_compromised(index, name.actor, name.index, UINT64_MAX))
         found.state = NAMING_NONE;
-    else if (erasure_index_find(&index->erasures, &event, &found.document.hash, NULL))
+    else if (erasure_index_find(&index->erasures, &name.event, &name.document, NULL))
         found.state = NAMING_ERASED;
-    json_decref(name);
     return found;
 }

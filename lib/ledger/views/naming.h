@@ -10,8 +10,19 @@
 #ifndef VIEWS_NAMING_H
 #define VIEWS_NAMING_H
 
+#include "base/map.h"
 #include "formats/event/erasure_index.h"
 #include "formats/event/event_documents.h"
+
+/* What the events about one subject say. */
+struct naming_facts {
+    bool loaded;
+    /* Of its newest principal.named: */
+    const char *actor; /* NULL: there is none */
+    uint64_t index;
+    struct tally_hash event, document;
+    struct naming_compromise *compromises; /* of its keys, as a linked list */
+};
 
 /* A zeroed struct is an empty index, to which the caller adds the events of the whole log. A
  * caller that has a record index sets `load` instead, and only what a question needs is
@@ -20,14 +31,13 @@ struct naming_index {
     /* Passes the allowed events about this subject to naming_add(). */
     enum tally_err (*load)(void *context, struct naming_index *index, const char *subject);
     void *context;
-    /* The first failure of `load`. After it, nobody has a name and every document is erased. */
+    /* The first failure of a question. After it, nobody has a name and every document is
+     * erased. */
     enum tally_err err;
 
-    struct json_t *names;       /* principal/<id> -> its newest principal.named */
-    struct json_t *compromises; /* principal/<id> -> [[first record, declaration], ...] */
-    struct json_t *loaded;      /* the set of subjects that `load` has read */
+    MAP_OF(struct naming_facts) subjects;
     struct erasure_index erasures;
-    struct arena *scratch;
+    struct arena *arena; /* NULL until it is needed */
 };
 void naming_free(struct naming_index *index);
 

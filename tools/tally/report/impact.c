@@ -13,6 +13,7 @@
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
+#include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
@@ -97,44 +98,24 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
                                                                   : TALLY_E_NO_MEMORY;
 }
 
-struct stages {
-    json_t *approved; /* the environments in which the version was ever approved */
-    enum tally_err err;
-};
-
-static bool take_stage(void *context, struct bytes key, struct bytes value)
-{
-    struct stages *stages = context;
-    struct bytes version, environment;
-    struct stage stage;
-
-    if (!stage_read(key, value, &version, &environment, &stage))
-        stages->err = TALLY_E_CORRUPT;
-    else if (stage.index != 0 &&
-             json_array_append_new(
-                 stages->approved,
-                 json_stringn((const char *)environment.data, environment.size)) != 0)
-        stages->err = TALLY_E_NO_MEMORY;
-    return stages->err == TALLY_OK;
-}
-
+/* Adds an answer for each environment in which the version was ever approved. */
 static enum tally_err add_approved(struct impact *impact,
                                    const struct eligibility_question *question, json_t *answers)
 {
-    struct stages stages = {json_array(), TALLY_OK};
-    struct entry_key prefix;
+    const size_t size = strlen(question->version) + 1; /* the environment follows it in a key */
+    struct state_keys keys;
+    enum tally_err err =
+        state_keys_read(impact->query.replay, 'x', bytes_of(question->version, size),
+                        impact->entries.arena, &keys, impact->query.diag);
 
-    entry_key_make('x', question->version, strlen(question->version) + 1, &prefix);
-    enum tally_err err = replay_scan(impact->query.replay, bytes_of(prefix.data, prefix.size),
-                                     take_stage, &stages, impact->query.diag);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        const char *environment = (const char *)keys.items[i].data + size;
+        struct stage stage;
 
-    if (err == TALLY_OK) err = stages.err;
-    if (stages.err == TALLY_E_CORRUPT)
-        err = entry_damaged(&impact->entries, "stage of a version");
-    for (size_t i = 0; i < json_array_size(stages.approved) && err == TALLY_OK; i++)
-        err = add_answer(impact, *question,
-                         json_string_value(json_array_get(stages.approved, i)), answers);
-    json_decref(stages.approved);
+        err = stage_get(&impact->entries, question->version, text_bytes(environment), &stage);
+        if (err == TALLY_OK && stage.index != 0)
+            err = add_answer(impact, *question, environment, answers);
+    }
     return err;
 }
 

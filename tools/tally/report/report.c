@@ -73,7 +73,7 @@ void report_documents_complete(struct report_documents *documents, struct json_t
     json_t *list = json_object_get(row, "documents");
 
     if (!documents->exists) return;
-    json_t *names = documents->naming.names == NULL
+    json_t *names = documents->naming.subjects.map.count == 0
                         ? NULL
                         : document_view_names(&documents->naming, &documents->store, row);
 

@@ -7,13 +7,13 @@
 #include "report/report.h"
 
 struct compromised {
-    struct compromised *next;
     struct tally_hash key_id;
     uint64_t since, revoked;
 };
 
 struct compromises {
-    struct compromised *first, *last;
+    struct compromised *keys;
+    uint32_t count;
     const struct compromised *current; /* the key whose rows are being added */
     struct ledger_replay *replay;
     uint64_t size;    /* the index of the last event, plus 1 */
@@ -41,27 +41,18 @@ static void compromised_needs(struct report *report, struct needs *needs)
 
 static enum tally_err compromised(struct report *report, const struct replay_item *item)
 {
+    struct compromises *all = report->state;
     const struct event *event = &item->event;
 
     if (item->record.kind != RECORD_EVENT) return TALLY_OK;
-    if (report->state == NULL)
-        report->state = arena_zalloc(report->arena, 1, sizeof(struct compromises));
-    struct compromises *all = report->state;
-    if (all == NULL) return TALLY_E_NO_MEMORY;
     all->size = item->record.index + 1;
     if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
         event->key_revoked.compromised) {
-        struct compromised *compromised = arena_alloc(report->arena, sizeof *compromised);
-
-        if (compromised == NULL) return TALLY_E_NO_MEMORY;
-        *compromised = (struct compromised){.key_id = event->key_revoked.key_id,
-                                            .since = event->key_revoked.compromised_since,
-                                            .revoked = item->record.index};
-        if (all->last == NULL)
-            all->first = compromised;
-        else
-            all->last->next = compromised;
-        all->last = compromised;
+        all->keys = arena_grow(report->arena, all->keys, all->count, sizeof *all->keys);
+        if (all->keys == NULL) return TALLY_E_NO_MEMORY;
+        all->keys[all->count++] =
+            (struct compromised){event->key_revoked.key_id,
+                                 event->key_revoked.compromised_since, item->record.index};
     }
     return report_keep(report, item);
 }
@@ -84,7 +75,6 @@ static enum tally_err find_compromises(struct report *report, struct ledger_repl
 {
     struct compromises *all = report->state;
 
-    if (all == NULL) return TALLY_OK;
     all->replay = replay;
     all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
     if (all->pending == NULL) return TALLY_E_NO_MEMORY;
@@ -148,10 +138,10 @@ static enum tally_err compromised_end(struct report *report)
     struct compromises *all = report->state;
     enum tally_err err = TALLY_OK;
 
-    if (all == NULL) return TALLY_OK;
-    for (all->current = all->first; err == TALLY_OK && all->current != NULL;
-         all->current = all->current->next)
+    for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
+        all->current = &all->keys[i];
         err = report_each_kept(report, compromised_row);
+    }
     return err == TALLY_OK ? report_each_kept(report, derived_row) : err;
 }
 
@@ -160,6 +150,7 @@ static const char *const compromised_columns[] = {REPORT_EVENT_COLUMNS, "key", "
 const struct report_kind report_compromised = {.command = "report compromised",
                                                .columns = compromised_columns,
                                                .head = REPORT_EVENT_HEAD,
+                                               .state_size = sizeof(struct compromises),
                                                .needs = compromised_needs,
                                                .record = compromised,
                                                .state = find_compromises,

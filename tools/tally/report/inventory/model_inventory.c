@@ -351,7 +351,7 @@ static void add_item(struct survey *survey, struct model_uses *model,
 {
     json_t *item = item_json(survey, model, page->uses_max);
 
-    if (survey_has(survey, item))
+    if (survey_has(survey, item) && survey_ok(survey, survey->naming.err))
         (void)survey_ok(survey, page->take(survey->report, item));
     else
         json_decref(item);
@@ -429,6 +429,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                             .entries = *replay_entries(report->replay, &report->refusal),
                             .selecting = page->selection.selected == NULL,
                             .incidents.arena = report->arena,
+                            .naming = {.load = texts_load_subject, .context = &survey},
                             .people = json_object()};
 
     page->next = page->total = 0;
@@ -440,6 +441,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
         add_items(&survey, page);
         if (page->total == 0 && filter->owner != NULL) require_owner(&survey, filter->owner);
     }
+    naming_free(&survey.naming);
     json_decref(survey.people);
     arena_close(survey.entries.arena);
     arena_close(survey.of_model);

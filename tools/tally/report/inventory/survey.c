@@ -139,8 +139,8 @@ void survey_read_incidents(struct survey *survey)
 enum { PURPOSE_SIZE_MAX = 4000 }; /* bytes; a cell of a spreadsheet holds 32,767 characters */
 enum { NOTES_READ_MAX = 200 };
 
-static enum tally_err load_subject(void *context, struct naming_index *index,
-                                   const char *subject)
+enum tally_err texts_load_subject(void *context, struct naming_index *index,
+                                  const char *subject)
 {
     struct survey *survey = context;
     const struct mirror_matches found = survey_find(
@@ -156,18 +156,6 @@ static enum tally_err load_subject(void *context, struct naming_index *index,
                 (void)survey_ok(survey, naming_add(index, item->record.index, &item->event));
         }
     return survey->err;
-}
-
-/* Each index serves one question, so the memory does not grow with the number of models. */
-static struct naming_index naming_of(struct survey *survey)
-{
-    return (struct naming_index){.load = load_subject, .context = survey};
-}
-
-static void naming_end(struct survey *survey, struct naming_index *index)
-{
-    (void)survey_ok(survey, index->err);
-    naming_free(index);
 }
 
 static const struct event_document *named_in(struct survey *survey,
@@ -196,10 +184,7 @@ static json_t *purpose_of_note(struct survey *survey, const struct replay_item *
     const struct event_document *named = named_in(survey, note, "digest");
 
     if (named == NULL) return purpose_json("unavailable", "", 0, false, NULL);
-    struct naming_index index = naming_of(survey);
-    const bool erased = naming_is_erased(&index, &note->event, &named->id.hash);
-
-    naming_end(survey, &index);
+    const bool erased = naming_is_erased(&survey->naming, &note->event, &named->id.hash);
     json_t *view =
         document_view(survey->store, &(struct event_document){named->id, "purpose"}, erased);
     const char *text = out_text_in(view, "text");
@@ -228,19 +213,8 @@ static bool states_purpose(struct survey *survey, const struct replay_item *note
     return states;
 }
 
-/* The state has no authorisation chain for a note. As for a name, every key of its actor is
- * suspect from the start of a compromise until its declaration. */
-static bool is_compromised(struct survey *survey, const struct replay_item *note)
-{
-    struct naming_index index = naming_of(survey);
-    const bool compromised =
-        naming_is_compromised(&index, note->event.actor, note->record.index, survey->size);
-
-    naming_end(survey, &index);
-    return compromised;
-}
-
-/* No index has the kinds of notes, so they are read from the newest on. */
+/* No index has the kinds of notes, so they are read from the newest on. The state has no
+ * authorisation chain for a note, so a compromise affects it as it affects a name. */
 json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = model,
@@ -258,7 +232,9 @@ json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
         const struct replay_item *note =
             survey_record(survey, notes.items[notes.count - 1 - seen].index);
 
-        if (states_purpose(survey, note) && !is_compromised(survey, note))
+        if (states_purpose(survey, note) &&
+            !naming_is_compromised(&survey->naming, note->event.actor, note->record.index,
+                                   survey->size))
             return purpose_of_note(survey, note);
     }
     return purpose_json("none", "", 0, false, NULL);
@@ -272,10 +248,8 @@ json_t *texts_person(struct survey *survey, const char *principal)
 
     if (json_object_get(survey->people, principal) == NULL) {
         (void)survey_entries(survey);
-        struct naming_index index = naming_of(survey);
-        const char *state = document_view_name(&index, survey->store, principal, name);
+        const char *state = document_view_name(&survey->naming, survey->store, principal, name);
 
-        naming_end(survey, &index);
         survey_set(
             survey, survey->people, principal,
             json_pack("{s:s, s:s, s:s}", "principal", principal, "state", state, "name", name));

@@ -51,6 +51,7 @@ struct survey {
     bool selecting;             /* the page has no earlier selection */
     uint32_t taken;             /* items of the page */
     struct incidents incidents; /* the open ones */
+    struct naming_index naming; /* it loads with texts_load_subject() */
     struct json_t *people;      /* principal/<id> -> its description */
 };
 
@@ -104,6 +105,9 @@ struct json_t *use_json(struct survey *survey, struct use *use);
 
 /* ---- survey.c: texts ---- */
 
+/* The `load` of a naming index, whose context is the survey. */
+enum tally_err texts_load_subject(void *context, struct naming_index *index,
+                                  const char *subject);
 /* Returns the purpose of a model. If `bounded` is set, one that many later notes follow is
  * unavailable. Both functions reset the scratch arena. */
 struct json_t *texts_purpose(struct survey *survey, const char *model, bool bounded);

@@ -95,18 +95,18 @@ static enum tally_err answer_names(struct call *call)
     const struct documents *store = call->api->documents;
     struct tally_log_query query = {.subject = "principal"};
     struct naming_index index = {0};
-    json_t *names = json_object(), *unused;
+    json_t *names = json_object();
     char name[NAMES_SIZE_MAX + 1];
     enum tally_err err = TALLY_OK;
-    const char *principal;
 
     for (size_t i = 0; store != NULL && naming_types[i] != 0 && err == TALLY_OK; i++) {
         query.type = naming_types[i];
         err = history_scan_query(cluster_of(call->client), &query, add_naming, &index,
                                  &call->diag);
     }
-    json_object_foreach(index.names, principal, unused)
-    {
+    MAP_EACH (&index.subjects, facts) {
+        const char *principal = map_key(facts);
+
         if (strcmp(document_view_name(&index, store, principal, name), "present") == 0)
             (void)json_object_set_new(names, principal, json_string(name));
     }
