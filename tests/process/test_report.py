@@ -122,7 +122,8 @@ def check_all(source, hashes, stolen):
                  "incident", "update"])
     # The incident about its source concerns the merge too.
     about("bundle", "--subject=model/m/version/2",
-          names=["base", "other", "data", "model", "code", "run", "completed", "version", "merge", "incident", "update"])
+          names=["base", "other", "data", "model", "code", "run", "completed", "version", "merge",
+                 "incident", "update"])
     about("derived", "--base=base/b", names=["version", "merge"])
     about("derived", "--dataset=dataset/d", names=["version", "merge"])
     about("derived", "--base=base/c", names=["merge"])

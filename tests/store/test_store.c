@@ -279,6 +279,12 @@ static bool see(void *context, struct bytes key, struct bytes value)
     return ++seen->count != seen->stop_after;
 }
 
+static bool scan_below(void *context, struct bytes key, struct bytes value)
+{
+    (void)value;
+    return store_scan(store, STORE_INDEX, key, key, see, context, NULL) == TALLY_OK;
+}
+
 START_TEST(scans)
 {
     static const struct {
@@ -323,6 +329,11 @@ START_TEST(scans)
     struct seen some = {.stop_after = 0}; /* not b, where they end */
     (void)!store_scan_back(store, STORE_INDEX, bytes_of("a", 1), see, &some, NULL);
     ck_assert_str_eq(some.keys, "ab aa a ");
+    struct seen nested = {.stop_after = 0};
+    ck_assert_int_eq(store_scan(store, STORE_INDEX, bytes_of("a", 1), (struct bytes){0},
+                                scan_below, &nested, NULL),
+                     TALLY_OK);
+    ck_assert_str_eq(nested.keys, "a aa ab aa ab ");
     end();
 }
 END_TEST

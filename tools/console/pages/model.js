@@ -126,7 +126,8 @@ export async function modelPage(name, tab = '', ...rest) {
     {
       key: 'incidents',
       text: ['Incidents and rollbacks ', h.span({ class: 'count' }, count > 0 && count)],
-      view: () => (count > 0 ? setbackCards(setbacks) : card('', h.p('No incident was about this model, and it had no rollback.'))),
+      view: () =>
+        count > 0 ? setbackCards(setbacks) : card('', h.p('No incident was about this model, and it had no rollback.')),
     },
     { key: 'history', text: 'History', view: () => card('', filteredHistory(subject, rest)) },
   ];

@@ -1,7 +1,8 @@
 /* selections - Remembers which models the last few requests for the inventory selected.
  *
  * A filter may have to check every approval of the ledger. Its result is therefore used again,
- * for later pages and by other callers, until the log grows or a deadline passes. Thread-safe. */
+ * for later pages and by other callers, until the log grows or a deadline passes.
+ * Thread-safe. */
 #ifndef API_SELECTIONS_H
 #define API_SELECTIONS_H
 
