@@ -378,6 +378,21 @@ START_TEST(no_report_prints_an_active_character)
 }
 END_TEST
 
+START_TEST(the_only_version_says_that_it_has_ended)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_wait(1);
+    AS("everyone", 0, "revoke --version=a/1 --cause=safety");
+    cli_fleet_export();
+    (void)ask("--on=2023-11-14");
+    expect("0.uses.0.why", "");
+    (void)ask("--on=2023-11-15");
+    expect("0.uses.0.why", "the version is revoked or retired");
+    ck_assert_int_eq(cli_run(REPORT "--on=2023-11-15"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "the version is revoked or retired"));
+}
+END_TEST
+
 START_TEST(everything_that_may_run_is_listed)
 {
     for (uint32_t i = 0; i < 4; i++) {
@@ -525,6 +540,7 @@ int main(void)
     tcase_add_test(all, a_model_is_approved_only_if_a_version_may_run);
     tcase_add_test(all, a_compromised_key_states_no_purpose);
     tcase_add_test(all, no_report_prints_an_active_character);
+    tcase_add_test(all, the_only_version_says_that_it_has_ended);
     tcase_add_test(all, everything_that_may_run_is_listed);
     tcase_add_test(all, what_serves_but_may_not_run_comes_first);
     tcase_add_loop_test(all, a_warning_or_a_missing_owner_needs_attention, 0, 4);

@@ -408,6 +408,8 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
                            : "may not run",
                  out_text_in(use, "why"), if_set(use, "valid_until", ", until "),
                  out_text_in(use, "valid_until"));
+    else if (!out_is(use, "why", ""))
+        out_line(output, "", "ended       %s", out_text_in(use, "why"));
     if (out_true_in(use, "differs"))
         out_line(output, "  !!",
                  "DIFFERS     the endpoint serves an artifact that is not deployed there");

@@ -555,6 +555,8 @@ json_t *use_json(struct survey *survey, struct use *use)
         "incidents");
 
     if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
+    if (use->ended && use->environment[0] == '\0')
+        survey_set(survey, object, "why", json_string("the version is revoked or retired"));
     if (read_facts(survey, use, &facts)) put_version(survey, &facts, object);
     if (target != NULL && target->endpoint[0] != '\0')
         survey_set(survey, object, "monitoring", monitoring_json(survey, use));
