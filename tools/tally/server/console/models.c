@@ -4,15 +4,14 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "base/fail.h"
 #include "base/limits.h"
-#include "base/text/decimal.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "log/cluster.h"
 #include "review/dossier.h"
 #include "status/answer.h"
 #include "status/model_scope.h"
@@ -22,7 +21,7 @@
 
 /* Lists the records of a model or a version, from the newest to the oldest. */
 
-enum { PAGE_MAX = 200, EXAMINED_MAX = 10000 };
+enum { EXAMINED_MAX = 10000 };
 
 /* The events that concern a model although their subject is an endpoint or an incident. */
 static const enum event_type related_types[] = {
@@ -32,7 +31,7 @@ static const enum event_type related_types[] = {
 enum { RELATED_TYPES = COUNT(related_types) };
 
 struct listing {
-    const struct models_source *source;
+    struct call *call;
     const char *subject, *name, *kind; /* each may be NULL */
     bool related;                      /* a filter needs `scope` */
     struct model_scope scope;
@@ -45,7 +44,7 @@ static bool is_wanted(const struct listing *listing, const struct event *event)
     if (listing->name != NULL && strstr(event->subject, listing->name) == NULL) return false;
     if (listing->kind == NULL) return true;
     const char *kind = strcmp(event->subject, listing->subject) == 0
-                           ? dossier_word(event, "kind", listing->source->arena)
+                           ? dossier_word(event, "kind", listing->call->arena)
                            : NULL;
     return kind != NULL && strcmp(kind, listing->kind) == 0;
 }
@@ -67,12 +66,12 @@ static json_t *describe(const struct listing *listing, const struct event *event
 static enum tally_err print(struct listing *listing, struct bytes bytes,
                             const struct event *event, const char *concerns)
 {
-    const struct models_source *source = listing->source;
+    struct call *call = listing->call;
     json_t *row = describe(listing, event, concerns);
     struct bytes json = {0};
     enum tally_err err = row == NULL ? TALLY_E_NO_MEMORY
-                                     : record_json_encode(bytes, false, rule_name,
-                                                          source->arena, &json, source->diag);
+                                     : record_json_encode(bytes, false, rule_name, call->arena,
+                                                          &json, &call->diag);
 
     if (err == TALLY_OK) {
         (void)fprintf(listing->out, "%s{\"record\":%s,", listing->listed++ == 0 ? "" : ",",
@@ -87,14 +86,14 @@ static enum tally_err print(struct listing *listing, struct bytes bytes,
 static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
 {
     struct listing *listing = context;
-    const struct models_source *source = listing->source;
+    struct call *call = listing->call;
     struct record record;
     struct event event;
 
-    arena_reset(source->arena, 0);
-    enum tally_err err = record_decode(bytes, source->arena, &record, source->diag);
+    arena_reset(call->arena, 0);
+    enum tally_err err = record_decode(bytes, call->arena, &record, &call->diag);
     if (err == TALLY_OK && record.kind == RECORD_EVENT) {
-        err = record_event(&record, source->arena, &event, source->diag);
+        err = record_event(&record, call->arena, &event, &call->diag);
         if (err != TALLY_OK) return err;
         const char *concerns =
             listing->related ? model_scope_find(&listing->scope, &event) : event.subject;
@@ -103,11 +102,6 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
     }
     *ret_stop = listing->listed >= listing->limit || ++listing->examined >= EXAMINED_MAX;
     return err;
-}
-
-static enum tally_err invalid(const struct listing *listing, const char *text)
-{
-    return fail(listing->source->diag, TALLY_E_INVALID, "%s", text);
 }
 
 static void add_filter(struct listing *listing, uint32_t type, bool related,
@@ -136,47 +130,42 @@ static enum tally_err add_filters(struct listing *listing, const char *types, bo
         (void)snprintf(name, sizeof name, "%.*s", (int)size, types);
         const struct event_type_info *info = event_type_named(name);
         if (info == NULL || query->filters_count == NEWEST_FILTERS_MAX)
-            return invalid(listing, "'type' must list at most 32 known event types");
+            return call_fail(listing->call, TALLY_E_INVALID,
+                             "'type' must list at most 32 known event types");
         add_filter(listing, (uint32_t)info->type, related, query);
         types += size + (types[size] == ',');
     }
     return TALLY_OK;
 }
 
-/* An absent parameter leaves *value as it is. */
-static bool parse_number(const char *text, uint64_t max, uint64_t *value)
+enum tally_err models_records(struct call *call)
 {
-    return text == NULL || decimal_parse(text, strlen(text), max, value);
-}
-
-enum tally_err models_records(const struct models_source *source,
-                              const struct http_request *request, FILE *out)
-{
-    struct listing listing = {.source = source,
-                              .subject = http_query(request, "subject"),
-                              .name = http_query(request, "name"),
-                              .kind = http_query(request, "kind"),
-                              .limit = PAGE_MAX,
-                              .out = out};
-    struct newest_query query = {.visit = visit, .context = &listing};
-    const bool related = http_query(request, "related") != NULL;
+    struct listing listing = {.call = call,
+                              .subject = call_text(call, "subject"),
+                              .name = call_text(call, "name"),
+                              .kind = call_text(call, "kind"),
+                              .limit = call_number(call, "limit", MODELS_PAGE_MAX),
+                              .out = call_stream(call, "application/json")};
+    struct newest_query query = {
+        .to = call_number(call, "to", 0), .visit = visit, .context = &listing};
+    const bool related = call_text(call, "related") != NULL;
     uint64_t next = 0;
 
-    if (!parse_number(http_query(request, "to"), INT64_MAX, &query.to) ||
-        !parse_number(http_query(request, "limit"), PAGE_MAX, &listing.limit))
-        return invalid(&listing, "'to' must be a number, and 'limit' a number up to 200");
     if (listing.subject != NULL && !event_scope_valid(listing.subject))
-        return invalid(&listing, "this is not a valid name of a model or a version");
+        return call_fail(call, TALLY_E_INVALID,
+                         "this is not a valid name of a model or a version");
     if ((related || listing.kind != NULL) &&
         (listing.subject == NULL || !text_begins(listing.subject, "model/")))
-        return invalid(&listing,
-                       "'related' and 'kind' require a model or a version as 'subject'");
-    enum tally_err err = add_filters(&listing, http_query(request, "type"), related, &query);
+        return call_fail(call, TALLY_E_INVALID,
+                         "'related' and 'kind' require a model or a version as 'subject'");
+    enum tally_err err = add_filters(&listing, call_text(call, "type"), related, &query);
     if (err == TALLY_OK && listing.related)
-        err = model_scope_read(source->cluster, listing.subject, &listing.scope, source->diag);
-    (void)fputs("{\"records\":[", out);
-    if (err == TALLY_OK) err = newest_read(source->cluster, &query, &next, source->diag);
-    (void)fprintf(out, "],\"next\":%llu}\n", (unsigned long long)next);
+        err = model_scope_read(cluster_of(call->client), listing.subject, &listing.scope,
+                               &call->diag);
+    (void)fputs("{\"records\":[", listing.out);
+    if (err == TALLY_OK)
+        err = newest_read(cluster_of(call->client), &query, &next, &call->diag);
+    (void)fprintf(listing.out, "],\"next\":%llu}\n", (unsigned long long)next);
     model_scope_free(&listing.scope);
     return err;
 }
@@ -185,40 +174,39 @@ enum tally_err models_records(const struct models_source *source,
 
 /* Describes one version, with its state in each environment and its inputs, or one data set. */
 
-static enum tally_err find_version(const struct models_source *source,
-                                   const struct http_request *request, const char **ret_version)
+static enum tally_err begin_version(struct call *call, const char **ret_version)
 {
-    *ret_version = http_query(request, "version");
+    arena_reset(call->arena, 0); /* the history of a version has no limit */
+    *ret_version = call_text(call, "version");
     if (*ret_version != NULL && event_subject_kind(*ret_version, NULL) == SUBJECT_VERSION)
         return TALLY_OK;
-    return fail(source->diag, TALLY_E_INVALID,
-                "'version' must have the form model/NAME/version/VERSION");
+    return call_fail(call, TALLY_E_INVALID,
+                     "'version' must have the form model/NAME/version/VERSION");
 }
 
-/* Writes the object unless `err` is an error, and releases it. */
-static enum tally_err finish(enum tally_err err, json_t *object, FILE *out)
+/* Responds with the object unless `err` is an error, and releases it. */
+static enum tally_err respond(struct call *call, enum tally_err err, json_t *object)
 {
-    if (err == TALLY_OK && json_dumpf(object, out, JSON_COMPACT) != 0) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) return call_json(call, object);
     json_decref(object);
     return err;
 }
 
 /* ---- states ---- */
 
-static enum tally_err add_answer(const struct models_source *source, const char *version,
+static enum tally_err add_answer(struct call *call, const char *version,
                                  const char *environment, json_t *states)
 {
-    const struct cluster cluster = source->cluster;
     const struct tally_question question = {
         .check = {.version = version, .environment = environment}};
     const struct tally_answer *answer = NULL;
     const enum tally_err err =
-        cluster.calls->answer(cluster.client, &question, &answer, source->diag);
+        cluster_calls->answer(call->client, &question, &answer, &call->diag);
 
     if (answer == NULL) return err;
     const struct tally_gate_result result = answer_of_node(answer);
     json_t *state = json_pack("{s:o}", "answer", answer_json(&result, NULL));
-    cluster.calls->free_result(answer);
+    cluster_calls->free_result(answer);
     return json_object_set_new(states, environment, state) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
@@ -229,15 +217,13 @@ static bool has_unmet_demand(const struct tally_approval *item)
     return false;
 }
 
-static enum tally_err add_requests(const struct models_source *source, const char *version,
-                                   json_t *states)
+static enum tally_err add_requests(struct call *call, const char *version, json_t *states)
 {
     static const uint8_t none[TALLY_HASH_BYTES];
-    const struct cluster cluster = source->cluster;
     const struct tally_approvals_query query = {.version = version};
     const struct tally_approvals_result *result = NULL;
     const enum tally_err err =
-        cluster.calls->approvals(cluster.client, &query, &result, source->diag);
+        cluster_calls->approvals(call->client, &query, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < result->approvals_count; i++) {
@@ -253,17 +239,16 @@ static enum tally_err add_requests(const struct models_source *source, const cha
                                             (int)item->votes_missing, "unmet",
                                             has_unmet_demand(item), "stuck", item->stuck));
     }
-    cluster.calls->free_result(result);
+    cluster_calls->free_result(result);
     return TALLY_OK;
 }
 
 /* A rejection is reported until the version is next approved in that environment. */
-static enum tally_err add_rejections(const struct models_source *source, const char *version,
-                                     json_t *states)
+static enum tally_err add_rejections(struct call *call, const char *version, json_t *states)
 {
     struct history history;
     const enum tally_err err =
-        history_read(source->cluster, version, 0, source->arena, &history, source->diag);
+        history_read(cluster_of(call->client), version, 0, call->arena, &history, &call->diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
@@ -276,57 +261,51 @@ static enum tally_err add_rejections(const struct models_source *source, const c
             (void)json_object_set_new(json_object_get(states, asked->event.environment),
                                       "rejection",
                                       json_pack("{s:s, s:s*}", "by", event->actor, "cause",
-                                                dossier_word(event, "cause", source->arena)));
+                                                dossier_word(event, "cause", call->arena)));
     }
     return err;
 }
 
-enum tally_err models_states(const struct models_source *source,
-                             const struct http_request *request, FILE *out)
+enum tally_err models_states(struct call *call)
 {
-    const char *names = http_query(request, "environments"), *version = NULL;
+    const char *names = call_text(call, "environments"), *version = NULL;
     json_t *states = json_object();
-    enum tally_err err = find_version(source, request, &version);
+    enum tally_err err = begin_version(call, &version);
 
     while (err == TALLY_OK && names != NULL && names[0] != '\0') {
         const size_t size = strcspn(names, ",");
         char name[LIMIT_SUBJECT_SIZE + 1];
 
         (void)snprintf(name, sizeof name, "%.*s", (int)size, names);
-        err = add_answer(source, version, name, states);
+        err = add_answer(call, version, name, states);
         names += size + (names[size] == ',');
     }
-    if (err == TALLY_OK) err = add_requests(source, version, states);
-    if (err == TALLY_OK) err = add_rejections(source, version, states);
-    return finish(err, states, out);
+    if (err == TALLY_OK) err = add_requests(call, version, states);
+    if (err == TALLY_OK) err = add_rejections(call, version, states);
+    return respond(call, err, states);
 }
 
 /* ---- facts ---- */
 
-enum tally_err models_version(const struct models_source *source,
-                              const struct http_request *request, FILE *out)
+enum tally_err models_version(struct call *call)
 {
-    struct tally_client *client = source->cluster.client;
     const char *version = NULL;
     json_t *facts = NULL;
-    enum tally_err err = find_version(source, request, &version);
+    enum tally_err err = begin_version(call, &version);
 
     if (err == TALLY_OK)
-        err = dossier_read(client, version, NULL, source->arena, &facts, source->diag);
-    return finish(err, facts, out);
+        err = dossier_read(call->client, version, NULL, call->arena, &facts, &call->diag);
+    return respond(call, err, facts);
 }
 
-enum tally_err models_inherited(const struct models_source *source,
-                                const struct http_request *request, FILE *out)
+enum tally_err models_inherited(struct call *call)
 {
-    const struct cluster cluster = source->cluster;
-    const struct tally_approvals_query query = {.version = http_query(request, "subject")};
+    const struct tally_approvals_query query = {.version = call_text(call, "subject")};
     const struct tally_approvals_result *result = NULL;
 
     if (query.version == NULL || event_subject_kind(query.version, NULL) != SUBJECT_DATASET)
-        return fail(source->diag, TALLY_E_INVALID, "'subject' must have the form dataset/NAME");
-    enum tally_err err =
-        cluster.calls->approvals(cluster.client, &query, &result, source->diag);
+        return call_fail(call, TALLY_E_INVALID, "'subject' must have the form dataset/NAME");
+    enum tally_err err = cluster_calls->approvals(call->client, &query, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
     json_t *list = json_array();
@@ -336,6 +315,6 @@ enum tally_err models_inherited(const struct models_source *source,
                                   json_pack("{s:s, s:s}", "subject", result->inputs[i].subject,
                                             "reason", result->inputs[i].reason)) != 0)
             err = TALLY_E_NO_MEMORY;
-    cluster.calls->free_result(result);
-    return finish(err, json_pack("{s:o}", "inherited", list), out);
+    cluster_calls->free_result(result);
+    return respond(call, err, json_pack("{s:o}", "inherited", list));
 }

@@ -142,37 +142,6 @@ static enum tally_err answer_ledger(struct call *call)
     return err;
 }
 
-/* ---- models ---------------------------------------------------------------------------- */
-
-static enum tally_err answer_with(struct call *call, models_answer *answer)
-{
-    const struct models_source source = {
-        .cluster = cluster_of(call->client), .arena = call->arena, .diag = &call->diag};
-
-    arena_reset(call->arena, 0); /* the history of a version has no limit */
-    return answer(&source, call->request, call_stream(call, type_json));
-}
-
-static enum tally_err answer_records(struct call *call)
-{
-    return answer_with(call, models_records);
-}
-
-static enum tally_err answer_states(struct call *call)
-{
-    return answer_with(call, models_states);
-}
-
-static enum tally_err answer_version(struct call *call)
-{
-    return answer_with(call, models_version);
-}
-
-static enum tally_err answer_inherited(struct call *call)
-{
-    return answer_with(call, models_inherited);
-}
-
 /* ---- records --------------------------------------------------------------------------- */
 
 static enum tally_err answer_record(struct call *call)
@@ -339,7 +308,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/fresh-log", answer_log, WITH(FILTERS, MAY("from", API_NUMBER))),
     OF_NODES("/api/growth", answer_growth, WITH(MAY("since", API_NUMBER))),
     OF_NODES("/api/inbox", answer_inbox, WITH(MAY_TEXT("principal"))),
-    OF_NODES("/api/inherited", answer_inherited, WITH(NEEDS("subject", API_TEXT))),
+    OF_NODES("/api/inherited", models_inherited, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES("/api/ledger", answer_ledger),
     OF_NODES(
         "/api/log", answer_log,
@@ -354,18 +323,19 @@ const struct route console_queries[] = {
         "/api/receipt", answer_receipt,
         WITH(RECORD, {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS})),
     OF_NODES("/api/record", answer_record, WITH(RECORD)),
-    OF_NODES("/api/records", answer_records,
+    OF_NODES("/api/records", models_records,
              WITH(FILTERS, MAY_TEXT("related"), MAY_TEXT("name"), MAY_TEXT("kind"),
-                  MAY("limit", API_NUMBER), MAY("to", API_NUMBER))),
+                  {"limit", API_NUMBER, .optional = true, .max = MODELS_PAGE_MAX},
+                  MAY("to", API_NUMBER))),
     OF_NODES("/api/review", reads_pending,
              WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
-    OF_NODES("/api/states", answer_states,
+    OF_NODES("/api/states", models_states,
              WITH(NEEDS("version", API_TEXT), MAY_TEXT("environments"))),
     OF_NODES("/api/status", reads_status, WITH(MAY_TEXT("environment"))),
     OF_NODES("/api/story", answer_story, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES("/api/strict-status", answer_strict_status),
     OF_NODES("/api/subject", answer_subject, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/trust", answer_trust),
-    OF_NODES("/api/version", answer_version, WITH(NEEDS("version", API_TEXT))),
+    OF_NODES("/api/version", models_version, WITH(NEEDS("version", API_TEXT))),
     {0},
 };
