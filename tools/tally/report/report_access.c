@@ -36,34 +36,35 @@ static struct span *span_at(const struct report *report, const char *name)
     return number == NULL || *number == 0 ? NULL : &access->spans[*number - 1];
 }
 
-/* Takes ownership of `row`, which may be NULL. */
-static enum tally_err begin_span(struct report *report, const char *name, json_t *row,
-                                 uint64_t expires_ms)
+/* The columns that say what a span is about. */
+struct holding {
+    const char *what, *principal, *name, *scope;
+    uint64_t expires_ms; /* 0: never */
+};
+
+static enum tally_err begin_span(struct report *report, const char *name,
+                                 struct holding holding)
 {
     struct access *access = report->state;
     struct span *spans = arena_grow(report->arena, access->spans, access->count, sizeof *spans);
-    const bool expires = expires_ms != 0;
+    const bool expires = holding.expires_ms != 0;
+    json_t *row =
+        json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:o, s:s, s:s, s:s, s:s}", "what",
+                  holding.what, "principal", holding.principal, "name", holding.name, "scope",
+                  holding.scope, "from_index", out_json_number(access->now_index), "from",
+                  out_json_time(access->now_ms), "from_by", access->actor, "expires",
+                  expires ? out_json_time(holding.expires_ms) : json_string(""), "until_index",
+                  "", "until", "", "until_by", "", "note", "");
 
     if (row == NULL || spans == NULL) {
         json_decref(row);
         return TALLY_E_NO_MEMORY;
     }
     access->spans = spans;
-    spans[access->count] = (struct span){
-        .row = row, .from_ms = access->now_ms, .until_ms = expires ? expires_ms : UINT64_MAX};
-    (void)json_object_set_new(row, "from_index", out_json_number(access->now_index));
-    (void)json_object_set_new(row, "from", out_json_time(access->now_ms));
-    (void)json_object_set_new(row, "from_by", json_string(access->actor));
-    (void)json_object_set_new(row, "expires",
-                              expires ? out_json_time(expires_ms) : json_string(""));
-    for (size_t i = 0; i < 4; i++) {
-        static const char *const open[] = {"until_index", "until", "until_by", "note"};
-
-        (void)json_object_set_new(row, open[i], json_string(""));
-    }
+    spans[access->count++] =
+        (struct span){row, access->now_ms, expires ? holding.expires_ms : UINT64_MAX};
     uint32_t *number = MAP_PUT(report->arena, &access->open, name);
 
-    access->count++;
     if (number == NULL) return TALLY_E_NO_MEMORY;
     *number = access->count;
     return TALLY_OK;
@@ -91,10 +92,9 @@ static enum tally_err begin_principal(struct report *report, const char *princip
     char name[KEY_SIZE];
 
     (void)snprintf(name, sizeof name, "principal %s", principal);
-    return begin_span(report, name,
-                      json_pack("{s:s, s:s, s:s, s:s}", "what", "principal", "principal",
-                                principal, "name", kinds[kind < 4 ? kind : 0], "scope", ""),
-                      0);
+    return begin_span(
+        report, name,
+        (struct holding){"principal", principal, kinds[kind < 4 ? kind : 0], "", 0});
 }
 
 /* `what` is "key", or "root key" for a key that belongs to no principal. */
@@ -106,10 +106,7 @@ static enum tally_err begin_key(struct report *report, const char *what, const c
 
     pubkey_id(public_key, &key_id);
     (void)snprintf(name, sizeof name, "%s %s", what, out_hex(key_id.bytes, hex));
-    return begin_span(report, name,
-                      json_pack("{s:s, s:s, s:s, s:s}", "what", what, "principal", principal,
-                                "name", hex, "scope", ""),
-                      0);
+    return begin_span(report, name, (struct holding){what, principal, hex, "", 0});
 }
 
 static void end_key(struct report *report, const struct tally_hash *key_id, const char *note)
@@ -137,9 +134,7 @@ static enum tally_err begin_suspension(struct report *report, const char *princi
 
     (void)snprintf(name, sizeof name, "suspension %s", principal);
     return begin_span(report, name,
-                      json_pack("{s:s, s:s, s:s, s:s}", "what", "suspension", "principal",
-                                principal, "name", "", "scope", "everything"),
-                      0);
+                      (struct holding){"suspension", principal, "", "everything", 0});
 }
 
 static void role_key(const char *principal, const char *role, const char *scope,
@@ -156,9 +151,8 @@ static enum tally_err begin_role(struct report *report, const char *principal, c
     role_key(principal, role, scope, name);
     end_span(report, name, "granted again"); /* a repeated grant replaces the expiry */
     return begin_span(report, name,
-                      json_pack("{s:s, s:s, s:s, s:s}", "what", "role", "principal", principal,
-                                "name", role, "scope", scope[0] == '\0' ? "everything" : scope),
-                      expires_ms);
+                      (struct holding){"role", principal, role,
+                                       scope[0] == '\0' ? "everything" : scope, expires_ms});
 }
 
 /* Without `grant`, write the prefix that the keys of all delegations to the service share. */
@@ -179,10 +173,10 @@ static enum tally_err begin_delegation(struct report *report, const struct event
     delegation_key(event->subject, &event->hash, name);
     return begin_span(
         report, name,
-        json_pack("{s:s, s:s, s:s, s:s}", "what", "delegation", "principal", event->subject,
-                  "name", delegations_join(terms->types, terms->types_count, types), "scope",
-                  delegations_join(terms->scopes, terms->scopes_count, scopes)),
-        terms->expires_ms);
+        (struct holding){"delegation", event->subject,
+                         delegations_join(terms->types, terms->types_count, types),
+                         delegations_join(terms->scopes, terms->scopes_count, scopes),
+                         terms->expires_ms});
 }
 
 /* End the delegations whose giver a principal.updated replaces. */
@@ -248,11 +242,8 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     const struct event *event = &item->event;
     char name[KEY_SIZE];
 
-    if (report->state == NULL)
-        report->state = arena_zalloc(report->arena, 1, sizeof(struct access));
     struct access *access = report->state;
 
-    if (access == NULL) return TALLY_E_NO_MEMORY;
     access->now_index = item->record.index;
     access->now_ms = item->record.time_ms;
     access->actor = event->type == EVENT_LEDGER_GENESIS ? "genesis" : out_actor(event->actor);
@@ -326,7 +317,7 @@ static enum tally_err access_state(struct report *report, struct ledger_replay *
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; access != NULL && i < access->count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < access->count && err == TALLY_OK; i++) {
         const struct span *span = &access->spans[i];
 
         err = note_lapse(report, replay, span->row);
@@ -351,7 +342,7 @@ static enum tally_err access_end(struct report *report)
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; access != NULL && i < access->count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < access->count && err == TALLY_OK; i++) {
         const struct span *span = &access->spans[i];
 
         if (report->has_to && span->from_ms >= report->to_ms) continue;
@@ -365,8 +356,7 @@ static void access_close(struct report *report)
 {
     const struct access *access = report->state;
 
-    for (uint32_t i = 0; access != NULL && i < access->count; i++)
-        json_decref(access->spans[i].row);
+    for (uint32_t i = 0; i < access->count; i++) json_decref(access->spans[i].row);
 }
 
 static const enum event_type types[] = {EVENT_LEDGER_GENESIS,       EVENT_ROOT_ROTATED,
@@ -382,6 +372,7 @@ static const char *const access_columns[] = {
 const struct report_kind report_access = {.command = "report access",
                                           .columns = access_columns,
                                           .head = 7,
+                                          .state_size = sizeof(struct access),
                                           .types = types,
                                           .record = access_record,
                                           .state = access_state,
