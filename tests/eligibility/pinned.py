@@ -30,6 +30,7 @@ from history import (
 from properties_ledger import Trial
 from properties_results import packaging
 from properties_surfaces import agreement
+from properties_votes import votes
 from session import Failure, Session
 
 A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
@@ -383,6 +384,17 @@ def second_pass_of_a_copy(script: Script) -> None:
     packaging(Trial(script.session, "Packaging", position))
 
 
+def votes_for_the_version_of_a_service(script: Script) -> None:
+    """The rules for a person's promotion judge the votes, although the author is a service."""
+    script.set_up()
+    delegate(script)
+    script.do("register", B1, JOB, word="adapter", artifact=Artifact("new"), names=("base/b1",))
+    script.approve(B1)
+    trial = Trial(script.session, "Votes", len(script.session.trace) - 1)
+    votes(trial)
+    trial.open([*trial.before, trial.at])  # the history continues on its own ledger
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -409,4 +421,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(services=True, recipe_votes=1), votes_before_a_rotation),
     (5, Policy(services=True, recipe_votes=1), recipe_for_a_checkpoint),
     (5, Policy(quality=(Clause("holdout", exclude_author=True),)), second_pass_of_a_copy),
+    (5, Policy(services=True, recipe_votes=1), votes_for_the_version_of_a_service),
 ]

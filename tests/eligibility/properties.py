@@ -19,6 +19,7 @@ from properties_judgement import has_failure, judgement
 from properties_ledger import LEVEL, Trial, Violation
 from properties_results import form, order, packaging
 from properties_surfaces import agreement, disclosure
+from properties_votes import has_votes, votes
 from session import Played, Session
 
 TRIES = 4  # steps of one history at which a property is tried
@@ -38,6 +39,7 @@ PROPERTIES = {
     "Order": Property(order, at("request"), 0.15),
     "Form": Property(form, at("evaluate"), 0.3),
     "Judgement": Property(judgement, has_failure, 0.15),
+    "Votes": Property(votes, has_votes, 0.05),
     "Packaging": Property(packaging, at("evaluate"), 0.15),
     "Derivation": Property(derivation, at("request"), 0.15),
     "Independence": Property(independence, refusals, 0.3),

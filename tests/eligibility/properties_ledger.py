@@ -84,6 +84,9 @@ class Trial:
         """Encode a step with the time, the policy and the keys that another one had."""
         self.state.now = like.time
         fields = events.payload(step, self.state, self.driver.compile(like.policy)[1])
+        if step.command == "key revoke":
+            key = self.session.key_of(step.subject.removeprefix("principal/"), step.target)
+            fields["key_id"] = self.driver.call("key " + key)
         keys = ",".join(self.session.key_of(person, like.moment) for person in step.by)
         event = json.dumps(events.event(step, self.state, fields))
         return like._replace(step=step, request=f"{step.id} {keys} {event}")

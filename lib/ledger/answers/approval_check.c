@@ -203,6 +203,33 @@ static void add_anybody(struct facts_view *facts)
     view->deployers = UINT64_C(1) << view->actor;
 }
 
+/* Whether a voter has kept the role depends on the rules that match, and so on the actor. The
+ * facts were gathered with the author as the actor, which may be a service. */
+static enum tally_err recheck_voters(struct approval_check *checker, const char *version)
+{
+    struct facts *facts = checker->facts;
+    const uint32_t end = facts->view.view.approvals_count, count = facts->approvals_count;
+    const struct event event = {.subject = version};
+    struct view_maker maker = {&checker->govern.entries,
+                               &checker->govern,
+                               &event,
+                               &checker->govern.policy.policy,
+                               facts,
+                               .to = &facts->view};
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level < LEVEL_STATUS_PROOFS || end < count) return TALLY_OK;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct policy_approval *vote = &facts->view.approvals[end - count + i];
+        bool kept = false;
+
+        if (vote->lapse != POLICY_LAPSE_VOTER) continue;
+        err = votes_kept(&maker, &facts->approvals[i], vote->person, &kept);
+        vote->stale = !kept;
+    }
+    return err;
+}
+
 /* ---- unmet requirements ---- */
 
 /* Describe why the clause is not met. Returns "" if it is met, or if it depends only on fields
@@ -372,6 +399,8 @@ enum tally_err approval_check_try(struct approval_check *checker,
         checker->facts->facts.governed.too_many)
         return err;
     add_anybody(&checker->facts->view);
+    err = recheck_voters(checker, approval->version);
+    if (err != TALLY_OK) return err;
     policy_decide(policy, view, &decision, NULL);
     approval->votes_missing_then = decision.approvals_missing;
     if (checker->principal.keys_count > 0) {
