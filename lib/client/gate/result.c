@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 #include "formats/event/level.h"
 #include "formats/receipt/receipt.h"
 #include "governance/eligibility/mismatch.h"
@@ -216,7 +217,7 @@ static bool has_warning(const struct tally_answer *answer, const struct tally_wa
     for (size_t i = 0; i < answer->warnings_count; i++)
         if (strcmp(answer->warnings[i].type, warning->type) == 0 &&
             strcmp(answer->warnings[i].text, warning->text) == 0)
-            return strstr(answer->check.warning, warning->text) != NULL;
+            return true;
     return false;
 }
 
@@ -228,15 +229,34 @@ static bool keeps_warnings(const struct tally_answer *reply, const struct tally_
     return true;
 }
 
+/* The node's own text is not used, because it may be cut, or omit a proven warning. Returns
+ * NULL without memory. */
+static const char *join_warnings(const struct tally_answer *reply, struct arena *arena)
+{
+    size_t size = 1;
+
+    for (size_t i = 0; i < reply->warnings_count; i++)
+        size += strlen("; ") + strlen(reply->warnings[i].text);
+    char *joined = arena_alloc(arena, size);
+
+    if (joined == NULL) return NULL;
+    struct text text = text_begin(joined, size);
+
+    for (size_t i = 0; i < reply->warnings_count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : "; ", reply->warnings[i].text);
+    return joined;
+}
+
 void gate_result_add_details(struct gate_result *result, struct gate_reply *reply)
 {
     const struct tally_answer *from = reply->answer;
     struct tally_answer *to = &result->answer;
+    const char *joined = keeps_warnings(from, to) ? join_warnings(from, result->arena) : NULL;
 
-    if (keeps_warnings(from, to)) {
+    if (joined != NULL) {
         to->warnings = from->warnings;
         to->warnings_count = from->warnings_count;
-        to->check.warning = from->check.warning;
+        to->check.warning = joined;
     }
     if (from->valid_until_ms != 0 &&
         (to->valid_until_ms == 0 || from->valid_until_ms < to->valid_until_ms))

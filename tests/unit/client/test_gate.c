@@ -3,11 +3,13 @@
  * mock node and a mock tile server return. Each case differs from a good one in one respect. */
 #include <check.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/os/clock.h"
 #include "client/gate/gate.h"
+#include "client/gate/result.h"
 #include "formats/event/level.h"
 #include "formats/note/cosignature.h"
 #include "formats/note/tlogproof.h"
@@ -380,6 +382,38 @@ START_TEST(a_cached_yes_needs_the_outside_witness)
 }
 END_TEST
 
+/* Describes the warnings of a yes with one proven warning, after a node has listed these. */
+static const char *warnings_after(const struct tally_warning *listed, size_t count)
+{
+    static const struct tally_warning proven = {"incident", "an incident is open", 0};
+    static char text[64];
+    struct tally_status status = {.feature_level = LEVEL_ELIGIBILITY};
+    const struct tally_answer answer = {
+        .check.warning = "an inc", .warnings = listed, .warnings_count = count};
+    struct gate_reply reply = {.answer = &answer};
+    struct gate_result proof = {
+        .status = &status,
+        .answer = {.check.warning = proven.text, .warnings = &proven, .warnings_count = 1}};
+
+    ck_assert_int_eq(arena_open(0, &proof.arena), TALLY_OK);
+    gate_result_add_details(&proof, &reply);
+    (void)snprintf(text, sizeof text, "%zu: %s", proof.answer.warnings_count,
+                   proof.answer.check.warning);
+    arena_close(proof.arena);
+    return text;
+}
+
+/* A node cuts the text that joins its warnings, so only their list is compared. */
+START_TEST(a_node_may_add_warnings_but_not_replace_one)
+{
+    static const struct tally_warning listed[] = {{"incident", "an incident is open", 0},
+                                                  {"rolled_back", "it was rolled back", 0}};
+
+    ck_assert_str_eq(warnings_after(listed, 2), "2: an incident is open; it was rolled back");
+    ck_assert_str_eq(warnings_after(listed + 1, 1), "1: an incident is open");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("gate");
@@ -398,6 +432,7 @@ int main(void)
     tcase_add_test(tc, a_yes_needs_the_outside_witness);
     tcase_add_test(tc, the_witness_dates_the_proof);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
+    tcase_add_test(tc, a_node_may_add_warnings_but_not_replace_one);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
