@@ -363,7 +363,7 @@ static void serve_get(struct run *run, struct served_request *request)
     const struct rpc_get *get = &request->rpc.get;
     struct rpc_response response = {.kind = RPC_GET};
     struct tally_diag diag = {{0}};
-    struct ledger_leaf leaf;
+    struct ledger_leaf leaf = {.block = 0};
     uint64_t index = get->index;
     enum tally_err err = TALLY_OK;
 
@@ -376,13 +376,9 @@ static void serve_get(struct run *run, struct served_request *request)
     if (err == TALLY_OK)
         err = ledger_read_leaf(run->store, index, request->arena, &leaf, &diag);
     if (err == TALLY_OK) err = ledger_read_size(run->store, &response.get.size, &diag);
-    if (err != TALLY_OK) {
-        serve_error(run, request, err, &diag);
-        return;
-    }
     response.get.index = index;
     response.get.record = serve_lend(leaf.record);
-    serve_answer(request, &response);
+    conclude(run, request, err, &response, &diag);
 }
 
 /* The records of a query, as many as fit. */
@@ -426,16 +422,11 @@ static void serve_log(struct run *run, struct served_request *request, bool wait
     struct tally_diag diag = {{0}};
     const enum tally_err err = read_log(run, request, &response.log, &diag);
 
-    if (err != TALLY_OK) {
-        serve_error(run, request, err, &diag);
-    } else if (response.log.records_count == 0 && query->wait_ms > 0 && !waited) {
-        const uint64_t next =
-            response.log.next > response.log.size ? response.log.next : response.log.size;
-
-        serve_wait(run, request, NODE_WAIT_RECORDS, next, 0, query->wait_ms);
-    } else {
-        serve_answer(request, &response);
-    }
+    if (err == TALLY_OK && response.log.records_count == 0 && query->wait_ms > 0 && !waited)
+        serve_wait(run, request, NODE_WAIT_RECORDS,
+                   max_u64(response.log.next, response.log.size), 0, query->wait_ms);
+    else
+        conclude(run, request, err, &response, &diag);
 }
 
 static void serve_key(struct run *run, struct served_request *request)
