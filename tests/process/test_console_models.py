@@ -344,6 +344,32 @@ def queries(url):
     check(get(url + "api/version?version=model/scorer/version/99")[0] == 404, "a missing version")
 
 
+def incidents(ledger, url):
+    """The history has the incidents of inputs and environments, like the report of the model's changes."""
+    for name, about in ("leak", "dataset/new"), ("heat", "environment/production"), ("unused", "dataset/export"):
+        ledger.record("officer", "incident open", incident=name, severity="low", kind="harm", about=about)
+    ledger.record("officer", "incident close", incident="leak", resolution="fixed", report="p")
+    ledger.publish()
+
+    def listed(subject):
+        page = json.loads(get(f"{url}api/records?subject={subject}&related=1&type=incident.opened,incident.closed")[1])
+        check("partial" not in page, f"the list of {subject} is partial")
+        return sorted(row["record"]["event"]["event"]["subject"].removeprefix("incident/") for row in page["records"])
+
+    rows = json.loads(ledger.tally("report changes", "--json", model="scorer"))["rows"]
+    reported = sorted(row["subject"].removeprefix("incident/") for row in rows if row["event"].startswith("incident."))
+    check(listed("model/scorer") == reported == ["heat", "leak", "leak", "slow", "slow"], f"the report has {reported}")
+    check(listed("model/scorer/version/5") == ["leak", "leak"], "the incidents of a version's inputs")
+    check(listed("model/scorer-b") == ["other"], "another model has them too")
+
+
+def indirect_incidents(pages):
+    pages.open("model/scorer", "An incident is open", "about production")
+    pages.open("model/scorer/history/kind=incidents", "leak about new")
+    with pages.browser.spoilt("/api/records", lambda body: body.replace(b'"next"', b'"partial":true,"next"')):
+        pages.open("model/scorer/incidents", "Incidents may be missing")
+
+
 def main():
     if CHROMIUM is None:
         print("skipped: there is no Chromium")
@@ -361,6 +387,8 @@ def main():
                 browser.wait("document.querySelector('main .mark.proven')")
                 for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
+                incidents(ledger, url)
+                indirect_incidents(Pages(browser))
                 people_and_recipes(Pages(browser), ledger)
                 # Version 99, a bad date, an unknown owner, and a slow first start.
                 expected = "api/version", "2026-02-30", "owner=nobody", "status of 503"

@@ -9,7 +9,7 @@ import { findPurpose, purposeView } from './purpose.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
 import { valueWord, versionLink } from './sentences.js';
-import { openIncidents, setbackCards } from './setbacks.js';
+import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { badge, capitalised, card, fields, h, pageHeader, riskBadge, tabs } from '../ui/ui.js';
 import { versionPage } from './version.js';
 import { placeText, readStates, stateView, versionBadge } from './version-state.js';
@@ -142,6 +142,7 @@ export async function modelPage(name, tab = '', ...rest) {
       'Views of the model',
       views.map(({ key, text }) => ({ text, href: `#/${subject}${key && `/${key}`}`, current: key === current.key })),
     ),
+    missingIncidents(setbacks),
     current.key === '' && [openIncidents(setbacks, `#/${subject}/incidents`), summary(context, model)],
     current.view(),
   ];

@@ -9,7 +9,7 @@ import { readStatus } from './attention.js';
  * @typedef {any} Row
  */
 /** @typedef {{subject?: string, related?: 1, type?: string, name?: string, kind?: string, limit?: number}} Query */
-/** @typedef {{rows: Row[], next: number}} Page `next` is 0 on the last page. */
+/** @typedef {{rows: Row[], next: number, partial?: boolean}} Page `next` is 0 on the last page. */
 
 export const INCIDENT_TYPES = 'incident.opened,incident.updated,incident.closed';
 export const DEPLOYMENT_TYPES =
@@ -27,23 +27,27 @@ export const isVersion = (subject) => /^model\/[^/]+\/version\/[^/]+$/.test(subj
  * @param {Query} query @param {number} [to] @returns {Promise<Page>}
  */
 export async function recordPage(query, to) {
-  const { records, next } = await askJson('records', { ...query, to });
-  return { rows: records.map((/** @type {any} */ { record, ...more }) => ({ ...rowOf(record), ...more })), next };
+  const { records, ...page } = await askJson('records', { ...query, to });
+  return { rows: records.map((/** @type {any} */ { record, ...more }) => ({ ...rowOf(record), ...more })), ...page };
 }
 
 /**
- * All matching records, newest first. Use it only for lists that are short by nature.
- * @param {Query} query @returns {Promise<Row[]>}
+ * All matching records as one page, newest first. Use it only for lists that are short by nature.
+ * @param {Query} query @returns {Promise<Page>}
  */
-export async function allRecords(query) {
-  let page = await recordPage(query);
-  const { rows } = page;
-  while (page.next > 0) {
-    page = await recordPage(query, page.next);
-    rows.push(...page.rows);
+async function wholePage(query) {
+  const whole = await recordPage(query);
+  while (whole.next > 0) {
+    const { rows, next, partial } = await recordPage(query, whole.next);
+    whole.rows.push(...rows);
+    whole.next = next;
+    whole.partial ||= partial;
   }
-  return rows;
+  return whole;
 }
+
+/** The rows of that page. @param {Query} query */
+export const allRecords = async (query) => (await wholePage(query)).rows;
 
 /**
  * One page of a model's registrations. The narrower subject excludes the records about the model itself from the search.
@@ -106,22 +110,22 @@ export async function environmentNames() {
  * @property {Row[]} later Its updates and its closure, oldest first.
  * @property {Row} [closed]
  */
-/** @typedef {{incidents: Incident[], rollbacks: Row[]}} Setbacks */
+/** @typedef {{incidents: Incident[], rollbacks: Row[], partial?: boolean}} Setbacks */
 
 /**
  * The incidents of a model or a version, and the rollbacks from it, newest first.
  * @param {string} subject @returns {Promise<Setbacks>}
  */
 export async function readSetbacks(subject) {
-  const all = await allRecords({ subject, related: 1, type: `${INCIDENT_TYPES},deployment.rolled_back` });
-  const rows = all.filter((row) => row.allowed);
+  const all = await wholePage({ subject, related: 1, type: `${INCIDENT_TYPES},deployment.rolled_back` });
+  const rows = all.rows.filter((row) => row.allowed);
   const incidents = rows
     .filter((row) => row.type === 'incident.opened')
     .map((opened) => {
       const later = rows.filter((row) => row.subject === opened.subject && row !== opened).reverse();
       return { opened, later, closed: later.find((row) => row.type === 'incident.closed') };
     });
-  return { incidents, rollbacks: rows.filter((row) => row.from && row.from === row.concerns) };
+  return { incidents, rollbacks: rows.filter((row) => row.from && row.from === row.concerns), partial: all.partial };
 }
 
 /**

@@ -25,6 +25,9 @@ export const valueWord = (name = '') =>
 
 /** @param {Row} row */
 const it = (row) => nameOf(row.concerns);
+/** A link to what an incident is about, unless that is the model or version that it concerns. @param {Row} row */
+export const otherSubject = ({ payload: { about }, concerns }) =>
+  about && about !== concerns && !isVersion(concerns) ? subjectLink(about) : undefined;
 /** @param {Row} row */
 const cause = ({ payload }) => payload.cause && [' (cause: ', valueWord(payload.cause), ')'];
 /** @param {Row} row */
@@ -101,7 +104,7 @@ const SENTENCES = {
     'opened',
     'open',
     (row) => [
-      [incident(row), ' about ', it(row)],
+      [incident(row), ' about ', otherSubject(row) ?? it(row)],
       ` (${valueWord(row.payload.kind)}, ${valueWord(row.payload.severity)} severity)`,
     ],
   ],

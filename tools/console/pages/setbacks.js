@@ -2,7 +2,7 @@
 import { historyItem } from './history.js';
 import { subjectLink } from '../ui/names.js';
 import { isVersion } from './registry.js';
-import { valueWord, versionLink } from './sentences.js';
+import { otherSubject, valueWord, versionLink } from './sentences.js';
 import { badge, callout, card, h } from '../ui/ui.js';
 import { ago } from '../ui/words.js';
 
@@ -38,6 +38,15 @@ export const setbackCards = ({ incidents, rollbacks }) => [
   rollbacks.length > 0 && card('Rollbacks', listOf(rollbacks)),
 ];
 
+/** A notice if the server could not find all incidents. @param {Setbacks} setbacks */
+export const missingIncidents = ({ partial }) =>
+  partial &&
+  callout(
+    'warning',
+    'Incidents may be missing',
+    h.p("Those about inputs and environments need the server's copy of the log, which is not ready. Reload the page later."),
+  );
+
 const NAMED_MAX = 3;
 
 /** A warning about the open incidents, if there are any. @param {Setbacks} setbacks @param {string} href */
@@ -48,7 +57,8 @@ export function openIncidents({ incidents }, href) {
     const { subject, concerns, payload, time } = incident.opened;
     return h.p(
       [subjectLink(subject), `: ${valueWord(payload.kind)}, ${severityOf(incident)}, about `],
-      [isVersion(concerns) ? versionLink(concerns) : 'the model', ', opened ', ago(time), '.'],
+      otherSubject(incident.opened) ?? (isVersion(concerns) ? versionLink(concerns) : 'the model'),
+      [', opened ', ago(time), '.'],
     );
   };
   return (

@@ -13,8 +13,9 @@
 #include "governance/rule_table/rules.h"
 #include "log/cluster.h"
 #include "review/dossier.h"
+#include "server/api/api_mirror.h"
+#include "server/console/model_scope.h"
 #include "status/answer.h"
-#include "status/model_scope.h"
 #include "status/newest.h"
 
 /* ---- records --------------------------------------------------------------------------- */
@@ -138,6 +139,22 @@ static enum tally_err add_filters(struct listing *listing, const char *types, bo
     return TALLY_OK;
 }
 
+/* The pages about a model must work without the mirror, which takes a while to build. */
+static enum tally_err read_scope(struct listing *listing, bool *ret_partial)
+{
+    struct call *call = listing->call;
+    struct mirror_reader *reader = NULL;
+    enum tally_err err = model_scope_read(cluster_of(call->client), listing->subject,
+                                          &listing->scope, &call->diag);
+
+    if (err != TALLY_OK || json_object_size(listing->scope.undecided) == 0) return err;
+    *ret_partial = api_mirror_current(call, &reader) != TALLY_OK;
+    if (!*ret_partial)
+        err = model_scope_complete(&listing->scope, &call->output, reader, &call->diag);
+    mirror_reader_close(reader);
+    return err;
+}
+
 enum tally_err models_records(struct call *call)
 {
     struct listing listing = {.call = call,
@@ -150,6 +167,7 @@ enum tally_err models_records(struct call *call)
         .to = call_number(call, "to", 0), .visit = visit, .context = &listing};
     const bool related = call_text(call, "related") != NULL;
     uint64_t next = 0;
+    bool partial = false;
 
     if (listing.subject != NULL && !event_scope_valid(listing.subject))
         return call_fail(call, TALLY_E_INVALID,
@@ -159,13 +177,12 @@ enum tally_err models_records(struct call *call)
         return call_fail(call, TALLY_E_INVALID,
                          "'related' and 'kind' require a model or a version as 'subject'");
     enum tally_err err = add_filters(&listing, call_text(call, "type"), related, &query);
-    if (err == TALLY_OK && listing.related)
-        err = model_scope_read(cluster_of(call->client), listing.subject, &listing.scope,
-                               &call->diag);
+    if (err == TALLY_OK && listing.related) err = read_scope(&listing, &partial);
     (void)fputs("{\"records\":[", listing.out);
     if (err == TALLY_OK)
         err = newest_read(cluster_of(call->client), &query, &next, &call->diag);
-    (void)fprintf(listing.out, "],\"next\":%llu}\n", (unsigned long long)next);
+    (void)fprintf(listing.out, "],\"next\":%llu%s}\n", (unsigned long long)next,
+                  partial ? ",\"partial\":true" : "");
     model_scope_free(&listing.scope);
     return err;
 }

@@ -18,7 +18,8 @@ enum { MODELS_PAGE_MAX = 200 };
  *   kind     only events about exactly `subject` whose payload has this `kind`
  *   limit    the number of records, at most 200
  *   to       the `next` of the previous page, which is 0 on the last page
- * A page can be short or empty without being the last, because each has a bound on its work. */
+ * A page can be short or empty without being the last, because each has a bound on its work.
+ * It has `partial` if it may lack incidents, because the mirror is not available. */
 enum tally_err models_records(struct call *call);
 /* {ENVIRONMENT: {answer, request, rejection}} for `version` and the names in `environments`,
  * which are separated by commas. `answer` is the output of `tally check --json`. */

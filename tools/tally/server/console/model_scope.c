@@ -1,7 +1,7 @@
-/* The console's pages about a model work while its mirror is still being built, so this module
- * uses only records that a node lists. It therefore knows fewer links than
- * ledger/views/incidents.h, which also follows weights, inputs and environments. */
-#include "status/model_scope.h"
+/* The records that a node lists show which version an incident or a deployment is about, even
+ * while the console's mirror is still being built. The remaining incidents are not judged here:
+ * the scope of a report (report/report_scope.c) decides about them, so that both agree. */
+#include "server/console/model_scope.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -9,7 +9,9 @@
 
 #include "base/limits.h"
 #include "base/text/text.h"
+#include "log/mirror/mirror.h"
 #include "output/out.h"
+#include "report/report_pass.h"
 
 struct reading {
     struct model_scope *scope;
@@ -126,6 +128,8 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
             err = set_text(scope->incidents, event->subject, about);
         else if (text_is_below(about, "endpoint"))
             err = add_at_endpoint(reading, &history.events[i]);
+        if (err == TALLY_OK && json_object_get(scope->incidents, event->subject) == NULL)
+            err = set_text(scope->undecided, event->subject, model);
     }
     if (err == TALLY_OK)
         err = history_read_types(reading->cluster, scope->subject, types, reading->arena,
@@ -135,7 +139,7 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
         json_t *payload = history_payload(event, reading->arena);
         const char *incident = out_text_in(payload, "incident");
 
-        if (incident[0] != '\0' && json_object_get(scope->incidents, incident) == NULL)
+        if (json_object_del(scope->undecided, incident) == 0)
             err = set_text(scope->incidents, incident, event->subject);
         json_decref(payload);
     }
@@ -146,16 +150,38 @@ enum tally_err model_scope_read(struct cluster cluster, const char *subject,
                                 struct model_scope *ret_scope, struct tally_diag *diag)
 {
     struct reading reading = {.scope = ret_scope, .cluster = cluster, .diag = diag};
-    const char *end = strstr(subject + strlen("model/"), "/");
     char model[LIMIT_SUBJECT_SIZE + 1];
 
-    *ret_scope = (struct model_scope){subject, json_object(), json_object()};
-    (void)snprintf(model, sizeof model, "%.*s",
-                   (int)(end == NULL ? strlen(subject) : (size_t)(end - subject)), subject);
+    *ret_scope = (struct model_scope){subject, json_object(), json_object(), json_object()};
+    (void)report_model_of(subject, model);
     enum tally_err err = arena_open(0, &reading.arena);
     if (err == TALLY_OK) err = read_roots(&reading, model);
     if (err == TALLY_OK) err = read_incidents(&reading, model);
     arena_close(reading.arena);
+    return err;
+}
+
+enum tally_err model_scope_complete(struct model_scope *scope, struct output *output,
+                                    struct mirror_reader *reader, struct tally_diag *diag)
+{
+    static const enum event_type no_types[] = {0};
+    static const struct report_kind without_rows = {.types = no_types};
+    struct report report;
+    struct report_scope *found = &report.scopes[REPORT_MODEL];
+    enum tally_err err = report_open(output, &without_rows, &report);
+
+    report.reader = reader;
+    report.checkpoint = mirror_checkpoint(reader);
+    (void)snprintf(found->subject, sizeof found->subject, "%s", scope->subject);
+    if (err == TALLY_OK) err = report_pass_mirror(&report);
+    if (err != TALLY_OK) *diag = report.refusal;
+    MAP_EACH (&found->known, known) {
+        const char *model = out_text_or_null(scope->undecided, map_key(known));
+
+        if (err == TALLY_OK && model != NULL)
+            err = set_text(scope->incidents, map_key(known), model);
+    }
+    report_close(&report);
     return err;
 }
 
@@ -181,4 +207,5 @@ void model_scope_free(struct model_scope *scope)
 {
     json_decref(scope->roots);
     json_decref(scope->incidents);
+    json_decref(scope->undecided);
 }
