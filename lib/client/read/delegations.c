@@ -11,6 +11,7 @@
 
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "formats/event/level.h"
 
 /* ---- descriptions ---- */
@@ -20,12 +21,9 @@ enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, CAUSES_MAX = 4 };
 const char *delegations_join(const char *const *texts, uint32_t count,
                              char to[DELEGATIONS_TEXT_SIZE])
 {
-    size_t at = 0;
+    struct text text = text_begin(to, DELEGATIONS_TEXT_SIZE);
 
-    to[0] = '\0';
-    for (uint32_t i = 0; i < count && at < DELEGATIONS_TEXT_SIZE; i++)
-        at += (size_t)snprintf(to + at, DELEGATIONS_TEXT_SIZE - at, "%s%s", i == 0 ? "" : ",",
-                               texts[i]);
+    for (uint32_t i = 0; i < count; i++) text_put(&text, "%s%s", i == 0 ? "" : ",", texts[i]);
     return to;
 }
 
@@ -90,7 +88,7 @@ static json_t *cause_of(const struct validity_item *item, const struct event *ev
     if (outside != NULL)
         return json_sprintf("%s does not cover %s; its scope is %s", name, outside,
                             delegations_join(terms->scopes, terms->scopes_count, scopes));
-    if (validity->lapsed)
+    if (validity->lapsed || endings[validity->status] == NULL)
         return json_sprintf("%s has lapsed, because its giver %s", name,
                             delegation_lapse_text(validity->status));
     if (validity->status == DELEGATION_ACTIVE || validity->since_ms == 0)
