@@ -2,7 +2,9 @@
 #include <stdio.h>
 #include <tally/client.h>
 
+#include "base/count.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/answers/approval_check.h"
@@ -17,11 +19,6 @@ enum {
     SCAN_MAX = 50000,    /* versions scanned for one answer */
     OF_VERSION_MAX = 32, /* the newest requests for one version */
 };
-
-static bool is_named(const char *text)
-{
-    return text != NULL && text[0] != '\0';
-}
 
 struct asking {
     struct store *store;
@@ -95,7 +92,8 @@ static enum tally_err add_request(struct asking *asking, const char *version,
     enum tally_err err = request_get(entries, name, &found, &subject.request);
 
     if (err != TALLY_OK || !found || subject.request.state != REQUEST_OPEN ||
-        (is_named(wanted) && !bytes_equal(text_bytes(wanted), subject.request.environment)))
+        (text_or_null(wanted) != NULL &&
+         !bytes_equal(text_bytes(wanted), subject.request.environment)))
         return err;
     const struct bytes environment = arena_copy(entries->arena, subject.request.environment);
     if (environment.data == NULL) return TALLY_E_NO_MEMORY;
@@ -172,13 +170,15 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 
     entry_key_make('x', every, strlen(every), &first);
     from = first;
-    if (is_named(after)) { /* a key has a zero before the environment */
+    if (text_or_null(after) != NULL) { /* a key has a zero before the environment */
         entry_key_make('x', after, strlen(after), &from);
         uint8_t *end = memrchr(from.data, '/', from.size);
         if (end != NULL) *end = 0;
     }
     err = add_scanned(asking, &first, &from, &result->next);
-    if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
+    if (err != TALLY_OK || text_or_null(after) != NULL ||
+        text_or_null(asking->query->environment) != NULL)
+        return err;
     return ledger_duties(asking->store, &asking->checker, result);
 }
 
@@ -230,7 +230,7 @@ static enum tally_err add_current(struct asking *asking, const char *version)
     struct stage stage;
 
     entry_key_make('x', version, strlen(version) + 1, &first);
-    if (!is_named(environment)) return add_scanned(asking, &first, &first, &unused);
+    if (text_or_null(environment) == NULL) return add_scanned(asking, &first, &first, &unused);
     const enum tally_err err =
         stage_get(&asking->checker.govern.entries, version, text_bytes(environment), &stage);
 
@@ -323,13 +323,12 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
     if (err != TALLY_OK) return err;
     asking->store = store;
     asking->query = query;
-    err = approval_check_open(&entries, applied.size,
-                              now_ms > applied.time_ms ? now_ms : applied.time_ms,
+    err = approval_check_open(&entries, applied.size, max_u64(now_ms, applied.time_ms),
                               query->person, &asking->checker);
     if (err == TALLY_OK) err = arena_open(0, &asking->scratch);
     if (err == TALLY_OK)
-        err =
-            is_named(query->version) ? add_version(asking, &result) : add_all(asking, &result);
+        err = text_or_null(query->version) != NULL ? add_version(asking, &result)
+                                                   : add_all(asking, &result);
     result.approvals = asking->rows;
     result.metrics = asking->metrics;
     result.approvals_count = asking->count;

@@ -20,9 +20,10 @@
 #include "client/rpc/rpc.h"
 #include "crypto/sign.h"
 #include "formats/event/ledger_config.h"
-#include "formats/record/record.h"
 #include "governance/state/reading.h"
 #include "ledger/apply/drill.h"
+#include "ledger/read/read.h"
+#include "ledger/views/records.h"
 #include "run/run_internal.h"
 #include "wire/timer.h"
 #include "wire/tls/config.h"
@@ -77,47 +78,29 @@ static bool add_config(struct member_keys *keys, struct bytes encoded, struct ar
     return true;
 }
 
-/* Add the members that the genesis or an allowed membership change names. */
-static bool add_record(struct member_keys *keys, struct store *store, uint64_t index,
-                       struct arena *arena)
-{
-    struct ledger_leaf leaf;
-    struct record record;
-    struct event event;
-
-    arena_reset(arena, 0);
-    if (ledger_read_leaf(store, index, arena, &leaf, NULL) != TALLY_OK ||
-        record_decode(leaf.record, arena, &record, NULL) != TALLY_OK)
-        return false;
-    if (record.kind != RECORD_EVENT || !record.event.decision.allowed) return true;
-    if (event_decode(record.event.event, arena, &event, NULL) != TALLY_OK) return false;
-    if (event.type == EVENT_LEDGER_GENESIS)
-        return add_config(keys, event.genesis.config, arena);
-    if (event.member_changed->action == MEMBER_ADD)
-        add_member(keys, &event.member_changed->member);
-    return true;
-}
-
+/* Adds the members of the stored Config, of the genesis, and of each allowed membership change
+ * that was not read yet. After an error, the next call continues at the same record. */
 static void read_on(struct member_keys *keys, struct store *store, struct arena *arena)
 {
-    enum { PAGE = 64 };
+    struct records records = {"", EVENT_LEDGER_MEMBER_CHANGED, keys->next, store,
+                              .scratch = arena};
     struct ledger_identity identity;
-    uint64_t indexes[PAGE], next = 0;
-    uint32_t count = PAGE;
+    struct event genesis;
+    enum tally_err err = TALLY_OK;
 
     if (ledger_read_identity(store, arena, &identity, NULL) == TALLY_OK)
         (void)add_config(keys, identity.config, arena);
     if (keys->next == 0) {
-        if (!add_record(keys, store, 0, arena)) return;
+        if (ledger_read_event(store, 0, arena, &genesis, NULL) != TALLY_OK ||
+            genesis.type != EVENT_LEDGER_GENESIS ||
+            !add_config(keys, genesis.genesis.config, arena))
+            return;
         keys->next = 1;
     }
-    while (count == PAGE &&
-           ledger_read_list(store, "", EVENT_LEDGER_MEMBER_CHANGED, keys->next, UINT64_MAX,
-                            PAGE, indexes, &count, &next, NULL) == TALLY_OK) {
-        for (uint32_t i = 0; i < count; i++) {
-            if (!add_record(keys, store, indexes[i], arena)) return;
-            keys->next = indexes[i] + 1;
-        }
+    while (records_next(&records, &err)) {
+        if (records.allowed && records.event.member_changed->action == MEMBER_ADD)
+            add_member(keys, &records.event.member_changed->member);
+        keys->next = records.index + 1;
     }
 }
 

@@ -142,9 +142,7 @@ bool dossier_card_is_template(const char *text)
     return count >= PLACEHOLDERS_MIN;
 }
 
-/* ---- compare --------------------------------------------------------------------------- */
-
-/* Compares the dossiers of two versions. */
+/* ---- comparing two dossiers ------------------------------------------------------------ */
 
 /* Formats a value as a string that the caller must free(). Returns NULL if memory runs out. */
 static char *text_of(const json_t *value)
@@ -214,20 +212,13 @@ static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
 
 static bool same_member(const json_t *a, const json_t *b, const char *key)
 {
-    const char *left = out_text_or_null(a, key);
-    const char *right = out_text_or_null(b, key);
-
-    return strcmp(left == NULL ? "" : left, right == NULL ? "" : right) == 0;
+    return out_is(a, key, out_text_in(b, key));
 }
 
 /* A missed threshold overrules the verdict that was recorded. */
 static const json_t *verdict_of(const json_t *result)
 {
-    const json_t *outcome = json_object_get(result, "outcome");
-
-    return json_is_string(outcome) && strcmp(json_string_value(outcome), "failed") == 0
-               ? outcome
-               : json_object_get(result, "result");
+    return json_object_get(result, out_is(result, "outcome", "failed") ? "outcome" : "result");
 }
 
 static void compare_result(json_t *changes, const json_t *before, const json_t *after)
@@ -346,11 +337,11 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     const struct history_event *item = history_newest(history, EVENT_VERSION_REGISTERED);
     const struct event_artifact *artifact =
         item == NULL ? NULL : event_artifact(&item->event, "adapter");
-    json_t *payload = NULL;
 
     if (artifact == NULL)
         return fail(work->diag, TALLY_E_NOT_FOUND, "the subject is not a registered version");
-    payload = history_payload(&item->event, work->arena);
+    json_t *payload = history_payload(&item->event, work->arena);
+
     work->dossier =
         json_pack("{s:s, s:s, s:o, s:o, s:o}", "version", item->event.subject, "registered_by",
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
@@ -360,8 +351,7 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     if (event_is_hosted(&item->event)) dossier_set(work->dossier, "hosted", item->event.hosted);
     if (out_true_in(payload, "pickle"))
         (void)json_object_set_new(work->dossier, "pickle", json_true());
-    if (json_object_get(payload, "config") != NULL)
-        (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
+    (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
     read_rejections(work, history);
@@ -376,12 +366,11 @@ static enum tally_err add_licences(const struct tally_approvals_result *result, 
 
     for (size_t i = 0; i < result->licences_count; i++) {
         const struct tally_input_licence *item = &result->licences[i];
-        const bool stated = item->licence[0] != '\0';
 
-        (void)json_array_append_new(list,
-                                    json_pack("{s:s, s:s*, s:s*}", "input", item->input,
-                                              "licence", stated ? item->licence : NULL,
-                                              "stated_by", stated ? item->stated_by : NULL));
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:s*, s:s*}", "input", item->input, "licence",
+                            text_or_null(item->licence), "stated_by",
+                            item->licence[0] == '\0' ? NULL : item->stated_by));
     }
     return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
@@ -421,8 +410,7 @@ static enum tally_err read_source(struct dossier_work *work, const struct event 
     json_t *payload = history_payload(source, work->arena);
 
     work->source = source;
-    if (json_object_get(payload, "config") != NULL)
-        (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
+    (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     return TALLY_OK;
 }

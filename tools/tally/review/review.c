@@ -178,7 +178,15 @@ static const char *behind(const char *text, const char *prefix)
     return text_begins(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
-/* If the demand is a notice, put it into the row and return true. */
+static void add_warning(json_t *row, json_t *type, json_t *text)
+{
+    (void)json_array_append_new(json_object_get(row, "warnings"),
+                                json_pack("{s:o, s:o}", "type", type, "text", text));
+}
+
+/* If the demand is a notice, put it into the row and return true. Its prefix and the type of
+ * its warning are part of the protocol (notice.h), and the rest of its text is never
+ * searched. */
 static bool add_notice(const struct tally_demand *demand, json_t *row)
 {
     const char *tier = behind(demand->text, NOTICE_TIER);
@@ -187,10 +195,8 @@ static bool add_notice(const struct tally_demand *demand, json_t *row)
 
     if (tier != NULL) (void)json_object_set_new(row, "tier", json_string(tier));
     if (text != NULL)
-        (void)json_array_append_new(json_object_get(row, "warnings"),
-                                    json_pack("{s:s%, s:s}", "type", warning,
-                                              (size_t)(text - warning), "text",
-                                              text + strlen(": ")));
+        add_warning(row, json_stringn(warning, (size_t)(text - warning)),
+                    json_string(text + strlen(": ")));
     return tier != NULL || text != NULL;
 }
 
@@ -210,12 +216,6 @@ static void add_demands(const struct tally_approval *request, json_t *row)
     (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
 }
 
-static void add_warning(json_t *row, const char *type, json_t *text)
-{
-    (void)json_array_append_new(json_object_get(row, "warnings"),
-                                json_pack("{s:s, s:o}", "type", type, "text", text));
-}
-
 /* Approving prompts also lets the files of their source run. */
 static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, json_t *row)
 {
@@ -228,7 +228,7 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
 
     if (runs_on == NULL || out_is(runs_on, "state", "same")) return TALLY_OK;
     if (json_object_get(diff, "from") != NULL)
-        add_warning(row, "other_source", diff_source_summary(diff));
+        add_warning(row, json_string("other_source"), diff_source_summary(diff));
     if (behind(source, "model/") == NULL || strcmp(source, out_text_in(row, "version")) == 0 ||
         !out_hash_in(to, "manifest_root", &root))
         return TALLY_OK;
@@ -240,7 +240,7 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
     if (err != TALLY_OK) return err;
     if (answer->check.answer != TALLY_OK)
         add_warning(
-            row, "source_not_approved",
+            row, json_string("source_not_approved"),
             json_sprintf("%s has no approval that lets it run in %s; approving these prompts "
                          "lets its files run with them",
                          source, environment));

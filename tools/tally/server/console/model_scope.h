@@ -2,10 +2,10 @@
  *
  * Those events have an endpoint or an incident as their subject, so the subject index does not
  * find them. A deployment concerns the version that has its artifact. An incident concerns the
- * subject that it is about, the versions that were live at the endpoint that it is about, and
- * a version whose quarantine or revocation names it. Whether any other incident concerns the
- * scope depends on the ledger's state, and is decided as for `tally report changes --model`. The
- * results serve to list history, and play no part in eligibility. One thread. */
+ * subject that it is about, the versions that were live at the endpoint that it is about, and a
+ * version whose quarantine or revocation names it. Whether any other incident concerns the
+ * scope depends on the ledger's state, and is decided as for `tally report changes --model`.
+ * The results serve to list history, and play no part in eligibility. One thread. */
 #ifndef CONSOLE_MODEL_SCOPE_H
 #define CONSOLE_MODEL_SCOPE_H
 
