@@ -382,7 +382,7 @@ START_TEST(the_only_version_says_that_it_has_ended)
 {
     cli_fleet_register("a/1", 1, "");
     cli_fleet_wait(1);
-    AS("everyone", 0, "revoke --version=a/1 --cause=safety");
+    AS("everyone", 0, "revoke --version=a/1 --cause=safety --with=approver");
     cli_fleet_export();
     (void)ask("--on=2023-11-14");
     expect("0.uses.0.why", "");
