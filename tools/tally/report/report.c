@@ -460,13 +460,6 @@ static const struct report_policy *find_policy(const struct report *report, uint
     return found;
 }
 
-const struct policy *report_policy_of(const struct report *report, uint64_t version)
-{
-    const struct report_policy *found = find_policy(report, version);
-
-    return found == NULL ? NULL : &found->policy;
-}
-
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index)
 {
     const struct report_policy *found = find_policy(report, version);

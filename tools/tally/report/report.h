@@ -164,8 +164,6 @@ TALLY_NODISCARD enum tally_err report_learn(struct report *report,
 extern const enum event_type report_learn_types[]; /* that it reads; they end with 0 */
 /* The record that published this version of the policy; false: it is not known. */
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
-/* That policy, or NULL. */
-const struct policy *report_policy_of(const struct report *report, uint64_t version);
 /* Visit the kept records in order. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_each_kept(struct report *report, report_item_fn *visit);
 /* Visit the records of the bundle, after the last record. Errors: those of spool_each(). */
