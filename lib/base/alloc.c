@@ -60,5 +60,6 @@ bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t i
     if (grown == NULL) return false;
     memcpy(items_address, &grown, sizeof grown);
     *capacity = wanted;
+    /* cppcheck-suppress memleak ; memcpy() has given the array to the caller */
     return true;
 }

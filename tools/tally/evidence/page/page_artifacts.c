@@ -81,8 +81,8 @@ static const char *const verdicts[] = {
     [WEIGHTS_REPLACE_HOSTED] = "new weights, in place of a hosted model",
     [WEIGHTS_SAME] = "same weights",
     [WEIGHTS_SAME_BY_DIGESTS] = "same weights, according to the registered digests",
-    [WEIGHTS_SAME_BUT_AUXILIARY] = "same weights, according to the registered digests, but "
-                                   "checkpoints or auxiliary files differ",
+    [WEIGHTS_SAME_BUT_AUXILIARY] = ("same weights, according to the registered digests, but "
+                                    "checkpoints or auxiliary files differ"),
     [WEIGHTS_SAME_IN_OTHER_FILES] =
         "same weights in different files, according to the registered digests",
     [WEIGHTS_REARRANGED] = "different weights: the tensors are arranged differently",
