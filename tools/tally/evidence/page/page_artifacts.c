@@ -87,8 +87,8 @@ static const char *const verdicts[] = {
         "same weights in different files, according to the registered digests",
     [WEIGHTS_REARRANGED] = "different weights: the tensors are arranged differently",
     [WEIGHTS_DIFFERENT] = "different weights",
-    [WEIGHTS_OPAQUE] = "cannot tell whether the weights differ: their registered digests are "
-                       "equal, but their files are not",
+    [WEIGHTS_OPAQUE] = ("cannot tell whether the weights differ: their registered digests are "
+                        "equal, but their files are not"),
     [WEIGHTS_NO_DIGEST] =
         "cannot tell whether the weights differ: a registration has no weight digest",
     [WEIGHTS_UNIDENTIFIED] =
