@@ -1,6 +1,6 @@
 /* Judges the approvals of a recipe as the rules do (governance/rules/recipes/recipes.c).
  *
- * The rules judge them anew for each version, because roles have scopes and rules match
+ * The rules judge them again for each version, because roles have scopes and rules match
  * subjects, tiers and kinds. This file therefore gives the rules' own functions a transition by
  * the recipe's service for each class of versions that the recipe covers. An approval counts if
  * it counts for one of them. Only the authors and evaluators of a future version are unknown,
