@@ -279,20 +279,7 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
     return changes;
 }
 
-enum { VALUES_MAX = 32 };
-
 /* ---- what the dossier*.c files share ----------------------------------------------------- */
-
-const char *dossier_word(const struct event *event, const char *field, struct arena *arena)
-{
-    struct event_value values[VALUES_MAX];
-    uint32_t count = 0;
-
-    if (event_values(event->bytes, arena, values, VALUES_MAX, &count) != TALLY_OK) return NULL;
-    for (uint32_t i = 0; i < count; i++)
-        if (strcmp(values[i].name, field) == 0) return values[i].text;
-    return NULL;
-}
 
 void dossier_set(json_t *object, const char *key, const char *text)
 {
@@ -324,7 +311,8 @@ static void read_rejections(struct dossier_work *work, const struct history *his
         if (item->event.type != EVENT_APPROVAL_REJECTED) continue;
         json_t *rejection = dossier_act(item);
 
-        dossier_set(rejection, "cause", dossier_word(&item->event, "cause", work->arena));
+        dossier_set(rejection, "cause",
+                    event_value_text(item->event.bytes, "cause", work->arena));
         (void)json_array_append_new(list, rejection);
     }
     (void)json_object_set_new(work->dossier, "rejections", list);
@@ -347,7 +335,8 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
                   out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
                   out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
-    dossier_set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
+    dossier_set(work->dossier, "kind",
+                event_value_text(item->event.bytes, "kind", work->arena));
     if (event_is_hosted(&item->event)) dossier_set(work->dossier, "hosted", item->event.hosted);
     if (out_true_in(payload, "pickle"))
         (void)json_object_set_new(work->dossier, "pickle", json_true());

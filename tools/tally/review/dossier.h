@@ -73,8 +73,6 @@ TALLY_NODISCARD enum tally_err dossier_diff(struct tally_client *client, const c
 void dossier_warn(const struct json_t *dossier, struct json_t *warnings);
 /* Is this model card a template of Hugging Face's libraries to which nobody has added text? */
 bool dossier_card_is_template(const char *text);
-/* Return a text or enum field of a payload, the latter in lower case; NULL if it is absent. */
-const char *dossier_word(const struct event *event, const char *field, struct arena *arena);
 /* Return the differences from another version as a list of texts, such as "rank: 8 -> 16".
  * `inputs` is that member of their diff. */
 struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other,

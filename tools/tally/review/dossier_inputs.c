@@ -8,6 +8,7 @@
 
 #include "base/count.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "governance/eligibility/provenance.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
@@ -24,7 +25,7 @@ static const char *state_of(const struct history *history, struct arena *arena)
         const struct event *event = &history->events[i].event;
 
         if (event->type == EVENT_BASE_MODEL_STATUS)
-            state = dossier_word(event, "status", arena);
+            state = event_value_text(event->bytes, "status", arena);
         if (event->type == EVENT_VERSION_REVOKED) state = "revoked";
         if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) state = "consent withdrawn";
         if (event->type == EVENT_DATASET_QUARANTINED ||

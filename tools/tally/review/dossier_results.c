@@ -14,6 +14,7 @@
 #include "client/older/results.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
 
@@ -72,9 +73,10 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     json_t *payload = history_payload(event, work->arena);
     json_t *result = dossier_act(item);
 
-    dossier_set(result, "kind",
-                assesses ? "risk"
-                         : dossier_word(event, attests ? "kind" : "category", work->arena));
+    dossier_set(
+        result, "kind",
+        assesses ? "risk"
+                 : event_value_text(event->bytes, attests ? "kind" : "category", work->arena));
     dossier_set(result, "suite", event->judged.suite);
     DOSSIER_RESULT_DETAILS(COPY_DETAIL);
     if (event->type == EVENT_EVALUATION_RECORDED)
@@ -82,11 +84,11 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
             result, "suite_digest",
             out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
     dossier_set(result, "result",
-                dossier_word(event,
-                             assesses  ? "tier"
-                             : attests ? "verdict"
-                                       : "result",
-                             work->arena));
+                event_value_text(event->bytes,
+                                 assesses  ? "tier"
+                                 : attests ? "verdict"
+                                           : "result",
+                                 work->arena));
     if (attests && !event_is_compared(event)) dossier_set(result, "result", "not-compared");
     (void)json_object_set_new(result, "metrics", metrics_of(payload));
     json_decref(payload);
@@ -397,7 +399,7 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
     json_t *retracted = dossier_act(retraction);
 
     dossier_set(retracted, "cause",
-                dossier_word(&retraction->event, "cause", runs->work->arena));
+                event_value_text(retraction->event.bytes, "cause", runs->work->arena));
     (void)json_object_set_new(row, "retracted", retracted);
     return row;
 }
@@ -429,7 +431,7 @@ static bool may_pass(const struct runs *runs, const struct run *run, const char 
 static json_t *suite_of(struct runs *runs, const struct run *list, uint32_t count)
 {
     const struct event *first = &list[0].item->event;
-    const char *kind = dossier_word(first, "category", runs->work->arena);
+    const char *kind = event_value_text(first->bytes, "category", runs->work->arena);
     const uint32_t omitted = count > RUNS_MAX ? count - RUNS_MAX : 0;
     json_t *rows = json_array(), *last_miss = NULL;
     int misses = 0;
@@ -439,7 +441,7 @@ static json_t *suite_of(struct runs *runs, const struct run *list, uint32_t coun
     find_compared(runs, first->judged.suite);
     for (uint32_t i = 0; i < count; i++) {
         const struct event *event = &list[i].item->event;
-        const char *word = dossier_word(event, "result", runs->work->arena);
+        const char *word = event_value_text(event->bytes, "result", runs->work->arena);
         const char *recorded = word == NULL ? "" : word;
         json_t *miss = why_missed(runs, event, judged_at(runs, list[i].item->index), recorded);
 
@@ -685,7 +687,7 @@ static json_t *setback_of(struct dossier_work *work, const struct setback *setba
                 : event->type == EVENT_VERSION_REVOKED     ? "revoked"
                 : of_request                               ? "request_withdrawn"
                                                            : "approval_withdrawn");
-    dossier_set(row, "cause", dossier_word(event, "cause", work->arena));
+    dossier_set(row, "cause", event_value_text(event->bytes, "cause", work->arena));
     if (ended != NULL) dossier_set(row, "environment", ended->event.environment);
     if (strcmp(event->subject, out_text_in(work->dossier, "version")) != 0)
         dossier_set(row, "version", event->subject);

@@ -6,6 +6,7 @@
 #include "client/build/discussion.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
+#include "formats/event/event_values.h"
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
@@ -174,9 +175,9 @@ static enum tally_err add_change(const struct review_source *source, const struc
     (void)json_object_set_new(
         request, "change",
         json_pack("{s:s, s:s*, s:s*, s:s, s:o, s:o*}", "subject", item.event.subject, "model",
-                  dossier_word(&item.event, "model", source->arena), "kind",
-                  dossier_word(&item.event, "kind", source->arena), "by", item.event.actor,
-                  "time", out_json_time(item.time_ms), "rationale",
+                  event_value_text(item.event.bytes, "model", source->arena), "kind",
+                  event_value_text(item.event.bytes, "kind", source->arena), "by",
+                  item.event.actor, "time", out_json_time(item.time_ms), "rationale",
                   view_of(&work, &item, "rationale_digest")));
     return work_end(&work);
 }

@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
@@ -45,7 +46,7 @@ static bool is_wanted(const struct listing *listing, const struct event *event)
     if (listing->name != NULL && strstr(event->subject, listing->name) == NULL) return false;
     if (listing->kind == NULL) return true;
     const char *kind = strcmp(event->subject, listing->subject) == 0
-                           ? dossier_word(event, "kind", listing->call->arena)
+                           ? event_value_text(event->bytes, "kind", listing->call->arena)
                            : NULL;
     return kind != NULL && strcmp(kind, listing->kind) == 0;
 }
@@ -275,10 +276,10 @@ static enum tally_err add_rejections(struct call *call, const char *version, jso
         if (event->type != EVENT_APPROVAL_REJECTED) continue;
         const struct history_event *asked = history_find(&history, history_answered(event));
         if (asked != NULL && asked->event.type == EVENT_APPROVAL_REQUESTED)
-            (void)json_object_set_new(json_object_get(states, asked->event.environment),
-                                      "rejection",
-                                      json_pack("{s:s, s:s*}", "by", event->actor, "cause",
-                                                dossier_word(event, "cause", call->arena)));
+            (void)json_object_set_new(
+                json_object_get(states, asked->event.environment), "rejection",
+                json_pack("{s:s, s:s*}", "by", event->actor, "cause",
+                          event_value_text(event->bytes, "cause", call->arena)));
     }
     return err;
 }
