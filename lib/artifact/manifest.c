@@ -22,7 +22,6 @@
 
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
-#include "artifact/manifest_copy.h"
 #include "artifact/manifest_hash.h"
 #include "base/alloc.h"
 #include "base/arena.h"
@@ -93,6 +92,19 @@ static bool volume_links_directory(int directory, const char *name)
            is_kubernetes(directory);
 }
 
+bool manifest_is_marker(const char *name)
+{
+    return text_begins(name, MANIFEST_MARKER);
+}
+
+bool manifest_copy_ignores(const struct tally_manifest *original, const char *name)
+{
+    if (!file_belongs_to_volume(name)) return manifest_is_marker(name);
+    for (size_t i = 0; i < original->files_count; i++)
+        if (text_is_below(original->files[i].path, name)) return false;
+    return true;
+}
+
 /* ---- walking a folder ------------------------------------------------------------------ */
 
 enum { FILES_MAX = 10 * 1000 * 1000 };
@@ -160,7 +172,7 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
     if (top && S_ISLNK(status.st_mode) && volume_links_directory(directory, name))
         status = target;
     if ((top && volume_ignores(directory, name)) ||
-        (top && walk->copy != NULL && copy_target_ignores(walk->copy, name)) ||
+        (top && walk->copy != NULL && manifest_copy_ignores(walk->copy, name)) ||
         (walk->whole ? leftover_always(path)
                      : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size)))
         return list_add(&walk->ignored, path);

@@ -46,8 +46,12 @@ TALLY_NODISCARD enum tally_err manifest_read_whole(const char *directory,
                                                    struct tally_manifest *ret_manifest,
                                                    struct tally_diag *diag);
 
-/* As tally_manifest_read(), for the target of a copy of `original`; see
- * copy_target_ignores(). */
+/* The beginning of the name of a file that marks a copy as unfinished. */
+#define MANIFEST_MARKER ".tally-unfinished-copy"
+bool manifest_is_marker(const char *name);
+/* Is this top-level entry a marker or lost+found, and not a part of `original`? */
+bool manifest_copy_ignores(const struct tally_manifest *original, const char *name);
+/* As tally_manifest_read(), for the target of a copy of `original`, without those entries. */
 TALLY_NODISCARD enum tally_err manifest_read_copy(const char *directory,
                                                   const struct tally_manifest *original,
                                                   struct tally_manifest *ret_manifest,

@@ -5,8 +5,6 @@
  * it. The lock only makes processes wait for each other, because a shared file system may
  * ignore it. Safety rests on the marker: a copy is complete only if its owner removed the
  * marker itself. */
-#include "artifact/manifest_copy.h"
-
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -41,22 +39,6 @@ struct copy_target {
     char marker[48]; /* "" without a marker */
 };
 
-static const char marker_prefix[] = ".tally-unfinished-copy";
-
-/* Is this top-level entry a marker? */
-static bool is_marker(const char *name)
-{
-    return text_begins(name, marker_prefix);
-}
-
-bool copy_target_ignores(const struct tally_manifest *original, const char *name)
-{
-    if (!file_belongs_to_volume(name)) return is_marker(name);
-    for (size_t i = 0; i < original->files_count; i++)
-        if (text_is_below(original->files[i].path, name)) return false;
-    return true;
-}
-
 /* A failure is harmless, because safety does not depend on locks. */
 static void lock(int fd)
 {
@@ -90,7 +72,7 @@ static bool each_marker(const struct copy_target *target, bool (*visit)(int, con
     *ret_any = false;
     if (directory == NULL) return false;
     while ((entry = readdir(directory)) != NULL) {
-        if (is_marker(entry->d_name) && strcmp(entry->d_name, target->marker) != 0 &&
+        if (manifest_is_marker(entry->d_name) && strcmp(entry->d_name, target->marker) != 0 &&
             visit(target->fd, entry->d_name))
             *ret_any = true;
     }
@@ -122,7 +104,7 @@ static bool claim_target(struct copy_target *target, bool *ret_taken_over)
 {
     char path[PATH_MAX + sizeof target->marker + 1];
 
-    (void)snprintf(target->marker, sizeof target->marker, "%s-%016llx", marker_prefix,
+    (void)snprintf(target->marker, sizeof target->marker, "%s-%016llx", MANIFEST_MARKER,
                    (unsigned long long)file_unique_number());
     (void)snprintf(path, sizeof path, "%s/%s", target->path, target->marker);
     /* A bucket shows a new file to other machines only after it is closed. */
@@ -150,7 +132,7 @@ static bool release_target(struct copy_target *target)
 
 static bool is_kept(const char *name)
 {
-    return file_belongs_to_volume(name) || is_marker(name) || leftover_always(name);
+    return file_belongs_to_volume(name) || manifest_is_marker(name) || leftover_always(name);
 }
 
 /* Removes the files of a copy, but not markers, lost+found, receipts or git's files. */
@@ -319,7 +301,7 @@ static enum tally_err refuse_links(struct copying *copying,
     FTSENT *entry;
 
     while (err == TALLY_OK && (entry = fts_read(tree)) != NULL) {
-        if (entry->fts_level == 1 && (copy_target_ignores(manifest, entry->fts_name) ||
+        if (entry->fts_level == 1 && (manifest_copy_ignores(manifest, entry->fts_name) ||
                                       leftover_always(entry->fts_name))) {
             (void)fts_set(tree, entry, FTS_SKIP);
         } else if (entry->fts_info == FTS_SL || entry->fts_info == FTS_SLNONE ||
@@ -460,7 +442,7 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < manifest->files_count; i++) {
-        if (is_marker(manifest->files[i].path))
+        if (manifest_is_marker(manifest->files[i].path))
             return refuse_path(&copying, TALLY_E_CONFLICT, directory, manifest->files[i].path,
                                "this file marks the source as an unfinished copy");
     }

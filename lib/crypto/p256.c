@@ -12,44 +12,7 @@
 
 #include "crypto/hash.h"
 
-enum { NUMBER_BYTES = 32, DER_SIZE_MAX = 72 };
-
-/* The group order n, and n / 2 rounded down. */
-static const uint8_t order[NUMBER_BYTES] = {0xff, 0xff, 0xff, 0xff, 0x00, 0x00, 0x00, 0x00,
-                                            0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
-                                            0xbc, 0xe6, 0xfa, 0xad, 0xa7, 0x17, 0x9e, 0x84,
-                                            0xf3, 0xb9, 0xca, 0xc2, 0xfc, 0x63, 0x25, 0x51};
-static const uint8_t half_order[NUMBER_BYTES] = {
-    0x7f, 0xff, 0xff, 0xff, 0x80, 0x00, 0x00, 0x00, 0x7f, 0xff, 0xff,
-    0xff, 0xff, 0xff, 0xff, 0xff, 0xde, 0x73, 0x7d, 0x56, 0xd3, 0x8b,
-    0xcf, 0x42, 0x79, 0xdc, 0xe5, 0x61, 0x7e, 0x31, 0x92, 0xa8};
-
-/* Is 0 < number < n? */
-static bool is_scalar(const uint8_t number[NUMBER_BYTES])
-{
-    static const uint8_t zero[NUMBER_BYTES];
-
-    return memcmp(number, zero, NUMBER_BYTES) != 0 && memcmp(number, order, NUMBER_BYTES) < 0;
-}
-
-static bool is_high(const uint8_t s[NUMBER_BYTES])
-{
-    return memcmp(s, half_order, NUMBER_BYTES) > 0;
-}
-
-void p256_normalise(uint8_t signature[P256_SIGNATURE_BYTES])
-{
-    uint8_t *s = signature + NUMBER_BYTES;
-    int borrow = 0;
-
-    if (!is_scalar(s) || !is_high(s)) return;
-    for (size_t i = NUMBER_BYTES; i-- > 0;) {
-        const int difference = order[i] - s[i] - borrow;
-
-        borrow = difference < 0;
-        s[i] = (uint8_t)difference;
-    }
-}
+enum { NUMBER_BYTES = P256_SECRET_BYTES, DER_SIZE_MAX = 72 };
 
 /* ---- points ---- */
 
@@ -113,7 +76,7 @@ static bool signature_to_raw(const ECDSA_SIG *signature, uint8_t ret_raw[P256_SI
         BN_bn2binpad(ECDSA_SIG_get0_s(signature), ret_raw + NUMBER_BYTES, NUMBER_BYTES) < 0)
         return false;
     p256_normalise(ret_raw);
-    return is_scalar(ret_raw) && is_scalar(ret_raw + NUMBER_BYTES);
+    return p256_is_canonical(ret_raw);
 }
 
 /* With a valid point and scalars, ECDSA_do_verify() fails for two reasons: an allocation, or a
@@ -133,10 +96,9 @@ static enum tally_err verdict_of(int result)
 enum tally_err p256_verify(const uint8_t point[P256_POINT_BYTES], struct bytes message,
                            const uint8_t signature[P256_SIGNATURE_BYTES])
 {
-    const uint8_t *s = signature + NUMBER_BYTES;
     struct tally_hash digest;
 
-    if (!is_scalar(signature) || !is_scalar(s) || is_high(s)) return TALLY_E_SIGNATURE;
+    if (!p256_is_canonical(signature)) return TALLY_E_SIGNATURE;
     hash_sha256(message.data, message.size, &digest);
     EC_KEY *key = EC_KEY_new_by_curve_name(NID_X9_62_prime256v1);
     ECDSA_SIG *parsed = signature_from_raw(signature);
@@ -189,7 +151,7 @@ static EC_KEY *key_from_secret(const uint8_t secret[P256_SECRET_BYTES])
 enum tally_err p256_point_of(const uint8_t secret[P256_SECRET_BYTES],
                              uint8_t ret_point[P256_POINT_BYTES])
 {
-    if (!is_scalar(secret)) return TALLY_E_INVALID;
+    if (!p256_is_scalar(secret)) return TALLY_E_INVALID;
     EC_KEY *key = key_from_secret(secret);
     const EC_GROUP *group = key == NULL ? NULL : EC_KEY_get0_group(key);
     EC_POINT *point = key == NULL ? NULL : EC_POINT_new(group);

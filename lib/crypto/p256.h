@@ -26,6 +26,10 @@ TALLY_NODISCARD enum tally_err p256_verify(const uint8_t point[P256_POINT_BYTES]
                                            struct bytes message,
                                            const uint8_t signature[P256_SIGNATURE_BYTES]);
 
+/* Is 0 < number < n? */
+bool p256_is_scalar(const uint8_t number[P256_SECRET_BYTES]);
+/* Is the signature in the acceptance set? */
+bool p256_is_canonical(const uint8_t signature[P256_SIGNATURE_BYTES]);
 /* Replaces s with n - s if n / 2 < s < n. Half of the signatures of other software need it. */
 void p256_normalise(uint8_t signature[P256_SIGNATURE_BYTES]);
 

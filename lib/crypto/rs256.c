@@ -8,14 +8,8 @@
 #include <openssl/err.h>
 #include <openssl/obj_mac.h>
 #include <openssl/rsa.h>
-#include <string.h>
 
 #include "crypto/hash.h"
-
-bool rs256_modulus_valid(const uint8_t modulus[RS256_BYTES])
-{
-    return (modulus[0] & 0x80) != 0 && (modulus[RS256_BYTES - 1] & 1) != 0;
-}
 
 /* Returns NULL without memory. */
 static RSA *key_of(const uint8_t modulus[RS256_BYTES])
@@ -47,9 +41,7 @@ enum tally_err rs256_verify(const uint8_t modulus[RS256_BYTES], struct bytes mes
     enum tally_err err = TALLY_E_NO_MEMORY;
     struct tally_hash digest;
 
-    if (!rs256_modulus_valid(modulus) || signature.size != RS256_BYTES ||
-        memcmp(signature.data, modulus, RS256_BYTES) >= 0)
-        return TALLY_E_SIGNATURE;
+    if (!rs256_is_canonical(modulus, signature)) return TALLY_E_SIGNATURE;
     hash_sha256(message.data, message.size, &digest);
     RSA *key = key_of(modulus);
 

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 #include <tally/err.h>
 
 #include "base/bytes.h"
@@ -14,7 +15,18 @@
 enum { RS256_BYTES = 256 }; /* of a modulus, and of a signature */
 
 /* Is the modulus odd, with its highest bit set? */
-bool rs256_modulus_valid(const uint8_t modulus[RS256_BYTES]);
+static inline bool rs256_modulus_valid(const uint8_t modulus[RS256_BYTES])
+{
+    return (modulus[0] & 0x80) != 0 && (modulus[RS256_BYTES - 1] & 1) != 0;
+}
+
+/* Is the modulus valid, and the signature a smaller number of the same size? */
+static inline bool rs256_is_canonical(const uint8_t modulus[RS256_BYTES],
+                                      struct bytes signature)
+{
+    return rs256_modulus_valid(modulus) && signature.size == RS256_BYTES &&
+           memcmp(signature.data, modulus, RS256_BYTES) < 0;
+}
 
 /* Returns TALLY_E_SIGNATURE if the signature or the modulus is invalid, and TALLY_E_NO_MEMORY
  * if it could not decide. */

@@ -115,7 +115,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(hash|digest|p256|pubkey|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(sha256|digest|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/[\w/]+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",

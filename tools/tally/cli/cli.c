@@ -2,8 +2,7 @@
  *
  * A run finds the command by its one or two words, parses the options against its table,
  * fills absent ones from their environment variables, and calls the command. By then every
- * required option is present and every number is in its range, so the accessors assert
- * instead of failing.
+ * required option is present and every number is in its range.
  *
  * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
  * word or variable, and shortens values that may be a seed in every message, so that no key
@@ -19,7 +18,6 @@
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
-#include "base/text/moment.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
@@ -101,17 +99,7 @@ static void begin_context(struct cli *cli)
     cli->context.directory = cli->arguments[0];
 }
 
-/* ---- values -------------------------------------------------------------------------- */
-
-/* Returns options_count if the command has no such option. */
-static size_t find_option(const struct cli *cli, const char *name)
-{
-    size_t i = 0;
-
-    while (i < cli->command->options_count && strcmp(cli->command->options[i].name, name) != 0)
-        i++;
-    return i;
-}
+/* ---- parsing ------------------------------------------------------------------------- */
 
 struct cli_arity cli_arity(const char *arguments)
 {
@@ -131,94 +119,6 @@ struct cli_arity cli_arity(const char *arguments)
     }
     return arity;
 }
-
-bool cli_has(const struct cli *cli, const char *name)
-{
-    return find_option(cli, name) < cli->command->options_count;
-}
-
-static size_t option_position(const struct cli *cli, const char *name)
-{
-    ASSERT(cli_has(cli, name));
-    return find_option(cli, name);
-}
-
-const char *cli_text(const struct cli *cli, const char *name)
-{
-    return cli->options[option_position(cli, name)].value;
-}
-
-const char *cli_text_or(const struct cli *cli, const char *name, const char *absent)
-{
-    return cli_flag(cli, name) ? cli_text(cli, name) : absent;
-}
-
-const char *cli_text_if_any(const struct cli *cli, const char *name)
-{
-    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
-}
-
-void cli_default(struct cli *cli, const char *name, const char *value)
-{
-    const size_t position = option_position(cli, name);
-
-    if (cli->options[position].value == NULL) cli->options[position].value = value;
-}
-
-bool cli_flag(const struct cli *cli, const char *name)
-{
-    return cli_text(cli, name) != NULL;
-}
-
-uint64_t cli_number(const struct cli *cli, const char *name, uint64_t absent)
-{
-    ASSERT(cli_has(cli, name));
-    return context_number(&cli->context, name, absent);
-}
-
-/* Returns false unless the text is a duration or a number of seconds in the option's range. */
-static bool parse_duration(const struct cli_option *option, const char *text, uint64_t *ret_ms)
-{
-    if (decimal_parse(text, strlen(text), option->max, ret_ms))
-        *ret_ms *= 1000;
-    else if (!duration_parse(text, ret_ms))
-        return false;
-    return *ret_ms >= option->min * 1000 && *ret_ms <= option->max * 1000;
-}
-
-uint64_t cli_duration_ms(const struct cli *cli, const char *name, uint64_t absent_s)
-{
-    const struct cli_option *option = &cli->command->options[option_position(cli, name)];
-    const char *text = cli_text(cli, name);
-    uint64_t ms = absent_s * 1000;
-
-    ASSERT(option->type == CLI_DURATION);
-    if (text != NULL && !parse_duration(option, text, &ms))
-        UNREACHABLE("the parser validated the duration");
-    return ms;
-}
-
-enum tally_err cli_time(struct cli *cli, const char *name, uint64_t *ret_time_ms)
-{
-    const char *text = cli_text(cli, name);
-    const uint64_t now_ms = clock_wall_ms();
-    uint64_t ms = 0;
-
-    if (duration_parse(text, &ms))
-        ms += now_ms;
-    else if (!moment_parse(text, &ms))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--%s=%s: the value must be a date such as 2027-12-31, or a duration "
-                         "from now such as 400d",
-                         name, text);
-    if (ms <= now_ms)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--%s=%s is in the past; give a time in the future", name, text);
-    *ret_time_ms = ms;
-    return TALLY_OK;
-}
-
-/* ---- parsing ------------------------------------------------------------------------- */
 
 /* Returns the number of words of argv that name `command`, or 0 if they do not. */
 static int words_match(const struct cli_command *command, int argc, const char *const *argv)
@@ -288,7 +188,7 @@ static int take_option(struct cli *cli, size_t position, const char *name, const
         return usage(err, cli->command, "--%s needs a value: --%s=%s", name, name,
                      option->argument);
     cli->options[position].value = value;
-    if (option->type == CLI_DURATION && !parse_duration(option, value, &number))
+    if (option->type == CLI_DURATION && !cli_parse_duration(option, value, &number))
         return usage(err, cli->command,
                      "--%s=%s: the value must be a duration from %s to %s, such as 30s, or a "
                      "whole number of seconds",

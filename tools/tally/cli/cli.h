@@ -146,6 +146,9 @@ uint64_t cli_duration_ms(const struct cli *cli, const char *name, uint64_t absen
 TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
                                         uint64_t *ret_time_ms);
 
+/* Returns false unless the text is a duration or a number of seconds in the option's range. */
+bool cli_parse_duration(const struct cli_option *option, const char *text, uint64_t *ret_ms);
+
 /* Abbreviations of output_fail(), output_failf() and output_note(). */
 #define cli_fail(cli, ...)  output_fail((cli)->output, __VA_ARGS__)
 #define cli_failf(cli, ...) output_failf((cli)->output, __VA_ARGS__)
