@@ -230,26 +230,13 @@ static enum tally_err read_files(const struct documents *store, const struct doc
     return err;
 }
 
-static enum tally_err get_from_server(const struct documents *store,
-                                      const struct document_id *id,
-                                      struct document *ret_document, struct tally_diag *diag)
-{
-    const enum tally_err err = server_get(store->server, &id->hash, ret_document, diag);
-
-    if (err != TALLY_OK || ret_document->id.salted == id->salted) return err;
-    document_free(ret_document);
-    return fail(diag, TALLY_E_NOT_FOUND, "the store %s has the document only %s a salt",
-                store->path, id->salted ? "without" : "with");
-}
-
 enum tally_err documents_get(const struct documents *store, const struct document_id *id,
                              struct document *ret_document, struct tally_diag *diag)
 {
     char hex[HEX_DIGITS + 1], path[DISK_PATH_MAX];
 
-    if (store->server != NULL) return get_from_server(store, id, ret_document, diag);
     *ret_document = (struct document){0};
-    if (store->get != NULL) return store->get(store->context, id, ret_document);
+    if (store->get != NULL) return store->get(store, id, ret_document, diag);
     /* The content is written last and removed first, so a concurrent change looks missing. */
     const bool has_content = may_exist(path_of(store, id, "", path));
     const enum tally_err err =

@@ -116,6 +116,18 @@ static enum tally_err read_trust(const char *path, struct ledger *ledger,
     return err;
 }
 
+static enum tally_err get_from_server(const struct documents *store,
+                                      const struct document_id *id,
+                                      struct document *ret_document, struct tally_diag *diag)
+{
+    const enum tally_err err = server_get(store->server, &id->hash, ret_document, diag);
+
+    if (err != TALLY_OK || ret_document->id.salted == id->salted) return err;
+    document_free(ret_document);
+    return fail(diag, TALLY_E_NOT_FOUND, "the store %s has the document only %s a salt",
+                store->path, id->salted ? "without" : "with");
+}
+
 static enum tally_err open_server(struct documents_client *client, const char *url,
                                   bool from_trust, const struct ledger *ledger,
                                   struct documents *ret_store, struct tally_diag *diag)
@@ -142,6 +154,7 @@ static enum tally_err open_server(struct documents_client *client, const char *u
         client->server->ledger_id = ledger->id;
     }
     ret_store->server = client->server;
+    ret_store->get = get_from_server;
     (void)snprintf(ret_store->path, sizeof ret_store->path, "%s", base);
     return TALLY_OK;
 }

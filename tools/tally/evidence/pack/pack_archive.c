@@ -212,18 +212,19 @@ static enum tally_err extract_entry(int fd, const struct zip_entry *entry,
                                     const char *directory, struct tally_diag *diag)
 {
     char name[NAME_SIZE] = "", path[PATH_SIZE];
+    uint64_t at = 0;
 
     if (entry->name_size < sizeof name) memcpy(name, entry->name, entry->name_size);
     const char *folder = folder_of(name);
     if (folder == NULL || entry->method != 0) return TALLY_E_MALFORMED;
-    uint8_t *content = malloc(entry->size + 1);
+    uint8_t *content = malloc((size_t)entry->size + 1);
     if (content == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(path, sizeof path, "%s/%s", directory, folder);
     (void)mkdir(path, 0700);
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     const enum tally_err err =
-        zip_extract(fd, entry, content)
-            ? file_write_unsynced(path, bytes_of(content, entry->size), 0600, diag)
+        zip_find(fd, entry, &at) && file_read_at(fd, content, (size_t)entry->size, at)
+            ? file_write_unsynced(path, bytes_of(content, (size_t)entry->size), 0600, diag)
             : TALLY_E_MALFORMED;
     free(content);
     return err;
@@ -247,7 +248,7 @@ static enum tally_err extract(int fd, uint64_t size, const char *directory,
     return err;
 }
 
-/* Archives the extracted files again, and requires the same bytes. */
+/* Archives the extracted files again, and requires the same bytes, checksums included. */
 static enum tally_err compare(int fd, uint64_t size, const char *directory,
                               struct tally_diag *diag)
 {

@@ -288,10 +288,10 @@ enum tally_err pack_read_documents(const struct pack_folder *folder)
 
 /* The pack keeps only the beginning of a verified document, so this reads and checks it
  * again. */
-static enum tally_err get_document(const void *context, const struct document_id *id,
-                                   struct document *ret_document)
+static enum tally_err get_document(const struct documents *store, const struct document_id *id,
+                                   struct document *ret_document, struct tally_diag *diag)
 {
-    const struct pack *pack = context;
+    const struct pack *pack = store->context;
     char path[PATH_SIZE], stem[PACK_STEM_SIZE];
     uint8_t salt[DOCUMENT_SALT_SIZE];
 
@@ -303,11 +303,11 @@ static enum tally_err get_document(const void *context, const struct document_id
             continue;
         (void)snprintf(path, sizeof path, "%s/%s.salt", pack->directory,
                        pack_document_stem(id, stem));
-        enum tally_err err = id->salted ? document_salt_read(path, salt, NULL) : TALLY_OK;
+        enum tally_err err = id->salted ? document_salt_read(path, salt, diag) : TALLY_OK;
 
         (void)snprintf(path, sizeof path, "%s/%s", pack->directory, file->path);
         if (err == TALLY_OK)
-            err = document_load(path, id->salted ? salt : NULL, ret_document, NULL);
+            err = document_load(path, id->salted ? salt : NULL, ret_document, diag);
         if (err != TALLY_OK) return err;
         if (ret_document->data != NULL && hash_equal(&ret_document->id.hash, &id->hash))
             return TALLY_OK;
