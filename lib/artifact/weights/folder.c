@@ -532,7 +532,11 @@ static void add_group(struct digests *digests, const struct item *items, size_t 
 
 static int compare_groups(const void *a, const void *b)
 {
-    return strcmp(((const struct item *)a)->group, ((const struct item *)b)->group);
+    const struct item *x = a, *y = b;
+    const int order = strcmp(x->group, y->group);
+
+    /* C libraries order ties differently. */
+    return order != 0 ? order : strcmp(x->file->path, y->file->path);
 }
 
 static void add_groups(struct folder *folder)
@@ -544,7 +548,7 @@ static void add_groups(struct folder *folder)
         if (items[i].group != NULL) items[count++] = items[i];
     qsort(items, count, sizeof *items, compare_groups);
     for (size_t first = 0, end = 0; first < count; first = end) {
-        while (end < count && compare_groups(&items[first], &items[end]) == 0) end++;
+        while (end < count && strcmp(items[first].group, items[end].group) == 0) end++;
         add_group(&folder->digests, items + first, end - first);
     }
 }

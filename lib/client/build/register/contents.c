@@ -126,6 +126,15 @@ static int by_set(const void *a, const void *b)
     }
 }
 
+/* C libraries order ties differently. */
+static int by_set_and_path(const void *a, const void *b)
+{
+    const struct member *x = a, *y = b;
+    const int order = by_set(a, b);
+
+    return order != 0 ? order : strcmp(x->file->path, y->file->path);
+}
+
 /* Marks the files and the event's digest if they agree. Returns false without memory. */
 static bool match_digest(const struct member *members, size_t count,
                          const struct event_artifact *artifact, bool *matched)
@@ -155,7 +164,7 @@ static bool match_all(struct member *members, const struct event_artifact *artif
     const size_t count = tensors->count;
     bool good = matched != NULL;
 
-    qsort(members, count, sizeof *members, by_set);
+    qsort(members, count, sizeof *members, by_set_and_path);
     for (size_t first = 0, end = 0; good && first < count; first = end) {
         for (; good && end < count && by_set(&members[first], &members[end]) == 0; end++)
             good = match_digest(&members[end], 1, artifact, matched);
