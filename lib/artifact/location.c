@@ -73,7 +73,8 @@ int location_open_root(const char *location)
     struct ollama_model model;
 
     if (!ollama_is_named(location))
-        return open(location, O_CLOEXEC | (is_gguf(location) ? O_PATH : O_DIRECTORY));
+        return open(location,
+                    O_CLOEXEC | (is_gguf(location) ? O_PATH : O_RDONLY | O_DIRECTORY));
     if (ollama_find(location, &model, NULL) == TALLY_OK)
         return open(model.manifest, O_PATH | O_CLOEXEC);
     errno = ENOENT;

@@ -52,7 +52,7 @@ bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t i
     void *items;
 
     if (count <= *capacity) return true;
-    const size_t wanted = max_u64(count, max_u64(2 * *capacity, CAPACITY_MIN));
+    const size_t wanted = (size_t)max_u64(count, max_u64(2 * *capacity, CAPACITY_MIN));
 
     memcpy(&items, items_address, sizeof items);
     void *grown = reallocarray(items, wanted, item_size);

@@ -14,7 +14,11 @@ _Static_assert(crypto_sign_SECRETKEYBYTES == sizeof((struct sign_key *)0)->secre
 
 enum tally_err sign_init(void)
 {
+#ifdef __wasi__
+    return TALLY_OK; /* the verifier needs no random numbers, and has only portable code */
+#else
     return sodium_init() < 0 ? TALLY_E_IO : TALLY_OK; /* 1 means already initialised */
+#endif
 }
 
 void sign_keypair_from_seed(const uint8_t seed[SIGN_SEED_BYTES], struct sign_key *ret_key)

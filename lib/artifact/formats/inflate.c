@@ -2,7 +2,6 @@
 
 #define ZLIB_CONST
 #include <zlib.h>
-#include <zstd.h>
 
 #include "base/assert.h"
 
@@ -17,13 +16,6 @@ size_t inflate_start(struct bytes packed, uint8_t *to, size_t to_size)
     (void)inflate(&stream, Z_SYNC_FLUSH); /* the output up to an error is valid */
     (void)inflateEnd(&stream);
     return to_size - stream.avail_out;
-}
-
-size_t inflate_zstandard(struct bytes packed, uint8_t *to, size_t to_size)
-{
-    const size_t size = ZSTD_decompress(to, to_size, packed.data, packed.size);
-
-    return ZSTD_isError(size) != 0 ? 0 : size;
 }
 
 uint32_t inflate_checksum(struct bytes content)

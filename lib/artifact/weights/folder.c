@@ -57,7 +57,7 @@ static bool behaviour_begin(struct behaviour *behaviour, const struct tally_mani
         .manifest = manifest,
         .arena = arena,
         .parts = arena_zalloc(arena, manifest->files_count, sizeof *behaviour->parts),
-        .chosen = arena_zalloc(arena, min_u64(SHARDS_MAX, manifest->files_count),
+        .chosen = arena_zalloc(arena, (size_t)min_u64(SHARDS_MAX, manifest->files_count),
                                sizeof *behaviour->chosen)};
     return behaviour->parts != NULL && behaviour->chosen != NULL;
 }

@@ -279,7 +279,7 @@ void merkle_root(const struct tally_hash *leaves, size_t count, struct tally_has
 /* An inner node has the position of the last leaf of its left half. */
 static size_t inner_position(uint32_t level, uint64_t index)
 {
-    return ((2 * index + 1) << (level - 1)) - 1;
+    return (size_t)((2 * index + 1) << (level - 1)) - 1;
 }
 
 void merkle_inner_nodes(const struct tally_hash *leaves, size_t count,

@@ -116,7 +116,7 @@ static json_t *hunks_of(const struct line_script *script, bool coarse)
         const bool ends = is_last || gap > (size_t)2 * CONTEXT_LINES;
 
         if (runs == NULL) {
-            const size_t before = min_u64(edit.from, CONTEXT_LINES);
+            const size_t before = (size_t)min_u64(edit.from, CONTEXT_LINES);
 
             runs = json_array();
             (void)json_array_append_new(
@@ -129,7 +129,7 @@ static json_t *hunks_of(const struct line_script *script, bool coarse)
         add_run(runs, "-", &script->from, edit.from, edit.from_end);
         add_run(runs, "+", &script->to, edit.to, edit.to_end);
         add_run(runs, " ", &script->from, edit.from_end,
-                edit.from_end + (ends ? min_u64(gap, CONTEXT_LINES) : gap));
+                edit.from_end + (ends ? (size_t)min_u64(gap, CONTEXT_LINES) : gap));
         if (ends) runs = NULL;
     }
     return hunks;

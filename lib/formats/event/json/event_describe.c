@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
@@ -70,9 +71,8 @@ static json_t *example_value(const struct event_field *row,
     case FORM_KEY:
         return example_hash(row->name, 32);
     case FORM_BYTES:
-        return example_hash(row->name, row->min > 32   ? row->min
-                                       : row->max < 32 ? row->max
-                                                       : 32);
+        return example_hash(row->name,
+                            (size_t)(row->min > 32 ? row->min : min_u64(row->max, 32)));
     case FORM_ENUM:
         return json_string(values->values[1].name);
     case FORM_SEGMENT:

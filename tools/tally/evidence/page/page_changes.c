@@ -363,8 +363,8 @@ static void put_settings(struct page *page, const struct training *old,
                                               new_state != NULL ? new_state : old_state));
     else if (max_u64(before.size, after.size) > COMPARE_SETTINGS_SIZE_MAX)
         reason = "a file is too large to compare by key";
-    else if (compare_settings(bytes_of(before.data, before.size),
-                              bytes_of(after.data, after.size), &keys) != TALLY_OK)
+    else if (compare_settings(bytes_of(before.data, (size_t)before.size),
+                              bytes_of(after.data, (size_t)after.size), &keys) != TALLY_OK)
         page->err = TALLY_E_NO_MEMORY;
     const size_t count = json_array_size(keys);
 

@@ -10,7 +10,7 @@ enum {
     COLUMNS = PAGE_COLUMNS,
     ROWS_MAX = 16,
     EDGES_MAX = 512,
-    NAME_MAX = 21, /* characters in a box */
+    LABEL_MAX = 21, /* characters in a box */
     KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + LIMIT_NAME_SIZE + 1,
     BOX_WIDTH = 156,
     BOX_HEIGHT = 36,
@@ -176,7 +176,7 @@ static void put_name(FILE *to, const char *subject)
 
     (void)snprintf(brief, sizeof brief, "%.*s%s", (int)strcspn(name, "/"), name,
                    rest == NULL ? "" : strrchr(rest, '/'));
-    html_brief(to, brief, NAME_MAX);
+    html_brief(to, brief, LABEL_MAX);
 }
 
 /* The record that registered a subject, or the first one about it. */
