@@ -116,6 +116,12 @@ struct trust_checkpoint {
 TALLY_NODISCARD enum tally_err trust_parse(const void *data, size_t size,
                                            struct trust *ret_trust, struct tally_diag *diag);
 
+enum { TRUST_FINGERPRINT_SIZE = 8 * 5 };
+/* Write the first 128 bits of the file's SHA-256 as eight groups of four digits, which people
+ * can compare by telephone. A byte order mark and the kind of line ends make no difference.
+ * Returns `to`. */
+const char *trust_fingerprint(struct bytes text, char to[TRUST_FINGERPRINT_SIZE]);
+
 /* Is this TRUST_REQUIRE_LINE, or a comment that was probably meant to be a requirement? */
 bool trust_requirement_line(struct bytes line);
 /* Return a line without its leading spaces and tabs. */

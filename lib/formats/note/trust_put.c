@@ -4,6 +4,7 @@
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
+#include "crypto/hash.h"
 #include "formats/note/trust.h"
 #include "formats/note/trust_history.h"
 #include <stdio.h>
@@ -477,4 +478,30 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
     if (err == TALLY_OK && writer->bad)
         return fail(diag, TALLY_E_TOO_LARGE, "the updated trust file would be too large");
     return err;
+}
+
+/* ---- the fingerprint ------------------------------------------------------------------- */
+
+const char *trust_fingerprint(struct bytes text, char to[TRUST_FINGERPRINT_SIZE])
+{
+    struct hash_state state;
+    struct tally_hash hash;
+
+    (void)!lines_utf8(&text, NULL);
+    hash_begin(&state);
+    for (struct bytes line; text.size > 0;) {
+        if (!lines_take(&text, &line)) {
+            line = text;
+            text.size = 0;
+        }
+        if (line.size > 0 && line.data[line.size - 1] == '\r') line.size--;
+        hash_update(&state, line.data, line.size);
+        hash_update(&state, "\n", 1);
+    }
+    hash_finish(&state, &hash);
+    for (size_t group = 0; group < TRUST_FINGERPRINT_SIZE / 5; group++) {
+        bytes_hex(hash.bytes + 2 * group, 2, to + 5 * group);
+        if (group > 0) to[5 * group - 1] = ' ';
+    }
+    return to;
 }

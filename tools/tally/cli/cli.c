@@ -87,18 +87,6 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
     return CLI_USAGE;
 }
 
-/* Completes the output and the workflow context, after the options are parsed. */
-static void begin_context(struct cli *cli)
-{
-    cli->output->json = cli_has(cli, "json") && cli_flag(cli, "json");
-    cli->output->quiet = cli_has(cli, "quiet") && cli_flag(cli, "quiet");
-    output_begin(cli->output);
-    cli->context = cli->output->reporter;
-    cli->context.options = cli->options;
-    cli->context.options_count = cli->command->options_count;
-    cli->context.directory = cli->arguments[0];
-}
-
 /* ---- parsing ------------------------------------------------------------------------- */
 
 struct cli_arity cli_arity(const char *arguments)
@@ -431,7 +419,7 @@ static int run_command(const struct cli_command *command, int all_count,
         cli_help_command(command, out);
         status = 0;
     } else if (status == 0) {
-        begin_context(&cli);
+        cli_begin(&cli);
         cli_expiry_warn(&cli);
         status = (int)run_parsed(&cli);
         if (status == 0 || status == OUTPUT_DONE) status = cli.program_status;

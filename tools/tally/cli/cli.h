@@ -146,6 +146,8 @@ uint64_t cli_duration_ms(const struct cli *cli, const char *name, uint64_t absen
 TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
                                         uint64_t *ret_time_ms);
 
+/* Completes the output and the workflow context, after the options are parsed. */
+void cli_begin(struct cli *cli);
 /* Returns false unless the text is a duration or a number of seconds in the option's range. */
 bool cli_parse_duration(const struct cli_option *option, const char *text, uint64_t *ret_ms);
 

@@ -103,3 +103,14 @@ enum tally_err cli_time(struct cli *cli, const char *name, uint64_t *ret_time_ms
     *ret_time_ms = ms;
     return TALLY_OK;
 }
+
+void cli_begin(struct cli *cli)
+{
+    cli->output->json = cli_has(cli, "json") && cli_flag(cli, "json");
+    cli->output->quiet = cli_has(cli, "quiet") && cli_flag(cli, "quiet");
+    output_begin(cli->output);
+    cli->context = cli->output->reporter;
+    cli->context.options = cli->options;
+    cli->context.options_count = cli->command->options_count;
+    cli->context.directory = cli->arguments[0];
+}

@@ -33,6 +33,8 @@ enum tally_err out_json(struct output *output, struct json_t *object)
 
     if (output->unconfirmed != NULL)
         (void)json_object_set_new(object, "unconfirmed", json_true());
+    if (output->trust != NULL)
+        (void)json_object_set_new(object, "trust_fingerprint", json_string(output->trust));
     char *text = object == NULL ? NULL : json_dumps(object, form);
 
     json_decref(object);

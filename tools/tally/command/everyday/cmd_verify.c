@@ -26,12 +26,14 @@
 #include "evidence/pack/pack_archive.h"
 #include "formats/event/event.h"
 #include "formats/event/event_types.h"
+#include "formats/note/trust.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/export/fork.h"
 #include "output/out.h"
 #include "output/output.h"
 #include "status/answer.h"
+#include "status/asked.h"
 
 /* ---- printing a receipt ---------------------------------------------------------------- */
 
@@ -113,6 +115,8 @@ static enum tally_err print_receipt_json(struct cli *cli, const struct tally_rec
     if (receipt->outsiders_count > 0)
         (void)json_object_set_new(object, "outside_witnesses",
                                   out_json_number(receipt->outsiders_count));
+    if (receipt_extra(receipt)->shown_count > 0)
+        (void)json_object_set_new(object, "questions", asked_questions(receipt_extra(receipt)));
     return out_json(cli->output, object);
 }
 
@@ -184,6 +188,7 @@ static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
     if (receipt->has_manifest_root)
         out_line(cli->output, "adapter", "%s", out_hex(receipt->manifest_root, hex));
     print_cosigners(cli, receipt);
+    out_line(cli->output, "trust", "%s", cli->output->trust);
 }
 
 /* ---- the files in which a directory differs -------------------------------------------- */
@@ -368,6 +373,20 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
     return TALLY_E_MISMATCH;
 }
 
+static void note_question(struct cli *cli, const struct proof_extra *proof)
+{
+    json_t *questions = asked_questions(proof);
+    const json_t *first = json_array_get(questions, 0);
+    const char *place = json_object_get(first, "endpoint") != NULL ? "endpoint" : "environment";
+
+    cli_note(cli, "this file is a status proof; add --environment=NAME or --endpoint=NAME to "
+                  "check whether the artifact may run there");
+    if (first != NULL)
+        cli_note(cli, "it seems to have been made for --%s=%s --root=%s", place,
+                 out_text_in(first, place), out_text_in(first, "root"));
+    json_decref(questions);
+}
+
 static enum tally_err check_receipt(struct cli *cli, struct bytes trust, struct bytes proof,
                                     const struct tally_manifest *manifest)
 {
@@ -378,10 +397,7 @@ static enum tally_err check_receipt(struct cli *cli, struct bytes trust, struct 
                                               NULL, &verdict, &receipt, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (receipt_extra(receipt)->shown_count > 0)
-        cli_note(cli,
-                 "this file is a status proof; add --environment=NAME or --endpoint=NAME to "
-                 "check whether the artifact may run there");
+    if (receipt_extra(receipt)->shown_count > 0) note_question(cli, receipt_extra(receipt));
     err = compare_directory(cli, receipt, manifest);
     if (err == TALLY_OK && cli_flag(cli, "json"))
         err = print_receipt_json(cli, receipt);
@@ -471,9 +487,28 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     if (err == TALLY_OK) err = check_expiry(cli, result->status->receipt);
     if (err == TALLY_OK) err = answer_check_age(cli->output, result->status, max_age_ms);
     if (err == TALLY_OK) err = answer_print(cli->output, result, &extras);
+    if (err == TALLY_OK && !cli->output->json && !cli->output->quiet)
+        out_line(cli->output, "trust", "%s", cli->output->trust);
     if (err == TALLY_OK) err = result->answer->check.answer;
     tally_gate_result_free(proven.result);
     question_free(&proven.question);
+    return err;
+}
+
+/* ---- evidence packs ------------------------------------------------------------------ */
+
+static enum tally_err check_pack(struct cli *cli, struct bytes trust, const char *path)
+{
+    struct tally_manifest manifest = {0};
+    const struct pack_model model = {directory_of(cli), &manifest};
+    enum tally_err err = TALLY_OK;
+
+    if (model.directory != NULL)
+        err = folder_or_file_read(&cli->context, model.directory, &manifest);
+    if (err == TALLY_OK)
+        err = (pack_is(path) ? pack_verify : pack_archive_verify)(cli->output, path, trust,
+                                                                  model);
+    tally_manifest_free(&manifest);
     return err;
 }
 
@@ -547,15 +582,17 @@ static enum tally_err run(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either DIR or --root to identify the artifact, but not both");
     enum tally_err err = read_input(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, &trust);
-    const bool alone = !present && directory == NULL;
+    char *fingerprint = arena_alloc(cli->arena, TRUST_FINGERPRINT_SIZE);
 
     if (err != TALLY_OK) return err;
-    if (alone && pack_is(file)) return pack_verify(cli->output, file, trust);
-    if (alone && pack_archive_is(file)) return pack_archive_verify(cli->output, file, trust);
+    if (fingerprint == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    cli->output->trust = trust_fingerprint(trust, fingerprint);
+    if (!present && (pack_is(file) || pack_archive_is(file)))
+        return check_pack(cli, trust, file);
     err = read_input(cli, file, LIMIT_PROOF_FILE_SIZE, &proof);
     if (err != TALLY_OK) return err;
     if (present) return check_status_proof(cli, trust, proof);
-    if (alone && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);
+    if (directory == NULL && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);
     if (directory != NULL) err = folder_or_file_read(&cli->context, directory, &manifest);
     if (err == TALLY_OK) err = check_receipt(cli, trust, proof, &manifest);
     tally_manifest_free(&manifest);
@@ -635,15 +672,16 @@ const struct cli_command command_verify = {
         "Verifies a receipt and prints the event, its actor, its time, the decision and the "
         "cosigners. Exit status 0 means that the event was recorded and allowed. The command "
         "needs no network and no cluster. It reads only the proof, the trust file and, if one "
-        "is given, the directory.\n\n"
+        "is given, the directory. The line 'trust' is the fingerprint of the trust file; "
+        "confirm it with the ledger's operator.\n\n"
         "If the directory does not match the recorded artifact, the command names the files "
         "that differ. For this it uses the file list that was written next to the receipt, "
         "PROOF.files. The verdict does not depend on that list.\n\n"
         "If PROOF is a directory written by 'tally report pack', the command verifies its "
         "proofs and documents, and checks that the evidence page matches them. It names each "
         "file that was altered, and each document that is absent. PROOF may also be the zip "
-        "file "
-        "that the console offers for download.\n\n"
+        "file that the console offers for download. DIR must have the files of the pack's "
+        "version, or of a version in an environment's pack.\n\n"
         "If PROOF is a fork proof from 'tally witness run' or 'tally export', the command "
         "names the keys that signed both histories. It exits with 5 if the fork is proven, "
         "with 31 if an authorised recovery explains it, and with 3 otherwise.\n\n"

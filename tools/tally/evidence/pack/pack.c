@@ -30,6 +30,29 @@
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 
+/* The lines end as Windows expects. */
+const char pack_guide[] =
+    "How to verify this evidence pack\r\n"
+    "\r\n"
+    "Do not rely on evidence.html until you have verified the pack. You need two files,\r\n"
+    "and should accept neither of them from the sender of this pack unchecked:\r\n"
+    "\r\n"
+    "- tally-verify.html, the verifier. Tally's Debian package has it, and anybody can\r\n"
+    "  build the same file from the source. Your IT department can supply it.\r\n"
+    "- The ledger's trust file, from the operator of the ledger.\r\n"
+    "\r\n"
+    "1. Open tally-verify.html in a browser. It needs no network, and uploads nothing.\r\n"
+    "2. Drop the trust file on the page, and confirm its fingerprint with the operator,\r\n"
+    "   for example by telephone.\r\n"
+    "3. Drop this pack on the page, as the original zip file or as a folder. Add the\r\n"
+    "   model's folder if you have it.\r\n"
+    "\r\n"
+    "On Linux, this command gives the same verdict:\r\n"
+    "\r\n"
+    "    tally verify --trust=TRUST_FILE PACK [MODEL_FOLDER]\r\n"
+    "\r\n"
+    "Do not add, change or remove any file of the pack, including this one.\r\n";
+
 const char *pack_path(uint64_t index, char to[PACK_PATH_SIZE])
 {
     (void)snprintf(to, PACK_PATH_SIZE, PACK_RECEIPTS "/%llu.tlog-proof",
@@ -175,7 +198,8 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
 static bool is_part(const struct pack *pack, const char *name)
 {
     return strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0 ||
-           ((pack->edition == 0 || pack->edition >= 4) && strcmp(name, PACK_DIFF) == 0) ||
+           ((pack->edition == 0 || pack->edition >= 4) &&
+            (strcmp(name, PACK_DIFF) == 0 || strcmp(name, PACK_GUIDE) == 0)) ||
            (pack->edition != 1 &&
             (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }
@@ -336,11 +360,16 @@ static enum tally_err learn_subjects(struct reader *reader)
         }
         tally_story_add(&subject->story, leaf.data, leaf.size);
         if (event->type == EVENT_VERSION_REGISTERED && record->event.decision.allowed) {
-            const struct tally_hash *root =
-                &event_artifact(event, event_type_info(event->type)->artifact)->manifest_root;
+            const struct event_artifact *artifact =
+                event_artifact(event, event_type_info(event->type)->artifact);
 
-            subject->root = arena_copy(reader->arena, bytes_of(root, sizeof *root)).data;
-            if (subject->root == NULL) err = TALLY_E_NO_MEMORY;
+            subject->root =
+                arena_copy(reader->arena, bytes_of(&artifact->manifest_root, TALLY_HASH_BYTES))
+                    .data;
+            subject->files_root =
+                arena_copy(reader->arena, bytes_of(&artifact->files_root, TALLY_HASH_BYTES))
+                    .data;
+            if (subject->root == NULL || subject->files_root == NULL) err = TALLY_E_NO_MEMORY;
         }
     }
     json_decref(known);

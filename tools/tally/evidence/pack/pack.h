@@ -7,7 +7,8 @@
  * From edition 2 on, a pack also has status proofs, which give its verdict, and the documents
  * that its records name. From edition 3 on, it has the records of all recoveries, and of
  * the versions that were in use when its version was approved. From edition 4 on, it has a
- * diff file (pack_hunks.h), and the policy that was in force when it was written.
+ * diff file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
+ * was written.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -17,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
+#include <tally/manifest.h>
 #include <tally/status.h>
 
 #include "base/arena.h"
@@ -28,6 +30,7 @@ struct json_t;
 
 #define PACK_PAGE      "evidence.html"
 #define PACK_DIFF      "diff.json"
+#define PACK_GUIDE     "how-to-verify.txt"
 #define PACK_RECEIPTS  "receipts"
 #define PACK_STATUS    "status"
 #define PACK_DOCUMENTS "documents"
@@ -59,7 +62,9 @@ struct pack_subject {
     const char *name;
     struct tally_story story; /* computed over the records in the pack */
     bool complete;            /* proven: the pack has all its records */
-    const uint8_t *root;      /* of a version whose registration is in the pack; or NULL */
+    /* Of a version whose registration is in the pack, or NULL. The two differ if the version
+     * is more than its files. */
+    const uint8_t *root, *files_root;
 };
 
 /* The answer of `tally check` for a version in an environment, from a verified status proof. It
@@ -67,6 +72,7 @@ struct pack_subject {
 struct pack_verdict {
     const char *file, *version, *environment;
     const char *reason;      /* as in struct tally_answer; "" for a yes */
+    const char *why;         /* in today's words; the page must not use it */
     const char *recipe;      /* recipe/<name> if the approval was automatic; otherwise "" */
     uint64_t index, time_ms; /* of the approval */
     uint64_t valid_until_ms; /* 0: no end is known */
@@ -74,7 +80,7 @@ struct pack_verdict {
     uint32_t approvers_count, warnings_count, inputs_count;
     const struct tally_input *inputs; /* none in a proof of feature level 3 */
     const char *const *approvers;
-    const struct tally_warning *warnings; /* without their texts */
+    const struct tally_warning *warnings; /* the page must not use their texts */
     /* From edition 3 and feature level 4 on: how the ledger judges the version's results. */
     uint8_t tier; /* RiskTier of its approval, or as inherited; 0: the proof does not tell */
     uint32_t ancestors_count, ancestor_kinds, results_count;
@@ -112,6 +118,9 @@ struct pack_folder {
     struct arena *arena, *scratch; /* for the whole pack; for one file */
     struct json_t *faults;
 };
+
+/* The content of PACK_GUIDE. It is verified, so changing it needs a new edition. */
+extern const char pack_guide[];
 
 /* "receipts/97.tlog-proof". Returns `to`. */
 const char *pack_path(uint64_t index, char to[PACK_PATH_SIZE]);
@@ -165,10 +174,16 @@ TALLY_NODISCARD enum tally_err pack_page(const struct pack *pack, struct bytes *
 /* Return whether the folder has a page or receipts, so that `tally verify` treats it as a
  * pack. */
 bool pack_is(const char *path);
-/* Verify every file of a pack, and print the faults or what was proven (pack_verify.c). Errors,
- * reported: those of pack_read(), TALLY_E_MISMATCH (the page does not match the records),
+/* A model's folder that must have the files of the pack's version, or of one of the versions in
+ * an environment's pack. */
+struct pack_model {
+    const char *directory; /* NULL: nothing is compared */
+    const struct tally_manifest *manifest;
+};
+/* Verify every file of a pack, and print the faults or what was proven (pack_verify.c).
+ * `output->trust` must be set. Errors, reported: those of pack_read(), TALLY_E_MISMATCH (the page or the model does not match the records),
  * TALLY_E_LEVEL (a newer edition), TALLY_E_STALE (the trust file has expired). */
 TALLY_NODISCARD enum tally_err pack_verify(struct output *output, const char *directory,
-                                           struct bytes trust);
+                                           struct bytes trust, struct pack_model model);
 
 #endif

@@ -14,7 +14,6 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
-#include "evidence/pack/pack.h"
 
 enum {
     LOCAL_SIZE = 30, /* the headers of an entry, before its name */
@@ -26,6 +25,7 @@ enum {
     PART_SIZE = 16 * 1024,
 };
 
+static const char *const optional[] = {PACK_GUIDE, PACK_DIFF};
 static const char *const folders[] = {PACK_DOCUMENTS, PACK_RECEIPTS, PACK_STATUS};
 
 /* ---- writing ----------------------------------------------------------------------------- */
@@ -152,15 +152,17 @@ enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *re
                                   struct tally_diag *diag)
 {
     struct archive archive = {.directory = directory, .fd = scratch_file(), .diag = diag};
-    char *central = NULL, diff[PATH_SIZE];
+    char *central = NULL, path[PATH_SIZE];
     size_t size = 0;
 
     if (archive.fd < 0) return write_failed(diag);
     archive.central = open_memstream(&central, &size);
     enum tally_err err =
         archive.central == NULL ? TALLY_E_NO_MEMORY : put_file(&archive, PACK_PAGE);
-    (void)snprintf(diff, sizeof diff, "%s/" PACK_DIFF, directory);
-    if (err == TALLY_OK && access(diff, F_OK) == 0) err = put_file(&archive, PACK_DIFF);
+    for (size_t i = 0; i < COUNT(optional) && err == TALLY_OK; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", directory, optional[i]);
+        if (disk_exists(path)) err = put_file(&archive, optional[i]);
+    }
     for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = put_folder(&archive, folders[i]);
     if (archive.central != NULL) (void)fclose(archive.central);
@@ -196,7 +198,9 @@ static const char *folder_of(const char *name)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789._@-";
 
-    if (strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_DIFF) == 0) return "";
+    if (strcmp(name, PACK_PAGE) == 0) return "";
+    for (size_t i = 0; i < COUNT(optional); i++)
+        if (strcmp(name, optional[i]) == 0) return "";
     for (size_t i = 0; i < COUNT(folders); i++) {
         const size_t size = strlen(folders[i]);
 
@@ -292,7 +296,8 @@ static enum tally_err unpack(const char *path, const char *directory, struct tal
     return err;
 }
 
-enum tally_err pack_archive_verify(struct output *output, const char *path, struct bytes trust)
+enum tally_err pack_archive_verify(struct output *output, const char *path, struct bytes trust,
+                                   struct pack_model model)
 {
     char directory[DISK_PATH_MAX];
     struct tally_diag diag = {""};
@@ -300,7 +305,7 @@ enum tally_err pack_archive_verify(struct output *output, const char *path, stru
 
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     err = unpack(path, directory, &diag);
-    err = err == TALLY_OK ? pack_verify(output, directory, trust)
+    err = err == TALLY_OK ? pack_verify(output, directory, trust, model)
                           : output_fail(output, err, &diag);
     scratch_remove(directory);
     return err;

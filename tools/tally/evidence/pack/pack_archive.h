@@ -11,7 +11,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-#include "output/output.h"
+#include "evidence/pack/pack.h"
 
 enum { PACK_ARCHIVE_SIZE_MAX = 256 * 1024 * 1024 }; /* in bytes */
 
@@ -24,6 +24,6 @@ bool pack_archive_is(const char *path);
 /* Work like pack_verify() on an archive. Errors, reported: those of pack_verify(), and
  * TALLY_E_MALFORMED if pack_archive_write() cannot have written the file. */
 TALLY_NODISCARD enum tally_err pack_archive_verify(struct output *output, const char *path,
-                                                   struct bytes trust);
+                                                   struct bytes trust, struct pack_model model);
 
 #endif

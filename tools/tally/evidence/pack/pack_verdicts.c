@@ -2,7 +2,7 @@
  *
  * A file's name is its question, and its checkpoint must be that of the receipts. The proof
  * also tells how the ledger judges the version's results, so the page does not have to infer
- * that from the records. Only stable identifiers are kept, because the wording of an answer may
+ * that from the records. The page uses only stable identifiers, because the wording of an answer may
  * change. */
 #include <dirent.h>
 #include <stdlib.h>
@@ -196,7 +196,9 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
 
     to->reason = answer->check.answer == TALLY_OK ? "" : arena_strdup(arena, no);
     to->recipe = arena_strdup(arena, answer->recipe);
-    if (approvers == NULL || warnings == NULL || to->reason == NULL || to->recipe == NULL)
+    to->why = arena_strdup(arena, answer->check.why);
+    if (approvers == NULL || warnings == NULL || to->reason == NULL || to->why == NULL ||
+        to->recipe == NULL)
         return TALLY_E_NO_MEMORY;
     to->index = answer->check.index;
     to->time_ms = answer->check.time_ms;
@@ -212,9 +214,11 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
     for (size_t i = 0; i < answer->warnings_count; i++) {
         const struct tally_warning *warning = &answer->warnings[i];
 
-        warnings[to->warnings_count++] = (struct tally_warning){
-            .type = arena_strdup(arena, warning->type), .index = warning->index};
-        if (warnings[i].type == NULL) return TALLY_E_NO_MEMORY;
+        warnings[to->warnings_count++] =
+            (struct tally_warning){.type = arena_strdup(arena, warning->type),
+                                   .text = arena_strdup(arena, warning->text),
+                                   .index = warning->index};
+        if (warnings[i].type == NULL || warnings[i].text == NULL) return TALLY_E_NO_MEMORY;
     }
     return take_inputs(answer, arena, to);
 }

@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
+#include "client/build/register/folder.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
 #include "formats/event/event_types.h"
@@ -31,7 +32,9 @@ struct check {
     struct bytes page; /* as it is in the folder */
     struct pack pack;
     struct pack_hunks hunks;
+    struct pack_model model;
     json_t *faults, *recoveries;
+    json_t *matches; /* the versions that have the model's files */
 };
 
 /* ---- the page's subject and interval ----------------------------------------------------- */
@@ -222,6 +225,23 @@ static enum tally_err read_diff(struct check *check, const struct pack_folder *f
     return pack_fault(check->faults, PACK_DIFF, TALLY_E_NOT_FOUND, "the file is missing");
 }
 
+/* Changed instructions could send a reader to a false verifier. */
+static enum tally_err compare_guide(struct check *check, struct arena *arena)
+{
+    char path[PATH_SIZE + sizeof PACK_GUIDE];
+    struct bytes text;
+
+    if (check->pack.edition < 4) return TALLY_OK;
+    (void)snprintf(path, sizeof path, "%s/" PACK_GUIDE, check->directory);
+    const enum tally_err err = disk_read(path, strlen(pack_guide), arena, &text, NULL);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return pack_fault(check->faults, PACK_GUIDE, err, "the file is missing");
+    if (err == TALLY_OK && bytes_equal(text, bytes_of(pack_guide, strlen(pack_guide))))
+        return TALLY_OK;
+    return pack_fault(check->faults, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
+}
+
 /* Copies the rest of the line from the first byte that differs. */
 static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
 {
@@ -255,6 +275,38 @@ static enum tally_err compare_page(struct check *check)
                              says, should);
 }
 
+/* A version's pack also has the versions that it replaced or was built from. Their files must not pass for its own. */
+static enum tally_err compare_model(struct check *check)
+{
+    const struct pack *pack = &check->pack;
+    const struct pack_model *model = &check->model;
+    const bool of_version = event_subject_kind(pack->question.subject, NULL) == SUBJECT_VERSION;
+    struct tally_manifest whole = {0};
+    char hex[OUT_HEX_SIZE];
+
+    if (model->directory == NULL) return TALLY_OK;
+    /* The first release included the files that other programs leave in a folder. */
+    const bool has_whole = folder_with_leftovers(model->directory, model->manifest, &whole);
+
+    for (uint32_t i = 0; i < pack->subjects_count; i++) {
+        const struct pack_subject *subject = &pack->subjects[i];
+
+        if (subject->root == NULL ||
+            (of_version && strcmp(subject->name, pack->question.subject) != 0))
+            continue;
+        if (memcmp(subject->files_root, model->manifest->root.bytes, TALLY_HASH_BYTES) == 0 ||
+            (has_whole && memcmp(subject->files_root, whole.root.bytes, TALLY_HASH_BYTES) == 0))
+            (void)json_array_append_new(check->matches, json_string(subject->name));
+    }
+    tally_manifest_free(&whole);
+    folder_tell(&check->output->reporter, model->manifest);
+    if (json_array_size(check->matches) > 0) return TALLY_OK;
+    return pack_fault(check->faults, model->directory, TALLY_E_MISMATCH,
+                      "these are not the files of %s; their manifest root is %s",
+                      of_version ? pack->question.subject : "any version in the pack",
+                      out_hex(model->manifest->root.bytes, hex));
+}
+
 /* ---- output ------------------------------------------------------------------------------ */
 
 /* A pack of an early edition may lack a recovery's record, and anybody can remove one and
@@ -285,33 +337,31 @@ static enum tally_err find_recoveries(struct check *check, struct bytes trust)
     return recoveries_add(check->recoveries, newest.records, newest.time_ms);
 }
 
-static json_t *verdicts_json(const struct pack *pack)
+static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *verdict)
 {
-    json_t *list = json_array();
+    json_t *warnings = json_array(), *texts = json_array(), *inputs = json_array();
+    json_t *approvers = json_array();
+    const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
+    const uint64_t until_ms = verdict->valid_until_ms;
 
-    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
-        const struct pack_verdict *verdict = &pack->verdicts[i];
-        json_t *warnings = json_array(), *inputs = json_array();
-
-        for (uint32_t k = 0; k < verdict->inputs_count; k++)
-            (void)json_array_append_new(
-                inputs,
-                json_pack("{s:s, s:o}", "subject", verdict->inputs[k].subject, "manifest_root",
-                          out_json_hex(verdict->inputs[k].manifest_root, TALLY_HASH_BYTES)));
-        for (uint32_t k = 0; k < verdict->warnings_count; k++)
-            (void)json_array_append_new(warnings, json_string(verdict->warnings[k].type));
-        const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
-        const uint64_t until_ms = verdict->valid_until_ms;
-
+    for (uint32_t i = 0; i < verdict->inputs_count; i++)
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o, s:o, s:o, s:o?}", "version",
-                            verdict->version, "environment", verdict->environment, "may_run",
-                            reason[0] == '\0', "reason", reason, "recipe", verdict->recipe,
-                            "warnings", warnings, "inputs", inputs, "as_of",
-                            out_json_time(pack->time_ms), "valid_until",
-                            until_ms == 0 ? NULL : out_json_time(until_ms)));
+            inputs,
+            json_pack("{s:s, s:o}", "subject", verdict->inputs[i].subject, "manifest_root",
+                      out_json_hex(verdict->inputs[i].manifest_root, TALLY_HASH_BYTES)));
+    for (uint32_t i = 0; i < verdict->warnings_count; i++) {
+        (void)json_array_append_new(warnings, json_string(verdict->warnings[i].type));
+        (void)json_array_append_new(texts, json_string(verdict->warnings[i].text));
     }
-    return list;
+    for (uint32_t i = 0; i < verdict->approvers_count; i++)
+        (void)json_array_append_new(approvers, json_string(verdict->approvers[i]));
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o?}", "version",
+                     verdict->version, "environment", verdict->environment, "may_run",
+                     reason[0] == '\0', "reason", reason, "why", verdict->why, "recipe",
+                     verdict->recipe, "approvers", approvers, "warnings", warnings,
+                     "warning_texts", texts, "inputs", inputs, "as_of",
+                     out_json_time(pack->time_ms), "valid_until",
+                     until_ms == 0 ? NULL : out_json_time(until_ms));
 }
 
 static json_t *documents_json(const struct pack *pack)
@@ -360,20 +410,21 @@ static void print_documents(const struct check *check)
 static enum tally_err print_json(const struct check *check, enum tally_err err)
 {
     const struct pack *pack = &check->pack;
-    json_t *complete = json_array();
+    json_t *complete = json_array(), *verdicts = json_array();
 
+    for (uint32_t i = 0; err == TALLY_OK && i < pack->verdicts_count; i++)
+        (void)json_array_append_new(verdicts, verdict_json(pack, &pack->verdicts[i]));
     for (uint32_t i = 0; err == TALLY_OK && i < pack->subjects_count; i++)
         if (pack->subjects[i].complete)
             (void)json_array_append_new(complete, json_string(pack->subjects[i].name));
-    return out_json(check->output,
-                    json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O}", "ok",
-                              err == TALLY_OK, "pack", check->directory, "subject",
-                              pack->question.subject, "records", (int)pack->count, "size",
-                              out_json_number(pack->size), "as_of",
-                              out_json_time(pack->time_ms), "complete", complete, "verdicts",
-                              err == TALLY_OK ? verdicts_json(pack) : json_array(), "documents",
-                              err == TALLY_OK ? documents_json(pack) : json_array(), "faults",
-                              check->faults, "recoveries", check->recoveries));
+    return out_json(
+        check->output,
+        json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O}", "ok",
+                  err == TALLY_OK, "pack", check->directory, "subject", pack->question.subject,
+                  "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
+                  out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts,
+                  "documents", err == TALLY_OK ? documents_json(pack) : json_array(), "faults",
+                  check->faults, "recoveries", check->recoveries, "matches", check->matches));
 }
 
 static void print_verdict(struct output *output, const struct pack_verdict *verdict)
@@ -382,8 +433,8 @@ static void print_verdict(struct output *output, const struct pack_verdict *verd
     char time[OUT_TIME_SIZE];
 
     if (verdict->reason[0] != '\0') {
-        out_line(output, "verdict", "%s may not run in %s: %s", verdict->version,
-                 verdict->environment, verdict->reason);
+        out_line(output, "verdict", "%s may not run in %s: %s [%s]", verdict->version,
+                 verdict->environment, verdict->why, verdict->reason);
         return;
     }
     out_line(output, "verdict", "%s %s in %s%s%s%s%s%s%s", verdict->version,
@@ -410,6 +461,10 @@ static void print_text(const struct check *check)
     recoveries_print(check->output->out, check->recoveries);
     out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
     print_documents(check);
+    for (size_t i = 0; i < json_array_size(check->matches); i++)
+        out_line(check->output, "folder", "has the files of %s",
+                 json_string_value(json_array_get(check->matches, i)));
+    out_line(check->output, "trust", "%s", check->output->trust);
     (void)fprintf(check->output->out,
                   "no file was changed, and the page matches the records\n");
 }
@@ -441,9 +496,11 @@ static enum tally_err print_result(const struct check *check, enum tally_err err
     return err;
 }
 
-enum tally_err pack_verify(struct output *output, const char *directory, struct bytes trust)
+enum tally_err pack_verify(struct output *output, const char *directory, struct bytes trust,
+                           struct pack_model model)
 {
-    struct check check = {.output = output, .directory = directory, .faults = json_array()};
+    struct check check = {
+        .output = output, .directory = directory, .model = model, .faults = json_array()};
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
 
@@ -453,6 +510,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
         return output_fail(output, TALLY_E_NO_MEMORY, NULL);
     }
     check.recoveries = json_array();
+    check.matches = json_array();
     check.pack.hunks = &check.hunks;
     const enum tally_err page = read_page(&check, arena);
     err = pack_read(output, directory, trust, arena, &check.pack, check.faults);
@@ -470,12 +528,15 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
         if (err == TALLY_OK) err = compare_verdicts(&check);
         if (err == TALLY_OK) err = compare_documents(&check);
         if (err == TALLY_OK) err = compare_page(&check);
+        if (err == TALLY_OK) err = compare_guide(&check, arena);
     }
     if (err == TALLY_OK) err = page;
     if (err == TALLY_OK) err = check_expiry(&check);
+    if (err == TALLY_OK) err = compare_model(&check);
     if (err == TALLY_OK) err = find_recoveries(&check, trust);
     err = print_result(&check, err);
     pack_hunks_free(&check.hunks);
+    json_decref(check.matches);
     json_decref(check.recoveries);
     json_decref(check.faults);
     arena_close(arena);
