@@ -2,32 +2,11 @@
 # the shared library, and a static library that is one object with its internals made local.
 
 # Generated code: compiled without warnings, included as system headers.
-set(generated ${CMAKE_BINARY_DIR}/proto)
-file(MAKE_DIRECTORY ${generated})
-file(GLOB protos CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/*.proto)
-foreach(proto ${protos})
-  get_filename_component(stem ${proto} NAME_WE)
-  add_custom_command(OUTPUT ${generated}/${stem}.pb-c.c ${generated}/${stem}.pb-c.h
-    COMMAND ${PROTOC_C} --proto_path=${PROJECT_SOURCE_DIR}/proto --c_out=${generated} ${proto}
-    DEPENDS ${protos} VERBATIM)
-  list(APPEND generated_c ${generated}/${stem}.pb-c.c)
-endforeach()
+include(schemas.cmake)
 add_library(tally_proto OBJECT ${generated_c})
 target_compile_options(tally_proto PRIVATE -w -fvisibility=hidden)
 target_include_directories(tally_proto SYSTEM PUBLIC ${generated})
 target_link_libraries(tally_proto PUBLIC PkgConfig::PROTOBUF_C)
-
-# The types of events are the payloads of Event in event.proto: a table for event/event_types.h.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/event.proto)
-file(STRINGS ${PROJECT_SOURCE_DIR}/proto/event.proto payloads REGEX "^    [A-Za-z]+ [a-z_]+ = [0-9]+;")
-list(LENGTH payloads count)
-set(table "enum { EVENT_TYPES_COUNT = ${count} };\n#define EVENT_TYPE_TABLE(X)")
-foreach(payload ${payloads})
-  string(REGEX MATCH "([a-z_]+) = ([0-9]+)" payload ${payload})
-  string(TOUPPER ${CMAKE_MATCH_1} name)
-  string(APPEND table " \\\n  X(${name}, ${CMAKE_MATCH_1}, ${CMAKE_MATCH_2})")
-endforeach()
-file(CONFIGURE OUTPUT ${generated}/event/event_type_table.h CONTENT "${table}\n" @ONLY)
 
 # tally_sources(variable folder...) lists the C files in and below the folders.
 function(tally_sources variable)

@@ -105,6 +105,7 @@ MAY = {
 }
 MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/tally/"))}
 MAY["tools/tally"] = CRYPTO | tally("cli output")
+MAY["tools/verifier"] = LIB | tally("cli output")
 MAY["tests"] = set(MAY)
 
 # The files that belong to another layer than their folder.
@@ -116,14 +117,14 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
     "openssl": r"lib/crypto/(sha256|digest|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
-    "sodium.h": r"lib/crypto/[\w/]+\.c|node/fastpath/known_keys\.c",
+    "sodium.h": r"lib/crypto/[\w/]+\.c|tools/verifier/platform/crypto\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/(tally|verifier)/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
-    "zstd.h": r"lib/artifact/formats/inflate\.c",
+    "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
     "p11-kit": r"tools/signers/\w+\.c",
     "yaml.h": r"lib/config/\w+\.c",
@@ -134,7 +135,7 @@ THIRD = {
 GENERATED = r"(lib/formats/event(/rows|/json)?|lib/formats/record|lib/client|lib/client/rpc|lib/governance/policy|node/net)/\w+\.c"
 
 # In tools/tally, only the parser, the commands and main.c see the command line or read an option by name.
-COMMAND_LINE_USERS = r"tools/tally/(cli/cli\w*\.[ch]|command/.*|main\.c)"
+COMMAND_LINE_USERS = r"tools/tally/(cli/cli\w*\.[ch]|command/.*|main\.c)|tools/verifier/main\.c"
 COMMAND_LINE = re.compile(r'"(cli/)?cli\w*\.h"|\bstruct cli\b|\bcontext_(text|flag|number)\(')
 
 INCLUDE_ROOTS = ("lib", "node", "tools/tally", "tests")

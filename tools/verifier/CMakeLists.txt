@@ -1,0 +1,100 @@
+# `tally verify` as a WebAssembly module, and the page that contains it. cluster/verifier builds this project.
+cmake_minimum_required(VERSION 3.25)
+set(CMAKE_SYSTEM_NAME Generic)
+set(CMAKE_C_COMPILER clang)
+set(CMAKE_C_COMPILER_TARGET wasm32-wasi)
+set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
+set(CMAKE_C_FLAGS "" CACHE STRING "the environment must not change the module")
+set(CMAKE_EXE_LINKER_FLAGS "" CACHE STRING "the environment must not change the module")
+project(tally_verifier C)
+
+cmake_path(SET top NORMALIZE ${PROJECT_SOURCE_DIR}/../..)
+string(REGEX REPLACE "/$" "" top ${top})
+set(sources ${CMAKE_BINARY_DIR}/sources) # from ./fetch
+set(CMAKE_C_STANDARD 17)
+find_program(PROTOC_C protoc-c REQUIRED)
+find_program(CCACHE ccache)
+if(CCACHE)
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${top} ${CCACHE})
+endif()
+
+# No header comes from the host's libraries, and __FILE__ has no folder, so the module does not depend on where it is built.
+add_compile_options(-O2 -nostdlibinc "SHELL:-isystem /usr/include/wasm32-wasi" -Wno-builtin-macro-redefined
+  -D__FILE__=__FILE_NAME__ -D_GNU_SOURCE -D_WASI_EMULATED_GETPID)
+
+# ---- the libraries: only the files that verification calls ----
+set(sodium ${sources}/libsodium/src/libsodium)
+set(VERSION 1.0.18)
+configure_file(${sodium}/include/sodium/version.h.in ${sodium}/include/sodium/version.h @ONLY)
+set(json_inline inline)
+set(json_have_long_long 1)
+foreach(feature localeconv atomic_builtins sync_builtins)
+  set(json_have_${feature} 0)
+endforeach()
+configure_file(${sources}/jansson/src/jansson_config.h.in ${sources}/jansson/src/jansson_config.h @ONLY)
+file(CONFIGURE OUTPUT ${sources}/jansson/src/jansson_private_config.h CONTENT "")
+
+set(library_files)
+macro(take_files folder)
+  foreach(name ${ARGN})
+    list(APPEND library_files ${folder}/${name}.c)
+  endforeach()
+endmacro()
+take_files(${sodium} crypto_sign/crypto_sign crypto_sign/ed25519/ref10/open crypto_core/ed25519/ref10/ed25519_ref10
+  crypto_sign/ed25519/ref10/sign crypto_hash/sha256/cp/hash_sha256_cp crypto_hash/sha512/cp/hash_sha512_cp
+  crypto_verify/sodium/verify crypto_shorthash/crypto_shorthash crypto_shorthash/siphash24/ref/shorthash_siphash24_ref
+  sodium/utils)
+take_files(${sources}/jansson/src dump error hashtable hashtable_seed load memory pack_unpack strbuffer strconv utf value)
+take_files(${sources}/libyaml/src api loader parser reader scanner)
+take_files(${sources}/zlib adler32 crc32 inffast inflate inftrees zutil)
+take_files(${sources}/protobuf-c/protobuf-c protobuf-c)
+include(${top}/lib/schemas.cmake)
+add_library(libraries OBJECT ${library_files} ${generated_c})
+target_compile_options(libraries PRIVATE -w)
+target_compile_definitions(libraries PRIVATE CONFIGURED NATIVE_LITTLE_ENDIAN HAVE_EXPLICIT_BZERO HAVE_STDINT_H
+  _WASI_EMULATED_SIGNAL YAML_VERSION_STRING="0.2.5" YAML_VERSION_MAJOR=0 YAML_VERSION_MINOR=2 YAML_VERSION_PATCH=5)
+target_include_directories(libraries PRIVATE ${sodium}/include/sodium)
+target_include_directories(libraries SYSTEM PUBLIC ${generated} ${sodium}/include ${sources}/jansson/src
+  ${sources}/libyaml/include ${sources}/zlib ${sources}/protobuf-c)
+
+# ---- Tally: no network, database or key file. A call that leads outside this list fails the link. ----
+set(patterns
+  lib/base/{alloc,arena,assert,buffer,bytes,err,map}.c
+  lib/base/os/{clock,disk,file,scratch,window}.c
+  lib/base/text/{base64,decimal,duration,inert,json_scan,lines,moment,out_values,redact,text}.c
+  lib/crypto/{hash,p256_range,pubkey,secret,sign,vkey,webauthn}.c
+  lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
+  lib/artifact/{claim,faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights,weights/*}.c
+  lib/artifact/formats/{gguf,inflate,pickle,safetensors,zip}.c
+  lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
+  lib/client/{command_context,build/workflow,read/names}.c
+  lib/client/build/register/{contents,folder,model_card,prompts}.c
+  lib/client/documents/{document,documents}.c
+  lib/client/gate/{cache,gate,gate_files,result}.c
+  lib/{config/config,ledger/replay/replay}.c
+  tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output,status/answer,status/asked}.c
+  tools/tally/{compare,evidence/pack,evidence/page}/*.c
+  tools/tally/command/everyday/{cmd_verify,question}.c
+  tools/verifier/{.,platform}/*.c)
+set(files)
+foreach(pattern ${patterns})
+  string(REGEX MATCH "(.*){(.*)}(.*)" _ ${pattern})
+  string(REPLACE "," ";" names ${CMAKE_MATCH_2})
+  list(TRANSFORM names PREPEND ${top}/${CMAKE_MATCH_1})
+  list(TRANSFORM names APPEND ${CMAKE_MATCH_3})
+  file(GLOB found CONFIGURE_DEPENDS ${names})
+  list(APPEND files ${found})
+endforeach()
+add_executable(tally-verify.wasm ${files})
+target_include_directories(tally-verify.wasm PRIVATE platform ${top}/lib ${top}/lib/include ${top}/tools/tally)
+# size_t has 32 bits here, so a size from a file must not be narrowed unnoticed.
+target_compile_options(tally-verify.wasm PRIVATE -Wall -Wshorten-64-to-32 -Werror "SHELL:-include posix.h")
+target_link_libraries(tally-verify.wasm PRIVATE libraries wasi-emulated-getpid)
+# The stack comes first, so that an overflow traps. clang would run wasm-opt if it found one, so the link has no -O.
+target_link_options(tally-verify.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,stack-size=8388608,--max-memory=1073741824,--error-limit=0)
+
+# ---- the page ----
+file(GLOB page CONFIGURE_DEPENDS page/*)
+add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm ${page} VERBATIM
+  COMMAND python3 ${PROJECT_SOURCE_DIR}/assemble.py ${CMAKE_BINARY_DIR})
+add_custom_target(page ALL DEPENDS tally-verify.html)

@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""assemble.py BUILD_DIR: write tally-verify.html from page/, the module and the licences of its libraries.
+
+Browsers do not load modules from file://, so the modules that each program imports are joined into one script. They
+share its scope, and a name that two of them declare is a syntax error."""
+
+import base64
+import hashlib
+import html
+import re
+import sys
+from pathlib import Path
+from string import Template
+
+PAGE = Path(__file__).resolve().parent / "page"
+IMPORT = re.compile(r"^import \{[^}]*\} from '\./(\w+\.js)';\n", re.MULTILINE)
+LIBRARIES = ["jansson/LICENSE", "libsodium/LICENSE", "libyaml/License", "protobuf-c/LICENSE", "zlib/LICENSE"]
+# wasi-libc and the compiler's runtime come as binaries, and a system may be installed without their documentation.
+RUNTIME = (
+    "wasi-libc, with parts of musl, cloudlibc and dlmalloc, and LLVM's compiler-rt are under the Apache License 2.0 with\n"
+    "LLVM exceptions, the MIT and BSD licences, and CC0. Debian's packages wasi-libc and libclang-rt-dev-wasm32 have\n"
+    "their notices.\n"
+)
+
+
+def program(name: str, joined: set[str]) -> str:
+    """The module's text, after that of every module that it needs and that is not in `joined` yet."""
+    if name in joined:
+        return ""
+    joined.add(name)
+    text = (PAGE / name).read_text(encoding="utf-8")
+    before = "".join(program(imported, joined) for imported in IMPORT.findall(text))
+    return before + re.sub(r"^export ", "", IMPORT.sub("", text), flags=re.MULTILINE)
+
+
+def script(name: str) -> str:
+    text = f"\n'use strict';\n{program(name, set())}"
+    if re.search(r"</script|<!--", text, re.IGNORECASE):
+        sys.exit(f"{name} or one of its imports contains text that would end its script element")
+    return text
+
+
+def main(build: Path) -> None:
+    page = script("page.js")
+    notices = [f"{name.split('/')[0]}\n\n{(build / 'sources' / name).read_text(encoding='utf-8')}" for name in LIBRARIES]
+    text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
+        hash="sha256-" + base64.b64encode(hashlib.sha256(page.encode()).digest()).decode(),
+        style=(PAGE / "style.css").read_text(encoding="utf-8"),
+        licences=html.escape("\n\n".join([*notices, RUNTIME])),
+        module=base64.b64encode((build / "tally-verify.wasm").read_bytes()).decode(),
+        worker=script("worker.js"),
+        script=page,
+    )
+    (build / "tally-verify.html").write_bytes(text.encode())
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

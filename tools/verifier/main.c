@@ -1,0 +1,74 @@
+/* The entry point of the WebAssembly module, which has two commands:
+ *
+ *     verify [--OPTION[=VALUE]...] [ARGUMENT...]   'tally verify', with its output and status
+ *     trust FILE                                   prints {fingerprint, ledger} of a trust file
+ *
+ * Only the page writes these command lines, so they are split here without popt. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/disk.h"
+#include "base/text/text.h"
+#include "cli/cli.h"
+#include "formats/note/trust.h"
+#include "output/out.h"
+
+extern const struct cli_command command_verify;
+
+static enum tally_err describe_trust(struct cli *cli, const char *path)
+{
+    static struct trust trust;
+    char fingerprint[TRUST_FINGERPRINT_SIZE];
+    struct tally_diag diag = {""};
+    struct bytes text;
+    enum tally_err err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, cli->arena, &text, &diag);
+
+    if (err == TALLY_OK) err = trust_parse(text.data, text.size, &trust, &diag);
+    if (err == TALLY_OK) err = disk_read(path, LIMIT_TRUST_FILE_SIZE, cli->arena, &text, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return out_json(cli->output,
+                    json_pack("{s:s, s:s}", "fingerprint", trust_fingerprint(text, fingerprint),
+                              "ledger", trust.logs[0].key.name));
+}
+
+/* Returns false if the command has no such option, or no space for another argument. */
+static bool take_word(struct cli *cli, char *word)
+{
+    if (!text_begins(word, "--")) {
+        if (cli->arguments_count == CLI_ARGUMENTS_MAX) return false;
+        cli->arguments[cli->arguments_count++] = word;
+        return true;
+    }
+    char *value = word + strcspn(word, "=");
+
+    if (*value == '=') *value++ = '\0';
+    if (!cli_has(cli, word + 2)) return false;
+    cli_default(cli, word + 2, value);
+    return true;
+}
+
+static enum tally_err verify(struct cli *cli, char **words)
+{
+    for (size_t i = 0; i < command_verify.options_count; i++)
+        cli->options[i].name = command_verify.options[i].name;
+    for (; *words != NULL; words++)
+        if (!take_word(cli, *words)) return cli_usage(cli, "'%s' is not expected", *words);
+    if (!cli_flag(cli, "trust")) return cli_usage(cli, "--trust=FILE is missing");
+    cli_begin(cli);
+    return command_verify.run(cli);
+}
+
+int main(int argc, char **argv)
+{
+    struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
+    struct cli cli = {.output = &output, .command = &command_verify};
+
+    json_set_alloc_funcs(alloc_or_stop, free);
+    if (arena_open(command_verify.arena_size_max, &cli.arena) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
+    return argc >= 2 && strcmp(argv[1], "verify") == 0 ? (int)verify(&cli, argv + 2)
+                                                       : CLI_USAGE;
+}

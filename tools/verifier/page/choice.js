@@ -1,0 +1,111 @@
+// What the user has chosen or dropped, sorted into a trust file, the evidence and a model.
+
+/**
+ * One file, or a folder with all files below it. Each path begins with the name.
+ * @typedef {{name: string, files: {path: string, file: File}[]}} Item
+ * `list` is the list of files that was written beside a receipt.
+ * @typedef {{trust?: Item, evidence?: Item, list?: Item, model?: Item}} Choice
+ */
+
+const MIB = 1 << 20;
+const LIMITS = {
+  trust: { noun: 'A trust file', size: MIB, files: 1 },
+  evidence: { noun: 'Evidence', size: 256 * MIB, files: 65534 }, // as for a pack's zip file
+  list: { noun: 'A list of files', size: 64 * MIB, files: 1 },
+  model: { noun: 'A model', size: Infinity, files: 100000 },
+};
+
+/** The chosen files cannot be used. The message is for the user. */
+export class Unusable extends Error {}
+
+/** @type {(file: File) => Item} */
+export const itemOfFile = (file) => ({ name: file.name, files: [{ path: file.name, file }] });
+
+/** @type {(input: HTMLInputElement) => Item} */
+export function itemOfInput(input) {
+  const files = Array.from(input.files ?? [], (file) => ({ path: file.webkitRelativePath || file.name, file }));
+  if (files.length === 0) throw new Unusable('The folder has no files. Choose another one.');
+  return { name: files[0].path.split('/')[0], files };
+}
+
+/** @type {(entry: FileSystemEntry, path: string, files: Item['files']) => Promise<void>} */
+async function addFiles(entry, path, files) {
+  if (entry.isFile) {
+    const file = await new Promise((done, failed) => /** @type {FileSystemFileEntry} */ (entry).file(done, failed));
+    files.push({ path, file });
+    return;
+  }
+  const reader = /** @type {FileSystemDirectoryEntry} */ (entry).createReader();
+  while (files.length <= LIMITS.model.files) {
+    /** @type {FileSystemEntry[]} */
+    const part = await new Promise((done, failed) => reader.readEntries(done, failed));
+    if (part.length === 0) return;
+    await Promise.all(part.map((child) => addFiles(child, `${path}/${child.name}`, files)));
+  }
+}
+
+/**
+ * It must be called during the event, after which the browser empties the transfer.
+ * @type {(transfer: DataTransfer) => Promise<Item[]>}
+ */
+export function itemsOfDrop(transfer) {
+  const dropped = Array.from(transfer.items).filter(({ kind }) => kind === 'file');
+  return Promise.all(
+    dropped.map(async (each) => {
+      const entry = each.webkitGetAsEntry();
+      if (!entry?.isDirectory) return itemOfFile(/** @type {File} */ (each.getAsFile()));
+      /** @type {Item} */
+      const item = { name: entry.name, files: [] };
+      await addFiles(entry, entry.name, item.files);
+      if (item.files.length === 0) throw new Unusable(`The folder ${entry.name} has no files.`);
+      return item;
+    }),
+  );
+}
+
+/**
+ * A file in a folder belongs to that folder, so the sender of a folder cannot supply the trust file.
+ * @type {(item: Item) => Promise<keyof Choice>}
+ */
+async function roleOf({ name, files }) {
+  if (files[0].path !== name) {
+    const isOfPack = /^(evidence\.html|receipts\/\d+\.tlog-proof)$/;
+    return files.some(({ path }) => isOfPack.test(path.slice(name.length + 1))) ? 'evidence' : 'model';
+  }
+  const start = await files[0].file.slice(0, 4096).text();
+  if (/\.(tlog-proof|status|zip)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start)) return 'evidence';
+  if (/\.trust$/i.test(name) || /^(# tally ledger |log \S+\+[0-9a-f]{8}\+)/m.test(start)) return 'trust';
+  if (/\.files$/i.test(name)) return 'list';
+  if (/\.gguf$/i.test(name)) return 'model';
+  throw new Unusable(
+    `${name} is neither a trust file nor a proof. If it belongs to an evidence pack or a model, drop the whole folder.`,
+  );
+}
+
+/** @type {(items: Item[]) => Promise<Choice>} */
+export async function choiceOf(items) {
+  /** @type {Choice} */
+  const choice = {};
+  for (const item of items) {
+    const role = await roleOf(item);
+    if (choice[role]) throw new Unusable(`Drop either ${choice[role].name} or ${item.name}, but not both.`);
+    choice[role] = item;
+  }
+  return choice;
+}
+
+/** @type {(item: Item) => number} */
+export const sizeOf = ({ files }) => files.reduce((sum, { file }) => sum + file.size, 0);
+
+/** @type {(choice: Choice) => void} */
+export function checkLimits(choice) {
+  for (const [role, { noun, size, files }] of Object.entries(LIMITS)) {
+    const item = choice[/** @type {keyof Choice} */ (role)];
+    if (!item || (item.files.length <= files && sizeOf(item) <= size)) continue;
+    const limit = item.files.length > files ? `${files.toLocaleString('en')} files` : `${size / MIB} MiB`;
+    throw new Unusable(
+      `${item.name} is too large. ${noun} can have at most ${limit} on this page. If you chose the right one, ` +
+        "verify it with the command 'tally verify'.",
+    );
+  }
+}

@@ -1,0 +1,107 @@
+// Decides which runs of `tally verify` the chosen files need, and collects their results. It judges nothing itself.
+//
+// The model's files are read only after the evidence has verified without them, so a forgery is rejected at once, and
+// a large folder is read once.
+
+/**
+ * Options of `tally verify` without their dashes; true is a flag.
+ * @typedef {Record<string, string | true | undefined>} Options
+ * The exit status of a run, its JSON output or null, and its messages.
+ * @typedef {{status: number, json: any, notes: string[], scratch?: import('./system.js').Folder}} Result
+ * @typedef {(options: Options) => Promise<Result>} Verify
+ *
+ * @typedef {object} Findings
+ * @property {'rejected' | 'receipt' | 'status' | 'unasked' | 'pack' | 'fork'} kind `unasked` is a status proof that
+ *   needs a question.
+ * @property {number} status The exit status of `tally verify` for all the files.
+ * @property {Result} evidence The result without the model's files, unless the question included them.
+ * @property {string[]} [stale] Why a status proof is too old. `evidence` is then its answer at any age.
+ * @property {Result & {matches: boolean}} [model] The result with the model's files.
+ */
+
+export const STATUS = { OK: 0, MISMATCH: 15, STALE: 17, USAGE: 64 };
+const ANY_AGE = { 'max-age': '36500d' };
+
+/**
+ * @param {import('./command.js').Outcome} outcome
+ * @returns {Result}
+ */
+export function resultOf({ status, out, err, scratch }) {
+  const notes = err.split('\n').filter(Boolean);
+  const json = out === '' ? null : JSON.parse(out);
+  return { status, json, notes: notes.map((note) => note.replace(/^tally verify: /, '')), scratch };
+}
+
+/**
+ * @param {import('./command.js').Command} command
+ * @param {Options} always The trust file and the proof.
+ * @returns {Verify}
+ */
+export const verifyWith = (command, always) => async (options) => {
+  const given = Object.entries({ ...always, ...options }).filter(([, value]) => value !== undefined);
+  const words = given.map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
+  return resultOf(await command(['verify', '--json', ...words]));
+};
+
+/**
+ * Finds the first question that a status proof covers, and its answer.
+ * @param {Verify} verify
+ * @param {Options[]} questions At least one.
+ * @returns {Promise<{question: Options, findings: Findings}>}
+ */
+async function ask(verify, [question, ...others]) {
+  const evidence = await verify(question);
+  const { status } = evidence;
+  if (status === STATUS.MISMATCH && others.length > 0) return ask(verify, others);
+  const then = status === STATUS.STALE ? await verify({ ...question, ...ANY_AGE }) : null;
+  if (!then?.json) return { question, findings: { kind: evidence.json ? 'status' : 'rejected', status, evidence } };
+  const findings = { kind: /** @type {const} */ ('status'), status, evidence: then, stale: evidence.notes };
+  return { question: { ...question, ...ANY_AGE }, findings };
+}
+
+/**
+ * The user has named the place, so her question is asked as it is. Only its artifact may come from the proof.
+ * @type {(verify: Verify, given: Options, dir: string | undefined, root: string | undefined) => Promise<Findings>}
+ */
+async function examineQuestion(verify, given, dir, root) {
+  const named = dir ?? given.root ?? given.hosted;
+  const { findings } = await ask(verify, [{ ...given, dir, ...(named ? {} : { root }) }]);
+  return dir && findings.kind === 'status' ? { ...findings, model: { ...findings.evidence, matches: true } } : findings;
+}
+
+/** @type {(verify: Verify, questions: Options[], dir: string | undefined) => Promise<Findings>} */
+async function examineStatus(verify, questions, dir) {
+  const { question, findings } = await ask(verify, questions);
+  if (!dir || findings.kind !== 'status') return findings;
+  // Prompts identify a version only together with what they run on.
+  const { hosted, base, manifest_root: root } = findings.evidence.json;
+  const model = await verify({ hosted, base: base?.manifest_root, ...question, root: undefined, dir });
+  const matches = model.json?.manifest_root === root;
+  const status = matches && findings.stale ? findings.status : model.status;
+  return { ...findings, status, evidence: matches ? model : findings.evidence, model: { ...model, matches } };
+}
+
+/**
+ * @param {Verify} verify
+ * @param {Options} given The user's question for a status proof; usually empty.
+ * @param {string} [dir] The path of the model's files.
+ * @returns {Promise<Findings>}
+ */
+export async function examine(verify, given, dir) {
+  const evidence = await verify({});
+  const { status, json } = evidence;
+  /** @type {Options[] | undefined} */
+  const questions = json?.questions;
+  if (!json || json.ok === false) return { kind: 'rejected', status, evidence };
+  if (given.environment ?? given.endpoint) return examineQuestion(verify, given, dir, json.questions?.[0]?.root);
+  if (questions?.length === 0) return { kind: 'unasked', status, evidence };
+  if (questions) {
+    const narrowed = questions.map((question) => ({ ...question, ...given }));
+    return examineStatus(verify, narrowed, dir);
+  }
+  const kind = 'verdicts' in json ? 'pack' : 'signed_both' in json ? 'fork' : 'receipt';
+  if (!dir || kind === 'fork') return { kind, status, evidence };
+  const model = await verify({ dir });
+  const matches = model.json !== null && model.json.ok !== false;
+  return { kind, status: model.status, evidence, model: { ...model, matches } };
+}

@@ -1,0 +1,170 @@
+// The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
+// inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
+import { Unusable, checkLimits, choiceOf, itemOfInput, itemsOfDrop, sizeOf } from './choice.js';
+import { showPack } from './reader.js';
+import { timeOf, verdictOf } from './verdict.js';
+
+/**
+ * @typedef {import('./choice.js').Choice} Choice
+ * @typedef {import('./verdict.js').Verdict} Verdict
+ */
+
+const NOTES_SHOWN = 30;
+const ROLES = /** @type {const} */ (['trust', 'evidence', 'model']);
+
+/** @type {(id: string) => HTMLElement} */
+const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+const form = /** @type {HTMLFormElement} */ (byId('question'));
+
+/** @type {(tag: string, className: string, ...children: (Node | string)[]) => HTMLElement} */
+function element(tag, className, ...children) {
+  const made = Object.assign(document.createElement(tag), { className });
+  made.append(...children);
+  return made;
+}
+
+/** @type {Choice} */
+let choice = {};
+/** @type {Worker | null} */
+let worker = null;
+let changes = 0;
+
+// ---- showing ----
+
+/** @type {(texts: string[]) => HTMLElement[]} */
+function bullets(texts) {
+  const more = texts.length > NOTES_SHOWN ? [`and ${texts.length - NOTES_SHOWN} more`] : [];
+  const items = [...texts.slice(0, NOTES_SHOWN), ...more].map((text) => element('li', '', text));
+  return items.length > 0 ? [element('ul', '', ...items)] : [];
+}
+
+/** @type {(verdict: Verdict, status?: number) => void} */
+function showVerdict({ tone, label, sentence, lines = [], notes, unverified = [] }, status) {
+  const box = element('div', `verdict ${tone}`, element('h2', '', label), element('p', 'sentence', sentence));
+  box.append(...bullets(notes));
+  if (status !== undefined) box.dataset.status = String(status);
+  const rows = lines.map((line) =>
+    element('div', `line ${line.tone}`, element('b', '', line.label), element('div', '', line.text, ...bullets(line.notes))),
+  );
+  const limits = unverified.length > 0 ? [element('h3', '', 'What was not verified'), ...bullets(unverified)] : [];
+  byId('verdict').replaceChildren(box, ...rows, ...limits);
+  byId('verified-at').textContent = `Verified on ${timeOf(Date.now())}, by this computer’s clock.`;
+  byId('progress').hidden = true;
+  byId('result').hidden = false;
+  byId('result').focus();
+}
+
+/** @type {(sentence: string, notes?: string[]) => void} */
+const showProblem = (sentence, notes = []) => showVerdict({ tone: 'warn', label: 'Not verified', sentence, notes });
+
+function showChoice() {
+  for (const role of ROLES) {
+    const item = choice[role];
+    const count = item?.files.length ?? 0;
+    const size = (sizeOf(item ?? { name: '', files: [] }) / 1e6).toLocaleString('en', { maximumFractionDigits: 1 });
+    const folder = count > 1 ? ` (${count.toLocaleString('en')} files, ${size} MB)` : '';
+    byId(`${role}-name`).textContent = item ? item.name + folder : '';
+    byId(role).classList.toggle('chosen', Boolean(item));
+  }
+}
+
+/** @type {(result: import('./examine.js').Result | null) => void} */
+function showTrust(result) {
+  byId('fingerprint').textContent = result?.json?.fingerprint ?? '';
+  byId('ledger').textContent = result?.json?.ledger ?? '';
+  byId('identity').hidden = !result?.json;
+  if (!result || result.json || choice.evidence) return;
+  showProblem('This is not a valid trust file.', result.notes);
+}
+
+/** @type {(text: string, share?: number) => void} */
+function showProgress(text, share) {
+  const bar = /** @type {HTMLProgressElement} */ (byId('bar'));
+  byId('doing').textContent = text;
+  if (share === undefined) bar.removeAttribute('value');
+  else bar.value = share;
+  byId('progress').hidden = false;
+}
+
+// ---- verifying ----
+
+/** @type {(message: any) => void} */
+function receive({ trust, progress, findings, files, error }) {
+  if (trust) showTrust(trust);
+  if (progress) showProgress(`Reading ${progress.name}; ${(progress.done / 1e9).toFixed(1)} GB read so far`, progress.share);
+  if (error) showProblem('The verification stopped before it had a result; choose the files again.', [error]);
+  if (!findings) return;
+  showVerdict(verdictOf(findings), findings.status);
+  if (findings.kind === 'unasked' || findings.stale) byId('asking').setAttribute('open', '');
+  if (findings.kind === 'pack') showPack(byId('pack'), files);
+}
+
+function questionOf() {
+  const given = [...new FormData(form)].map(([name, value]) => [name, String(value).trim()]).filter(([, value]) => value);
+  const isFlag = (/** @type {string} */ name) => form.querySelector(`[name="${name}"][type=checkbox]`);
+  return Object.fromEntries(given.map(([name, value]) => [name, isFlag(name) ? true : value]));
+}
+
+function start() {
+  if (!choice.trust) return;
+  const program = URL.createObjectURL(new Blob([byId('worker').textContent ?? ''], { type: 'text/javascript' }));
+  const code = Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0));
+  const started = new Worker(program);
+  worker = started;
+  started.addEventListener('message', ({ data }) => worker === started && receive(data));
+  started.addEventListener('error', ({ message }) => worker === started && receive({ error: message ?? 'no worker' }));
+  started.addEventListener('message', () => URL.revokeObjectURL(program), { once: true });
+  started.postMessage({ code, choice, question: questionOf() });
+  if (choice.evidence) showProgress('Verifying');
+}
+
+/** @param {() => Choice | Promise<Choice>} change Gives the parts of the choice that are replaced. */
+async function update(change) {
+  const number = ++changes;
+  worker?.terminate();
+  worker = null;
+  for (const id of ['result', 'progress', 'pack']) byId(id).hidden = true;
+  byId('verdict').replaceChildren();
+  try {
+    const changed = await change();
+    if (number !== changes) return;
+    checkLimits(changed);
+    // A list of files and a question belong to the evidence that they were given for.
+    if ('evidence' in changed && choice.evidence) {
+      choice.list = undefined;
+      form.reset();
+    }
+    choice = { ...choice, ...changed };
+    showChoice();
+    showTrust(null);
+    start();
+  } catch (error) {
+    if (number !== changes) return;
+    if (error instanceof Unusable) showProblem(error.message);
+    else showProblem('The files could not be read; choose them again.', [String(error)]);
+  }
+}
+
+// ---- events ----
+
+for (const role of ROLES) {
+  for (const input of byId(role).querySelectorAll('input'))
+    input.addEventListener('change', () => update(() => ({ [role]: itemOfInput(input) })).then(() => (input.value = '')));
+  byId(`${role}-remove`).addEventListener('click', () => update(() => ({ [role]: undefined })));
+}
+form.addEventListener('submit', (event) => {
+  event.preventDefault();
+  update(() => ({}));
+});
+byId('print').addEventListener('click', () => print());
+addEventListener('dragover', (event) => {
+  event.preventDefault();
+  document.body.classList.add('dragging');
+});
+addEventListener('dragleave', () => document.body.classList.remove('dragging'));
+addEventListener('drop', (event) => {
+  event.preventDefault();
+  document.body.classList.remove('dragging');
+  update(() => itemsOfDrop(/** @type {DataTransfer} */ (event.dataTransfer)).then(choiceOf));
+});
+byId('unsupported').hidden = typeof WebAssembly === 'object' && Boolean(crypto.subtle);

@@ -1,0 +1,39 @@
+// Shows the page of a verified pack, from the very bytes that were verified. No script of it can run.
+
+/** @type {(name: string, bytes: Uint8Array<ArrayBuffer>) => void} */
+function download(name, bytes) {
+  const href = URL.createObjectURL(new Blob([bytes], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}
+
+/**
+ * A link of the page leads to one of its parts or to a file of the pack. Neither works by itself in a frame.
+ * @type {(page: Document, link: string, files: Map<string, Uint8Array<ArrayBuffer>>) => void}
+ */
+function follow(page, link, files) {
+  const file = files.get(link);
+  const target = link.startsWith('#') ? page.getElementById(link.slice(1)) : null;
+  if (file) download(link.slice(link.lastIndexOf('/') + 1), file);
+  for (let part = target?.closest('details'); part; part = part.parentElement?.closest('details')) part.open = true;
+  target?.scrollIntoView();
+}
+
+/** @type {(section: HTMLElement, files: Map<string, Uint8Array<ArrayBuffer>>) => void} */
+export function showPack(section, files) {
+  const frame = document.createElement('iframe');
+  frame.title = 'The page of the evidence pack';
+  frame.setAttribute('sandbox', 'allow-same-origin');
+  frame.srcdoc = new TextDecoder().decode(files.get('evidence.html'));
+  frame.addEventListener('load', () => {
+    const page = /** @type {Document} */ (frame.contentDocument);
+    page.addEventListener('click', (event) => {
+      const link = /** @type {Element} */ (event.target).closest('a')?.getAttribute('href');
+      if (!link) return;
+      event.preventDefault();
+      follow(page, link, files);
+    });
+  });
+  section.querySelector('iframe')?.replaceWith(frame);
+  section.hidden = false;
+}

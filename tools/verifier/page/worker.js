@@ -1,0 +1,91 @@
+// The worker that runs the module, so that the page stays usable and can cancel it. It takes one Job, and posts
+// {trust}, any number of {progress}, and then {findings, files} or {error}.
+import { commandOf } from './command.js';
+import { examine, resultOf, verifyWith } from './examine.js';
+import { MemoryFile, folderOf } from './system.js';
+
+/**
+ * @typedef {import('./choice.js').Choice} Choice
+ * @typedef {import('./system.js').Source} Source
+ * @typedef {{code: Uint8Array<ArrayBuffer>, choice: Choice, question: import('./examine.js').Options}} Job
+ */
+
+const WINDOW_SIZE = 4 << 20; // bytes; each read from the browser has a fixed cost
+const PROGRESS_MS = 200;
+
+/** Reads the model's files through one window, and reports how much was read. */
+class ModelReader {
+  constructor() {
+    /** @type {{file: File | null, at: number, bytes: Uint8Array}} */
+    this.window = { file: null, at: 0, bytes: new Uint8Array() };
+    this.reader = new (Reflect.get(globalThis, 'FileReaderSync'))();
+    this.done = 0;
+    this.reportedMs = 0;
+  }
+
+  /** @type {(file: File, at: number, size: number) => Uint8Array} */
+  read(file, at, size) {
+    const old = this.window;
+    if (old.file !== file || at < old.at || at >= old.at + old.bytes.length) {
+      const bytes = new Uint8Array(this.reader.readAsArrayBuffer(file.slice(at, at + WINDOW_SIZE)));
+      this.window = { file, at, bytes };
+    }
+    const part = this.window.bytes.subarray(at - this.window.at, at - this.window.at + size);
+    this.done += part.length;
+    if (Date.now() >= this.reportedMs + PROGRESS_MS) {
+      this.reportedMs = Date.now();
+      postMessage({ progress: { name: file.name, share: at / file.size, done: this.done } });
+    }
+    return part;
+  }
+}
+
+/**
+ * Everything but the model is read at once, so that all runs and the page see the same bytes.
+ * @param {Choice} choice
+ */
+async function filesOf({ trust, evidence, list, model }) {
+  const reader = new ModelReader();
+  /** @type {(path: string, file: File) => Promise<[string, Source]>} */
+  const load = async (path, file) => [path, new MemoryFile(new Uint8Array(await file.arrayBuffer()))];
+  /** @type {(path: string, file: File) => [string, Source]} */
+  const open = (path, file) => [path, { size: file.size, read: (at, size) => reader.read(file, at, size) }];
+  const loaded = await Promise.all([
+    ...(trust?.files ?? []).map(({ path, file }) => load(`trust/${path}`, file)),
+    ...(evidence?.files ?? []).map(({ path, file }) => load(`evidence/${path}`, file)),
+    ...(list && evidence ? [load(`evidence/${evidence.name}.files`, list.files[0].file)] : []),
+  ]);
+  return folderOf([...loaded, ...(model?.files ?? []).map(({ path, file }) => open(`model/${path}`, file))]);
+}
+
+/**
+ * Lists the files of a verified pack, which the module has extracted if it was an archive.
+ * @type {(folder: import('./system.js').Folder, prefix?: string) => [string, Uint8Array][]}
+ */
+const contentsOf = (folder, prefix = '') =>
+  [...folder].flatMap(([name, entry]) =>
+    entry instanceof Map ? contentsOf(entry, `${prefix}${name}/`) : [[prefix + name, entry.read(0, entry.size)]],
+  );
+
+/** @param {Job} job */
+async function perform({ code, choice, question }) {
+  const { trust, evidence, model } = choice;
+  const [module, files] = await Promise.all([WebAssembly.compile(code), filesOf(choice)]);
+  const command = commandOf(module, files);
+  postMessage({ trust: resultOf(await command(['trust', `trust/${trust?.name}`])) });
+  if (!evidence) return {};
+  const verify = verifyWith(command, { trust: `trust/${trust?.name}`, proof: `evidence/${evidence.name}` });
+  const findings = await examine(verify, question, model && `model/${model.name}`);
+  const given = /** @type {import('./system.js').Folder} */ (files.get('evidence'));
+  const pack = [...given.values(), ...(findings.evidence.scratch?.values() ?? [])].find((entry) => entry instanceof Map);
+  delete findings.evidence.scratch;
+  delete findings.model?.scratch;
+  return { findings, files: new Map(findings.kind === 'pack' && pack ? contentsOf(pack) : []) };
+}
+
+addEventListener('message', ({ data }) =>
+  perform(data).then(
+    (result) => postMessage(result),
+    (error) => postMessage({ error: `${error.name}: ${error.message}` }),
+  ),
+);

@@ -1,0 +1,75 @@
+/* The functions of posix.h that verification calls. Its callers handle ENOSYS, because other
+ * file systems lack these features too. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static int unsupported(void)
+{
+    errno = ENOSYS;
+    return -1;
+}
+
+int eaccess(const char *path, int mode)
+{
+    return unsupported();
+}
+
+int fchmod(int fd, mode_t mode)
+{
+    return unsupported();
+}
+
+int flock(int fd, int operation)
+{
+    return unsupported();
+}
+
+int renameat2(int from_fd, const char *from, int to_fd, const char *to, unsigned flags)
+{
+    return unsupported();
+}
+
+int sched_getaffinity(pid_t process, size_t size, cpu_set_t *ret_set)
+{
+    return 0;
+}
+
+uid_t geteuid(void)
+{
+    return 0;
+}
+
+ssize_t getrandom(void *to, size_t size, unsigned flags)
+{
+    return getentropy(to, size) == 0 ? (ssize_t)size : -1;
+}
+
+/* There are no links. */
+char *realpath(const char *path, char *ret_path)
+{
+    return ret_path == NULL ? strdup(path) : strcpy(ret_path, path);
+}
+
+/* Replaces the final XXXXXX. No other process can take the name. */
+static char *name_uniquely(char *path)
+{
+    static unsigned count;
+
+    (void)snprintf(path + strlen(path) - 6, 7, "%06u", count++ % 1000000);
+    return path;
+}
+
+char *mkdtemp(char *path)
+{
+    return mkdir(name_uniquely(path), 0700) == 0 ? path : NULL;
+}
+
+int mkostemp(char *path, int flags)
+{
+    return open(name_uniquely(path), flags | O_RDWR | O_CREAT | O_EXCL, 0600);
+}
