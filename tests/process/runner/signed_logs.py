@@ -11,32 +11,32 @@ from pathlib import Path
 from support import BIN, good
 
 
-def _split(count: int) -> int:
+def split(count: int) -> int:
     return 1 << (count - 1).bit_length() - 1
 
 
-def _root(leaves: list[bytes]) -> bytes:
+def tree_root(leaves: list[bytes]) -> bytes:
     if len(leaves) == 1:
         return leaves[0]
-    k = _split(len(leaves))
-    return hashlib.sha256(b"\1" + _root(leaves[:k]) + _root(leaves[k:])).digest()
+    k = split(len(leaves))
+    return hashlib.sha256(b"\1" + tree_root(leaves[:k]) + tree_root(leaves[k:])).digest()
 
 
-def _consistency(old: int, leaves: list[bytes], *, whole: bool) -> list[bytes]:
+def consistency(old: int, leaves: list[bytes], *, whole: bool) -> list[bytes]:
     """Return SUBPROOF of RFC 6962, section 2.1.2."""
     if old == len(leaves):
-        return [] if whole else [_root(leaves)]
-    k = _split(len(leaves))
+        return [] if whole else [tree_root(leaves)]
+    k = split(len(leaves))
     if old <= k:
-        return [*_consistency(old, leaves[:k], whole=whole), _root(leaves[k:])]
-    return [*_consistency(old - k, leaves[k:], whole=False), _root(leaves[:k])]
+        return [*consistency(old, leaves[:k], whole=whole), tree_root(leaves[k:])]
+    return [*consistency(old - k, leaves[k:], whole=False), tree_root(leaves[:k])]
 
 
 def add_checkpoint(export: Path, old: int, note: bytes) -> bytes:
     """Return a request for `note`, with the proof from `old` to the end of the export."""
     tiles = b"".join(p.read_bytes() for p in sorted((export / "tile/0").rglob("*")) if p.is_file())
     leaves = [tiles[i : i + 32] for i in range(0, len(tiles), 32)]
-    proof = _consistency(old, leaves, whole=True) if 0 < old < len(leaves) else []
+    proof = consistency(old, leaves, whole=True) if 0 < old < len(leaves) else []
     lines = [b"old %d" % old, *map(base64.b64encode, proof), b"", note]
     return b"\n".join(lines)
 
