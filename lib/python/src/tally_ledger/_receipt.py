@@ -224,7 +224,7 @@ def verify(
         trust: The trust file. The default is the environment variable TALLY_TRUST.
 
     Raises:
-        DeniedError: The receipt is valid, but the event was denied.
+        DeniedError: The receipt is valid, but the event was denied or the record is void.
         MismatchError: The folder contains a different artifact.
         InvalidError: The record is one of the ledger's own and not an event.
         StaleError: The trust file has expired.
@@ -233,24 +233,27 @@ def verify(
         receipt = receipt.data
     data = receipt if isinstance(receipt, bytes) else read(receipt)
     proven = prove(data, trusted(trust))
+    if folder is not None and not any(
+        one.root in _recorded(proven) for one in data_manifests(folder)
+    ):
+        about = proven.subject or f"record {proven.index}"
+        raise MismatchError(f"{os.fspath(folder)} is not the artifact recorded for {about}")
+    if "void" in proven.record:
+        raise DeniedError(
+            "the receipt is valid, but the record is void and had no effect", receipt=proven
+        )
     if not proven.type:
         raise InvalidError(
             "the receipt is valid, but it is for an internal record and not an event"
         )
     if not proven.allowed:
         raise denied(proven.failed_rules, proven)
-    if folder is not None and not any(
-        one.root in _recorded(proven) for one in data_manifests(folder)
-    ):
-        raise MismatchError(
-            f"{os.fspath(folder)} is not the artifact recorded for {proven.subject}"
-        )
     return proven
 
 
 def _recorded(receipt: Receipt) -> list[str]:
     """Return the manifest roots of the artifacts that a record is about."""
-    event = receipt.record["event"]["event"]
+    event = receipt.record.get("event", {}).get("event", {})
     registered = event.get("version_registered") or event.get("base_model_registered") or {}
     if files_root := registered.get("files_root"):
         return [files_root]
