@@ -144,6 +144,8 @@ function tell(result, trust, refusedLinks) {
       result.event && !result.allowed ? 'Not yet witnessed: this attempt was denied.' : 'Not yet witnessed.',
       `${UNWITNESSED} Do not rely on this receipt until 'tally prove --refresh' has completed it.`,
     ];
+  if (result.record.void)
+    return ['warn', 'This record is void.', 'It failed verification after it was committed, so it had no effect.'];
   const denied = result.event && !result.allowed;
   if (refusedLinks > 0)
     return [

@@ -97,7 +97,7 @@ async function checkSigners(record, event, eventHash, extra) {
 }
 
 // What a receipt proves: {record, leaf, checkpoint, index, extra}, and of an event {event, eventHash, allowed}, too.
-// `trust` is the trust file after the receipt's chain.
+// `allowed` is also false for a void record. `trust` is the trust file after the receipt's chain.
 // Throws a Refused that says what is wrong. With `membersSuffice`, the caller must show `checkpoint.unwitnessed`.
 export async function checkReceipt(types, trust, bytes, membersSuffice = false) {
   const proof = readProof(bytes);
@@ -109,7 +109,7 @@ export async function checkReceipt(types, trust, bytes, membersSuffice = false) 
   const { record, leaf } = await includedRecord(types, proof, extra, checkpoint);
   checkCovers(checkpoint, record);
   const found = { record, leaf, checkpoint, index: Number(proof.index), extra, trust: followed };
-  if (!record.event) return found;
+  if (!record.event) return record.void ? { ...found, allowed: false } : found;
   const event = readMessage(types, 'Event', record.event.event);
   const eventHash = record.event.event_hash ?? (await leafHash(record.event.event));
   if (!equal(event.ledger_genesis ? leaf : event.ledger_id, trust.ledger))
