@@ -106,7 +106,7 @@ tally_area(approvals
   TESTS "process/test_(console_review|decide|officer_week|passkeys)"
   PROGRAMS parity)
 tally_area(verifier
-  TESTS "process/test_(console_changes|verifier)"
+  TESTS "conformance/verifiers_.*" "process/test_(console_changes|verifier)"
   PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
   TESTS unit/delivery/ unit/notify/ process/test_notify)

@@ -146,7 +146,7 @@ def main():
             fault(name, 0, "does not belong to the top level, which is fixed")
     for path in listed:
         text = text_of(path)
-        if text is None or "corpus" in path.parts:
+        if text is None or "corpus" in path.parts or path.is_relative_to("tests/conformance/verifiers/cases"):
             continue
         check_lines(path, text)
         if path.suffix in {".c", ".h"}:

@@ -40,6 +40,7 @@ RETIRED = {
     r"speaks? for": "is valid for",
     r"these bytes": "this artifact",
 }
+GENERATED = "tests/conformance/verifiers/cases/"  # it has the pages of released packs
 # Released values that programs compare as whole strings.
 FROZEN_COMMAND, FROZEN_VALUE = "set aside", "rests on what a stolen key signed"
 EXEMPT = ("tests/", "tools/dev/", "tools/console/vendor/noble-", "tools/tally/evidence/page/page_edition1.c")
@@ -84,7 +85,8 @@ def faults_in(path: PurePosixPath, text: str) -> Iterator[str]:
 
 def main() -> int:
     names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True)
-    paths = [PurePosixPath(name) for name in names.splitlines() if (ROOT / name).is_file()]
+    listed = [name for name in names.splitlines() if not name.startswith(GENERATED)]
+    paths = [PurePosixPath(name) for name in listed if (ROOT / name).is_file()]
     faults = [fault for path in paths for fault in faults_in(path, (ROOT / path).read_text(errors="replace"))]
     for fault in faults:
         print(fault)

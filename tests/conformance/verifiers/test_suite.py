@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""Goal: `tally verify` and the console's modules give every verdict of the conformance suite, and the suite can tell a
+wrong verifier from a right one. lib/python/tests/test_conformance.py does the same for the Python package.
+
+test_suite.py cases|tally|console"""
+
+import json
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parents[1] / "process"))
+from support import SOURCE, check, good, run
+from test_verifier import RUNNER, modules
+
+from generator.case import reasons
+
+CASES = {path.parent.name: json.loads(path.read_text()) for path in HERE.glob("cases/*/case.json")}
+
+
+def passes(kinds, *verifier):
+    printed = good(sys.executable, HERE / "run", *verifier, timeout=600).out
+    print(printed, end="")
+    for kind in kinds:
+        count = sum(case["kind"] == kind for case in CASES.values())
+        check(f"{kind}: {count} passed" in printed, f"not every case of the kind {kind} was run")
+
+
+def cases():
+    rejected = {name for name, case in CASES.items() if case["expected"]["verdict"] == "rejected"}
+    check(2 * len(rejected) >= len(CASES) > 0, f"only {len(rejected)} of {len(CASES)} cases are rejected")
+    for name in rejected:
+        check(CASES[name]["control"] in CASES.keys() - rejected, f"{name} is not derived from an accepted case")
+    used = {case["expected"]["reason"] for case in CASES.values()}
+    check(used == reasons().keys(), f"the cases and the reference differ in the reasons {used ^ reasons().keys()}")
+    for name, case in CASES.items():
+        row = reasons()[case["expected"]["reason"]]
+        check(row.items() <= case["expected"].items(), f"{name} contradicts the reference")
+
+    for answer in "yes", "rejected", "unsupported":
+        check(
+            run(sys.executable, HERE / "run", "sed", f's/.*/{{"verdict": "{answer}"}}/').status == 1,
+            f"a verifier passes whose every answer is '{answer}'",
+        )
+    check(run(sys.executable, HERE / "run", "true").status == 1, "a verifier passes that prints nothing")
+
+
+def tally():
+    passes(["receipt", "status", "pack", "fork"], sys.executable, HERE / "adapters/command.py")
+
+
+def console():
+    if shutil.which("node") is None:
+        print("skipped: there is no Node.js")
+        sys.exit(77)
+    with tempfile.TemporaryDirectory(prefix="tally-conformance-") as folder:
+        passes(
+            ["receipt"],
+            "node",
+            "--require",
+            RUNNER / "webcrypto.cjs",
+            HERE / "adapters/console.mjs",
+            modules(Path(folder)),
+            Path(SOURCE, "proto"),
+        )
+
+
+{"cases": cases, "tally": tally, "console": console}[sys.argv[1]]()
