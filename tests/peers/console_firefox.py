@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
+from runner import ed25519_vectors
 from runner.console import console
 from runner.firefox import Firefox
 from support import SOURCE, Cluster, check, good, run, until
@@ -120,7 +121,7 @@ def main():
             browser.add_authenticator()
             enrol(browser)
             approve(browser)
-            count = verify_vectors(browser)
+            count = verify_vectors(browser) + ed25519_vectors.check_in(browser, URL)
         tally("audit --from-log=" + cluster.env["TALLY_CLUSTER"])
     print(f"Firefox {browser.version} enrolled a passkey, approved a request, and agrees on {count} signatures")
 

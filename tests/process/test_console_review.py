@@ -13,7 +13,7 @@ import urllib.request
 from decimal import Decimal, localcontext
 from pathlib import Path
 
-from runner import console_diff
+from runner import console_diff, console_markdown, ed25519_vectors
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from support import SOURCE, Cluster, check, good, run
@@ -564,6 +564,8 @@ def main():
                 hosted(browser, story)
                 arithmetic(browser)
                 short_names(browser)
+                console_markdown.check_in(browser)
+                ed25519_vectors.check_in(browser, f"http://{address}/")
             withheld(browser, story, address.replace(":7700", ":7701"))
             strays = [
                 url for url in browser.requests if "planted" in url or not url.startswith(f"http://{address[:-1]}")

@@ -23,9 +23,9 @@ PRINTERS = {
 # The console's own queries have no schema, so their keys must be strings in the files that build them.
 BUILDERS = "server/console/*.c cluster/*.c explain/*.c status/deadlines.c"
 # These files read decoded protocol buffers, or the tokens of the Markdown parser.
-OTHER_DATA = ("verify/", "vendor/", "ui/markdown.js")
+OTHER_DATA = ("verify/", "ui/markdown.js")
 # Properties of the browser's objects and of the OpenAPI description, and the end of an event type in a template.
-NOT_KEYS = """aborted children clipboard credentials hostname iterator ok pathname port response span style
+NOT_KEYS = """aborted children clipboard credentials del hostname iterator ok pathname port response span style
     paths rolled_back"""
 
 ARGUMENT = r'(?:[^(),"]|\((?:[^()]|\([^()]*\))*\))+'
@@ -78,7 +78,7 @@ def pages_read_the_schemas(schemas):
     scripts = {
         path.relative_to(CONSOLE).as_posix(): NOT_CODE.sub(" ", path.read_text("utf-8"))
         for path in CONSOLE.rglob("*.js")
-        if "vendor" not in path.parts
+        if "packaged" not in path.parts
     }
     responses = [schema for schema in schemas.values() if "x-tally-command" not in schema]
     known = {*members(responses, schemas, set()), *NOT_KEYS.split()}

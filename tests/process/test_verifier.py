@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: the console's modules, which check receipts in browsers, find what `tally` finds. Method: both are given the receipts of a
-release, whole and with one bit changed at many places, and a folder with leftovers; Node.js runs the modules. Its own Ed25519 and the
-one that the console brings are tried with signatures that libraries disagree about: those of tests/unit/crypto/test_sign.c.
+release, whole and with one bit changed at many places, and a folder with leftovers; Node.js runs the modules. Their Ed25519 is
+tried with signatures that libraries disagree about: those of tests/unit/crypto/test_sign.c.
 
 test_verifier.py [BYTES]: how many bytes of each kind of receipt are changed"""
 import collections
@@ -16,18 +16,20 @@ import sys
 import tempfile
 from collections.abc import Iterable
 
-from runner import client_data
+from runner import client_data, ed25519_vectors
 from support import BIN, SOURCE, check, fail, good, run
 
 KINDS = {0: "OK", 1: "OK", 16: "OK", 2: "MALFORMED", 3: "PROOF", 4: "SIGNATURE", 5: "SPLIT_VIEW", 14: "QUORUM", 19: "WRONG_LEDGER",
          31: "LOST"}
+BUILD = pathlib.Path(os.environ.get("TALLY_BUILD_DIR") or pathlib.Path(BIN).parent)
 RUNNER = pathlib.Path(SOURCE, "tests/process/runner")
 
 
 def modules(folder: pathlib.Path) -> pathlib.Path:
-    """The console's folder, with the word that Node.js needs to take its files for modules."""
+    """The console's folder with the libraries that the build has bundled, in a form that Node.js takes for modules."""
     copy = folder / "console"
     shutil.copytree(pathlib.Path(SOURCE, "tools/console"), copy)
+    shutil.copytree(BUILD / "console/packaged", copy / "packaged", dirs_exist_ok=True)
     (copy / "package.json").write_text('{"type": "module"}')
     return copy
 
@@ -80,15 +82,12 @@ def chains(folder: pathlib.Path, console: pathlib.Path) -> None:
 
 
 def signatures(console: pathlib.Path) -> None:
-    text = pathlib.Path(SOURCE, "tests/unit/crypto/test_sign.c").read_text(encoding="utf-8")
-    names = dict(re.findall(r'#define (\w+) +"([0-9a-f]{64})"', text))
-    table = text[text.index("vectors[] = {"):text.index("};")]
-    rows = re.findall(r'\{"([^"]+)",\s*([\w"]+),\s*([\w"]+),\s*([\w"]+),\s*TALLY_(\w+)\}', table)
-    check(len(rows) > 10, "the vectors of test_sign.c")
-    lines = [" ".join(names.get(word, word.strip('"')) for word in row[1:4]) for row in rows]
-    for row, said in zip(rows, by_modules("signatures.mjs", console, lines=lines), strict=True):
-        wanted = "true" if row[4] == "OK" else "false"
-        check(said == "%s %s" % (wanted, wanted), "%s: %s, by the platform and by noble-ed25519" % (row[0], said))
+    """The verdicts do not depend on whether the platform's Ed25519 exists, or on what it accepts."""
+    rows = ed25519_vectors.read()
+    lines = [f"{row.key} {row.signature}" for row in rows]
+    for platform in "real", "missing", "strict", "lax":
+        for row, said in zip(rows, by_modules("signatures.mjs", console, platform, lines=lines), strict=True):
+            check(said == json.dumps(row.valid), f"{row.name}: {said}, where the platform's Ed25519 is {platform}")
 
 
 def p256_signatures(console: pathlib.Path) -> None:

@@ -3,7 +3,7 @@
 
 Python gets ruff, and mypy --strict unless it is a test. Shell scripts get shellcheck. Modules of
 the console get ESLint and tsc --checkJs. Without arguments it checks every such file except those
-in linters/older-files.txt, vendored code, and lib/python, which tests/process/test_python.py checks.
+in linters/older-files.txt and lib/python, which tests/process/test_python.py checks.
 
 The pinned tools are installed on first use, under ~/.cache/tally. The exit status is 1 if a tool
 has a finding.
@@ -37,7 +37,7 @@ def project_files() -> list[Path]:
     older = set((SETTINGS / "older-files.txt").read_text().splitlines())
     listed = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True)
     names = set(listed.splitlines()) - older
-    skipped = ("lib/python/", "tests/fuzz/corpus/", "tools/dev/linters/", "tools/console/vendor/")
+    skipped = ("lib/python/", "tests/fuzz/corpus/", "tools/dev/linters/")
     return [ROOT / name for name in sorted(names) if not name.startswith(skipped) and (ROOT / name).is_file()]
 
 

@@ -47,7 +47,7 @@ def check_lines(path, text):
     """What is wrong with single lines."""
     in_tests = path.parts[0] == "tests" and path.suffix in {".c", ".h"}
     for number, line in enumerate(text.splitlines(), 1):
-        if LATER.search(line) and "noble-hashes" not in path.parts:  # vendored code stays unchanged
+        if LATER.search(line):
             fault(path, number, "do it now, or write it down in docs/ as what is not there")
         if MACHINE.search(line):
             fault(path, number, "a path of one machine")

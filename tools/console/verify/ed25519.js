@@ -1,7 +1,7 @@
-// Signatures as docs/reference/formats.md ("Ed25519 and key ids") fixes them: the browser's own code where it has Ed25519, else
-// that of noble-ed25519.js. What libraries disagree about is checked here.
-import { equal, hex, join } from './bytes.js';
-import { ExtendedPoint as Point } from '../vendor/noble-ed25519.js';
+// Signatures as docs/reference/formats.md ("Ed25519 and key ids") fixes them. The conditions on which libraries disagree
+// are checked here, and TweetNaCl checks the equation. The browser's own Ed25519 is only a faster way to a yes.
+import { verifyDetached } from '../packaged/tweetnacl.js';
+import { encode, hex, unhex } from './bytes.js';
 
 const P = 2n ** 255n - 19n;
 const ORDER = 2n ** 252n + 27742317777372353535851937790883648493n;
@@ -22,35 +22,30 @@ function sound(point) {
   return y < P && !SMALL.includes(y);
 }
 
-// R = S*B - H512(R || A || M)*A, for the bytes of R.
-async function byNoble(key, message, signature) {
+async function byBrowser(key, message, signature) {
   try {
-    const hashed = await crypto.subtle.digest('SHA-512', join(signature.subarray(0, 32), key, message));
-    const minus = Point.fromHex(key)
-      .negate()
-      .mul(little(new Uint8Array(hashed)) % ORDER, false);
-    const found = Point.BASE.mul(little(signature.subarray(32)), false).add(minus);
-    return equal(found.toRawBytes(), signature.subarray(0, 32));
+    const imported = await crypto.subtle.importKey('raw', key, 'Ed25519', false, ['verify']);
+    return await crypto.subtle.verify('Ed25519', imported, signature, message);
   } catch {
-    return false;
+    return false; // the browser lacks Ed25519, or refuses the key
   }
 }
 
-let native = null; // whether this browser knows Ed25519; null: not asked yet
+// Web Crypto prescribes the equation without the cofactor. This signature holds only with it, and so reveals a browser
+// that would accept more than the nodes do.
+const usesCofactor = byBrowser(
+  unhex('03a107bff3ce10be1d70dd18e74bc09967e4d6309ba50d5f1ddc8664125531b8', 32),
+  encode('tally'),
+  unhex(
+    '1c354c4c7a6de4bcb4fd275f391333dd9bf17d38b41332753f60cf56d5ef4fcc' +
+      'abd541010f8cc48f43cd35d10d10b7a58f1d014c923ad6c6ebeeebd434a08a02',
+    64,
+  ),
+);
 
-// `useNoble`: only for tests.
-export async function verify(key, message, signature, useNoble = false) {
+export async function verify(key, message, signature) {
   if (key.length !== 32 || signature.length !== 64 || !sound(key) || !sound(signature.subarray(0, 32))) return false;
   if (little(signature.subarray(32)) >= ORDER) return false;
-  if (!useNoble && native !== false) {
-    try {
-      const imported = await crypto.subtle.importKey('raw', key, 'Ed25519', false, ['verify']);
-      native = true;
-      return await crypto.subtle.verify('Ed25519', imported, signature, message);
-    } catch {
-      if (native) return false; // no point of the curve
-      native = false;
-    }
-  }
-  return byNoble(key, message, signature);
+  if (!(await usesCofactor) && (await byBrowser(key, message, signature))) return true;
+  return verifyDetached(message, signature, key);
 }

@@ -1,7 +1,7 @@
 // The SHA-256 of a file of any size. Web Crypto is faster, but needs the whole file in memory, so larger files are read
-// in parts and hashed by noble-hashes. The page handles its events between the parts.
+// in parts and hashed in JavaScript. The page handles its events between the parts.
 import { refuse } from './bytes.js';
-import { sha256 } from '../vendor/noble-hashes/sha2.js';
+import { Sha256 } from '../packaged/sha256.js';
 
 /** In bytes: the largest file that is hashed at once, and the size of a part. Tests lower them. */
 export const sizes = { whole: 128 << 20, part: 1 << 20 };
@@ -26,7 +26,7 @@ export async function hashFile(file, path, tell, signal) {
     throw refuse('IO', `${path} cannot be read, or has changed since you chose it; choose it again`);
   };
   if (file.size <= sizes.whole) return new Uint8Array(await crypto.subtle.digest('SHA-256', await read(0, file.size)));
-  const hash = sha256.create();
+  const hash = new Sha256();
   for (let done = 0; done < file.size;) {
     const part = await read(done, Math.min(file.size, done + sizes.part));
     hash.update(new Uint8Array(part));

@@ -33,33 +33,15 @@ struct http_response page_response(const struct page *page, const struct http_re
 /* ---- the verifier in one file ---------------------------------------------------------- */
 
 /* Each file depends only on those before it. */
-static const char *const parts[] = {"event.proto",
-                                    "ledger.proto",
-                                    "vendor/noble-ed25519.js",
-                                    "verify/bytes.js",
-                                    "verify/ed25519.js",
-                                    "verify/schema.js",
-                                    "verify/note.js",
-                                    "verify/chain.js",
-                                    "verify/client_data.js",
-                                    "verify/pubkey.js",
-                                    "verify/proof.js",
-                                    "verify/recovery.js",
-                                    "verify/receipt.js",
-                                    "ui/dom.js",
-                                    "ui/words.js",
-                                    "vendor/noble-hashes/utils.js",
-                                    "vendor/noble-hashes/_u64.js",
-                                    "vendor/noble-hashes/_md.js",
-                                    "vendor/noble-hashes/sha2.js",
-                                    "verify/filehash.js",
-                                    "verify/manifest.js",
-                                    "ui/modal.js",
-                                    "ui/ui.js",
-                                    "ui/progress.js",
-                                    "ui/hashing.js",
-                                    "ui/proof.js",
-                                    "verifier.js"};
+static const char *const parts[] = {
+    "event.proto",        "ledger.proto",       "packaged/tweetnacl.js",
+    "verify/bytes.js",    "verify/ed25519.js",  "verify/schema.js",
+    "verify/note.js",     "verify/chain.js",    "verify/client_data.js",
+    "verify/pubkey.js",   "verify/proof.js",    "verify/recovery.js",
+    "verify/receipt.js",  "ui/dom.js",          "ui/words.js",
+    "packaged/sha256.js", "verify/filehash.js", "verify/manifest.js",
+    "ui/modal.js",        "ui/ui.js",           "ui/progress.js",
+    "ui/hashing.js",      "ui/proof.js",        "verifier.js"};
 
 static void put_page(FILE *file, const char *name)
 {
