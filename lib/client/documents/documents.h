@@ -32,7 +32,8 @@ struct documents {
     char path[DISK_PATH_MAX - 128];  /* the folder, or the server's URL */
     bool configured;                 /* false: it is the default folder */
     struct documents_server *server; /* NULL: the store is a folder */
-    /* If set, it replaces documents_get(). Without `server`, no other function may be called. */
+    /* If set, it replaces documents_get(). Without `server`, no other function may be
+     * called. */
     enum tally_err (*get)(const struct documents *store, const struct document_id *id,
                           struct document *ret_document, struct tally_diag *diag);
     const void *context;

@@ -58,7 +58,8 @@ struct output {
     bool quiet;          /* do not print the answer of a check (status/answer.h) */
     /* Why the result may be out of date (log/confirm.h), or NULL. out_json() reports it. */
     const char *unconfirmed;
-    /* The fingerprint of the trust file that a verdict rests on, or NULL. out_json() reports it. */
+    /* The fingerprint of the trust file that a verdict rests on, or NULL. out_json() reports
+     * it. */
     const char *trust;
     /* Shortens, in place, the parts of a message that may repeat a secret input; or NULL. */
     void (*shorten)(const void *context, char *text);

@@ -5,9 +5,9 @@
  * of the ledger's newest record also proves for which subjects the pack is complete.
  *
  * From edition 2 on, a pack also has status proofs, which give its verdict, and the documents
- * that its records name. From edition 3 on, it has the records of all recoveries, and of
- * the versions that were in use when its version was approved. From edition 4 on, it has a
- * diff file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
+ * that its records name. From edition 3 on, it has the records of all recoveries, and of the
+ * versions that were in use when its version was approved. From edition 4 on, it has a diff
+ * file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
  * was written.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
@@ -181,8 +181,9 @@ struct pack_model {
     const struct tally_manifest *manifest;
 };
 /* Verify every file of a pack, and print the faults or what was proven (pack_verify.c).
- * `output->trust` must be set. Errors, reported: those of pack_read(), TALLY_E_MISMATCH (the page or the model does not match the records),
- * TALLY_E_LEVEL (a newer edition), TALLY_E_STALE (the trust file has expired). */
+ * `output->trust` must be set. Errors, reported: those of pack_read(), TALLY_E_MISMATCH (the
+ * page or the model does not match the records), TALLY_E_LEVEL (a newer edition), TALLY_E_STALE
+ * (the trust file has expired). */
 TALLY_NODISCARD enum tally_err pack_verify(struct output *output, const char *directory,
                                            struct bytes trust, struct pack_model model);
 

@@ -2,8 +2,8 @@
  *
  * A file's name is its question, and its checkpoint must be that of the receipts. The proof
  * also tells how the ledger judges the version's results, so the page does not have to infer
- * that from the records. The page uses only stable identifiers, because the wording of an answer may
- * change. */
+ * that from the records. The page uses only stable identifiers, because the wording of an
+ * answer may change. */
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>

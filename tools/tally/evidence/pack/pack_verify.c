@@ -275,7 +275,8 @@ static enum tally_err compare_page(struct check *check)
                              says, should);
 }
 
-/* A version's pack also has the versions that it replaced or was built from. Their files must not pass for its own. */
+/* A version's pack also has the versions that it replaced or was built from. Their files must
+ * not pass for its own. */
 static enum tally_err compare_model(struct check *check)
 {
     const struct pack *pack = &check->pack;
