@@ -17,9 +17,9 @@ IMPORT = re.compile(r"^import \{[^}]*\} from '\./(\w+\.js)';\n", re.MULTILINE)
 LIBRARIES = ["jansson/LICENSE", "libsodium/LICENSE", "libyaml/License", "protobuf-c/LICENSE", "zlib/LICENSE"]
 # wasi-libc and the compiler's runtime come as binaries, and a system may be installed without their documentation.
 RUNTIME = (
-    "wasi-libc, with parts of musl, cloudlibc and dlmalloc, and LLVM's compiler-rt are under the Apache License 2.0 with\n"
-    "LLVM exceptions, the MIT and BSD licences, and CC0. Debian's packages wasi-libc and libclang-rt-dev-wasm32 have\n"
-    "their notices.\n"
+    "wasi-libc, with parts of musl, cloudlibc and dlmalloc, and LLVM's compiler-rt are under the Apache License 2.0\n"
+    "with LLVM exceptions, the MIT and BSD licences, and CC0. Debian's packages wasi-libc and libclang-rt-dev-wasm32\n"
+    "have their notices.\n"
 )
 
 
@@ -42,7 +42,8 @@ def script(name: str) -> str:
 
 def main(build: Path) -> None:
     page = script("page.js")
-    notices = [f"{name.split('/')[0]}\n\n{(build / 'sources' / name).read_text(encoding='utf-8')}" for name in LIBRARIES]
+    licences = (build / "sources" / name for name in LIBRARIES)
+    notices = [f"{path.parent.name}\n\n{path.read_text(encoding='utf-8')}" for path in licences]
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
         hash="sha256-" + base64.b64encode(hashlib.sha256(page.encode()).digest()).decode(),
         style=(PAGE / "style.css").read_text(encoding="utf-8"),

@@ -73,7 +73,8 @@ async function roleOf({ name, files }) {
     return files.some(({ path }) => isOfPack.test(path.slice(name.length + 1))) ? 'evidence' : 'model';
   }
   const start = await files[0].file.slice(0, 4096).text();
-  if (/\.(tlog-proof|status|zip)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start)) return 'evidence';
+  if (/\.(tlog-proof|status|zip)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start))
+    return 'evidence';
   if (/\.trust$/i.test(name) || /^(# tally ledger |log \S+\+[0-9a-f]{8}\+)/m.test(start)) return 'trust';
   if (/\.files$/i.test(name)) return 'list';
   if (/\.gguf$/i.test(name)) return 'model';
@@ -95,7 +96,7 @@ export async function choiceOf(items) {
 }
 
 /** @type {(item: Item) => number} */
-export const sizeOf = ({ files }) => files.reduce((sum, { file }) => sum + file.size, 0);
+const sizeOf = ({ files }) => files.reduce((sum, { file }) => sum + file.size, 0);
 
 /** @type {(choice: Choice) => void} */
 export function checkLimits(choice) {

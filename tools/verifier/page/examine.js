@@ -15,6 +15,7 @@
  *   needs a question.
  * @property {number} status The exit status of `tally verify` for all the files.
  * @property {Result} evidence The result without the model's files, unless the question included them.
+ * @property {string} [endpoint] The endpoint of the question.
  * @property {string[]} [stale] Why a status proof is too old. `evidence` is then its answer at any age.
  * @property {Result & {matches: boolean}} [model] The result with the model's files.
  */
@@ -54,9 +55,13 @@ async function ask(verify, [question, ...others]) {
   const { status } = evidence;
   if (status === STATUS.MISMATCH && others.length > 0) return ask(verify, others);
   const then = status === STATUS.STALE ? await verify({ ...question, ...ANY_AGE }) : null;
-  if (!then?.json) return { question, findings: { kind: evidence.json ? 'status' : 'rejected', status, evidence } };
-  const findings = { kind: /** @type {const} */ ('status'), status, evidence: then, stale: evidence.notes };
-  return { question: { ...question, ...ANY_AGE }, findings };
+  const endpoint = question.endpoint?.toString();
+  if (!then?.json)
+    return { question, findings: { kind: evidence.json ? 'status' : 'rejected', status, evidence, endpoint } };
+  return {
+    question: { ...question, ...ANY_AGE },
+    findings: { kind: 'status', status, evidence: then, endpoint, stale: evidence.notes },
+  };
 }
 
 /**
@@ -92,7 +97,7 @@ export async function examine(verify, given, dir) {
   const { status, json } = evidence;
   /** @type {Options[] | undefined} */
   const questions = json?.questions;
-  if (!json || json.ok === false) return { kind: 'rejected', status, evidence };
+  if (!json || json.ok === false || status === STATUS.STALE) return { kind: 'rejected', status, evidence };
   if (given.environment ?? given.endpoint) return examineQuestion(verify, given, dir, json.questions?.[0]?.root);
   if (questions?.length === 0) return { kind: 'unasked', status, evidence };
   if (questions) {

@@ -1,6 +1,6 @@
 // The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
 // inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
-import { Unusable, checkLimits, choiceOf, itemOfInput, itemsOfDrop, sizeOf } from './choice.js';
+import { Unusable, checkLimits, choiceOf, itemOfInput, itemsOfDrop } from './choice.js';
 import { showPack } from './reader.js';
 import { timeOf, verdictOf } from './verdict.js';
 
@@ -44,11 +44,16 @@ function showVerdict({ tone, label, sentence, lines = [], notes, unverified = []
   box.append(...bullets(notes));
   if (status !== undefined) box.dataset.status = String(status);
   const rows = lines.map((line) =>
-    element('div', `line ${line.tone}`, element('b', '', line.label), element('div', '', line.text, ...bullets(line.notes))),
+    element(
+      'div',
+      `line ${line.tone}`,
+      element('b', '', line.label),
+      element('div', '', line.text, ...bullets(line.notes)),
+    ),
   );
   const limits = unverified.length > 0 ? [element('h3', '', 'What was not verified'), ...bullets(unverified)] : [];
   byId('verdict').replaceChildren(box, ...rows, ...limits);
-  byId('verified-at').textContent = `Verified on ${timeOf(Date.now())}, by this computer’s clock.`;
+  byId('verified-at').textContent = `Checked on ${timeOf(Date.now())}, by this computer’s clock.`;
   byId('progress').hidden = true;
   byId('result').hidden = false;
   byId('result').focus();
@@ -61,8 +66,7 @@ function showChoice() {
   for (const role of ROLES) {
     const item = choice[role];
     const count = item?.files.length ?? 0;
-    const size = (sizeOf(item ?? { name: '', files: [] }) / 1e6).toLocaleString('en', { maximumFractionDigits: 1 });
-    const folder = count > 1 ? ` (${count.toLocaleString('en')} files, ${size} MB)` : '';
+    const folder = count > 1 ? ` (${count.toLocaleString('en')} files)` : '';
     byId(`${role}-name`).textContent = item ? item.name + folder : '';
     byId(role).classList.toggle('chosen', Boolean(item));
   }
@@ -91,7 +95,8 @@ function showProgress(text, share) {
 /** @type {(message: any) => void} */
 function receive({ trust, progress, findings, files, error }) {
   if (trust) showTrust(trust);
-  if (progress) showProgress(`Reading ${progress.name}; ${(progress.done / 1e9).toFixed(1)} GB read so far`, progress.share);
+  if (progress)
+    showProgress(`Reading ${progress.name}; ${(progress.done / 1e9).toFixed(1)} GB read so far`, progress.share);
   if (error) showProblem('The verification stopped before it had a result; choose the files again.', [error]);
   if (!findings) return;
   showVerdict(verdictOf(findings), findings.status);
@@ -100,12 +105,15 @@ function receive({ trust, progress, findings, files, error }) {
 }
 
 function questionOf() {
-  const given = [...new FormData(form)].map(([name, value]) => [name, String(value).trim()]).filter(([, value]) => value);
+  const given = [...new FormData(form)]
+    .map(([name, value]) => [name, String(value).trim()])
+    .filter(([, value]) => value);
   const isFlag = (/** @type {string} */ name) => form.querySelector(`[name="${name}"][type=checkbox]`);
   return Object.fromEntries(given.map(([name, value]) => [name, isFlag(name) ? true : value]));
 }
 
 function start() {
+  if (!choice.trust && choice.evidence) showProblem('Add the ledger’s trust file.');
   if (!choice.trust) return;
   const program = URL.createObjectURL(new Blob([byId('worker').textContent ?? ''], { type: 'text/javascript' }));
   const code = Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0));
@@ -149,7 +157,9 @@ async function update(change) {
 
 for (const role of ROLES) {
   for (const input of byId(role).querySelectorAll('input'))
-    input.addEventListener('change', () => update(() => ({ [role]: itemOfInput(input) })).then(() => (input.value = '')));
+    input.addEventListener('change', () =>
+      update(() => ({ [role]: itemOfInput(input) })).then(() => (input.value = '')),
+    );
   byId(`${role}-remove`).addEventListener('click', () => update(() => ({ [role]: undefined })));
 }
 form.addEventListener('submit', (event) => {

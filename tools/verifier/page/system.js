@@ -123,7 +123,7 @@ export class System {
 
   /** @param {string} name */
   callOf(name) {
-    const method = Reflect.get(this, name);
+    const method = /** @type {Function | undefined} */ (Reflect.get(this, name));
     return (/** @type {unknown[]} */ ...values) => {
       if (!method) return ERRNO.NOSYS;
       try {

@@ -124,8 +124,13 @@ function lineOf(answer) {
   const { yes, reason, why, warnings, until } = answer;
   if (reason === 'verdict_expired') return { tone: 'warn', label: 'Out of date', text, notes: [] };
   if (!yes) return { tone: 'bad', label: 'No', text, notes: [why] };
-  const notes = [...warnings.map((warning) => `warning: ${warning}`), ...(until ? [`this answer ends on ${timeOf(until)}`] : [])];
-  return warnings.length > 0 ? { tone: 'warn', label: 'Yes, but', text, notes } : { tone: 'good', label: 'Yes', text, notes };
+  const notes = [
+    ...warnings.map((warning) => `warning: ${warning}`),
+    ...(until ? [`this answer ends on ${timeOf(until)}`] : []),
+  ];
+  return warnings.length > 0
+    ? { tone: 'warn', label: 'Yes, but', text, notes }
+    : { tone: 'good', label: 'Yes', text, notes };
 }
 
 /** @type {(findings: Findings) => string} */
@@ -142,9 +147,13 @@ const generalLimits = ({ model }, time) => [
 function ofStatus(findings) {
   const { json } = findings.evidence;
   const warnings = json.warnings.map((/** @type {{text: string}} */ { text }) => text);
-  const answer = { ...json, yes: json.approved, warnings, until: json.valid_until };
+  const environment = findings.endpoint
+    ? `${json.environment}, for ${nameOf(`endpoint/${findings.endpoint.replace(/^endpoint\//, '')}`)}`
+    : json.environment;
+  const answer = { ...json, environment, yes: json.approved, warnings, until: json.valid_until };
   const { tone, label, notes } = lineOf(answer);
-  const said = `As of ${timeOf(json.as_of)}, ${nameOf(json.version)} ${predicateOf(answer)}`;
+  const predicate = predicateOf(answer).replace(/^may/, findings.stale ? 'could' : 'may');
+  const said = `As of ${timeOf(json.as_of)}, ${nameOf(json.version)} ${predicate}`;
   const unverified = [
     ...generalLimits(findings, json.as_of),
     ...(json.hosted ? [`That ${json.hosted} is unchanged. Nobody but its provider can see its weights.`] : []),
@@ -152,8 +161,14 @@ function ofStatus(findings) {
     ...(json.base && !json.hosted ? [`The files of ${nameOf(json.base.subject)}, on which it was built.`] : []),
   ];
   if (!findings.stale) return { tone, label, sentence: `${said}; ${filesClause(findings)}.`, notes, unverified };
-  const sentence = `${said}; but this proof is too old to show what holds today.`;
-  return { tone: tone === 'bad' ? tone : 'warn', label: 'Out of date', sentence, notes: [...notes, ...findings.stale], unverified };
+  const sentence = `${said}; this proof is too old to show what holds today.`;
+  return {
+    tone: tone === 'bad' ? tone : 'warn',
+    label: 'Out of date',
+    sentence,
+    notes: [...notes, ...findings.stale],
+    unverified,
+  };
 }
 
 /**
@@ -166,25 +181,32 @@ function summaryOf(subject, answers) {
   if (answers.some(({ version }) => version !== answers[0].version))
     return `${yes.length} of the ${answers.length} versions in this pack may run in ${nameOf(subject)}`;
   const refused = (/** @type {Answer} */ { reason }) => reason !== 'verdict_expired';
-  const places = (/** @type {Answer[]} */ some) => new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(some.map(({ environment }) => environment));
+  const places = (/** @type {Answer[]} */ some) =>
+    new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(some.map(({ environment }) => environment));
   const sameReason = no.every(({ reason }) => reason === no[0].reason) && yes.length === 0 && REASONS[no[0].reason];
   const parts = [
     ...[...yes, ...no.filter((answer) => !refused(answer))].map(predicateOf),
-    ...(no.some(refused) ? [`may not run in ${places(no.filter(refused))}${sameReason ? `, because ${sameReason}` : ''}`] : []),
+    ...(no.some(refused)
+      ? [`may not run in ${places(no.filter(refused))}${sameReason ? `, because ${sameReason}` : ''}`]
+      : []),
   ];
   return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
 }
 
 /** @type {(json: any) => string[]} */
 function packLimits({ subject, complete, documents, recoveries }) {
-  const count = (/** @type {string} */ wanted) => documents.filter((/** @type {any} */ { state }) => state === wanted).length;
+  const count = (/** @type {string} */ wanted) =>
+    documents.filter((/** @type {any} */ { state }) => state === wanted).length;
   const [absent, erased] = [count('absent'), count('erased')];
   return [
     'Any version or environment that this verdict does not name.',
+    'The files of the base model and of the training data.',
     ...(complete.includes(subject) ? [] : [`That the pack has every record about ${nameOf(subject)}.`]),
     ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
     ...(erased > 0 ? [`${capital(counted(erased, 'document'))} that the ledger has erased.`] : []),
-    ...recoveries.map((/** @type {any} */ { time }) => `Records that were lost before the ledger was recovered on ${timeOf(time)}.`),
+    ...recoveries.map(
+      (/** @type {any} */ { time }) => `Records that were lost before the ledger was recovered on ${timeOf(time)}.`,
+    ),
   ];
 }
 
@@ -196,10 +218,19 @@ function ofPack(findings) {
   /** @type {Answer[]} */
   const answers = json.verdicts
     .filter((/** @type {any} */ { version }) => matches?.includes(version) ?? true)
-    .map((/** @type {any} */ each) => ({ ...each, yes: each.may_run, warnings: each.warning_texts, until: each.valid_until }));
+    .map((/** @type {any} */ each) => ({
+      ...each,
+      yes: each.may_run,
+      warnings: each.warning_texts,
+      until: each.valid_until,
+    }));
   const unverified = [...generalLimits(findings, json.as_of), ...packLimits(json)];
   if (answers.length === 0) {
-    const about = matches ? nameOf(matches[0]) : json.subject.startsWith('model/') ? nameOf(json.subject) : 'any version';
+    const about = matches
+      ? nameOf(matches[0])
+      : json.subject.startsWith('model/')
+        ? nameOf(json.subject)
+        : 'any version';
     const sentence = `This pack of ${timeOf(json.as_of)} is unchanged, but it does not prove whether ${about} may run; ${filesClause(findings)}.`;
     return { tone: 'plain', label: 'Records only', sentence, notes: [], unverified };
   }
@@ -216,11 +247,15 @@ function ofPack(findings) {
 
 /** @type {(findings: Findings) => Verdict} */
 function ofReceipt(findings) {
-  const { json, notes, status } = findings.evidence;
+  const { json, notes } = findings.evidence;
   const when = timeOf(json.time);
-  if (status === STATUS.STALE) return ofRejection(findings);
   if (json.verdict === 'none')
-    return { tone: 'warn', label: 'Not an event', sentence: 'This receipt is valid, but its record is not about anybody’s action.', notes };
+    return {
+      tone: 'warn',
+      label: 'Not an event',
+      sentence: 'This receipt is valid, but its record is not about anybody’s action.',
+      notes,
+    };
   const behalf = json.on_behalf_of && ` on behalf of ${personOf(json.on_behalf_of)}`;
   const actor = `${personOf(json.actor) || 'the holders of the root keys'}${behalf}`;
   const subject = nameOf(json.subject);
@@ -231,34 +266,56 @@ function ofReceipt(findings) {
   }
   const deed = DEEDS[json.type] ?? `recorded an event of the type ${json.type} about`;
   const sentence = `On ${when}, ${actor} ${deed} ${subject}; ${filesClause(findings)}, and a receipt does not show what may run.`;
-  const unverified = ['Whether a model may run. Ask for a status proof or an evidence pack.', ...generalLimits(findings, json.time)];
+  const unverified = [
+    'Whether a model may run. Ask for a status proof or an evidence pack.',
+    ...generalLimits(findings, json.time),
+  ];
   return { tone: 'plain', label: 'Recorded', sentence, notes, unverified };
 }
 
 /** @type {(findings: Findings) => Verdict} */
-function ofRejection({ evidence: { status, notes } }) {
+function ofRejection({ evidence: { status, notes, json } }) {
   if (status === 1 || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
-  const sentence = REJECTIONS[status] ?? 'This evidence could not be verified.';
+  const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;
+  const sentence = altered ?? REJECTIONS[status] ?? 'This evidence could not be verified.';
   return { tone: 'bad', label: 'Do not rely on this', sentence, notes };
 }
 
 /** @type {(findings: Findings) => Verdict} */
 function ofFork({ status, evidence: { notes } }) {
   if (status === 5)
-    return { tone: 'bad', label: 'Two histories', sentence: 'This file proves that the ledger’s keys signed two different histories.', notes };
-  return { tone: 'warn', label: 'Recovered', sentence: 'This file shows two histories, which an authorised recovery from a disaster explains.', notes };
+    return {
+      tone: 'bad',
+      label: 'Two histories',
+      sentence: 'This file proves that the ledger’s keys signed two different histories.',
+      notes,
+    };
+  return {
+    tone: 'warn',
+    label: 'Recovered',
+    sentence: 'This file shows two histories, which an authorised recovery from a disaster explains.',
+    notes,
+  };
 }
 
 /** @type {() => Verdict} */
 const ofUnasked = () => ({
   tone: 'warn',
   label: 'Not verified',
-  sentence: 'This status proof does not show what it was made for; enter the question below, and add the model’s folder.',
+  sentence:
+    'This status proof does not show what it was made for; enter the question below, and add the model’s folder.',
   notes: [],
 });
 
-const KINDS = { status: ofStatus, pack: ofPack, receipt: ofReceipt, fork: ofFork, rejected: ofRejection, unasked: ofUnasked };
+const KINDS = {
+  status: ofStatus,
+  pack: ofPack,
+  receipt: ofReceipt,
+  fork: ofFork,
+  rejected: ofRejection,
+  unasked: ofUnasked,
+};
 
 /** @type {(findings: Findings) => Verdict} */
 export function verdictOf(findings) {
@@ -269,7 +326,12 @@ export function verdictOf(findings) {
     return { ...verdict, notes: [...new Set([...verdict.notes, ...ignored])] };
   }
   if (model.status !== STATUS.MISMATCH && !model.json?.manifest_root)
-    return { tone: 'warn', label: 'Not verified', sentence: 'The evidence is genuine, but your files could not be compared with it.', notes: model.notes };
+    return {
+      tone: 'warn',
+      label: 'Not verified',
+      sentence: 'The evidence is genuine, but your files could not be compared with it.',
+      notes: model.notes,
+    };
   const sentence = 'The evidence is genuine, but your files are not the ones that it is about.';
   return { tone: 'bad', label: 'Other files', sentence, notes: kind === 'status' ? [] : model.notes };
 }

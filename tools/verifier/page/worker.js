@@ -77,7 +77,9 @@ async function perform({ code, choice, question }) {
   const verify = verifyWith(command, { trust: `trust/${trust?.name}`, proof: `evidence/${evidence.name}` });
   const findings = await examine(verify, question, model && `model/${model.name}`);
   const given = /** @type {import('./system.js').Folder} */ (files.get('evidence'));
-  const pack = [...given.values(), ...(findings.evidence.scratch?.values() ?? [])].find((entry) => entry instanceof Map);
+  const pack = [...given.values(), ...(findings.evidence.scratch?.values() ?? [])].find(
+    (entry) => entry instanceof Map,
+  );
   delete findings.evidence.scratch;
   delete findings.model?.scratch;
   return { findings, files: new Map(findings.kind === 'pack' && pack ? contentsOf(pack) : []) };
