@@ -131,13 +131,13 @@ bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *pa
 /* Sets count from 1 to `total`, or from 0 if there is no shard with the number `total`. A file
  * with any other number was added, and does not change the set. */
 static bool is_in_range(const struct tally_manifest *manifest, const char *path, size_t at,
-                        size_t width, unsigned long total)
+                        size_t width, unsigned long long total)
 {
     const unsigned long number = strtoul(path + at, NULL, 10);
     char last[PATH_CAPACITY];
 
     if (number > 0) return number <= total;
-    (void)snprintf(last, sizeof last, "%.*s%0*lu%s", (int)at, path, (int)width, total,
+    (void)snprintf(last, sizeof last, "%.*s%0*llu%s", (int)at, path, (int)width, total,
                    path + at + width);
     return manifest_find(manifest, last) == NULL;
 }
@@ -156,7 +156,7 @@ bool classify_is_shard(const struct tally_manifest *manifest, const char *path, 
         if (width > 0 && width <= 9 && total != NULL && strspn(total, digits) > 0) {
             *ret_at = (size_t)(number - path);
             *ret_width = width;
-            return is_in_range(manifest, path, *ret_at, width, strtoul(total, NULL, 10));
+            return is_in_range(manifest, path, *ret_at, width, strtoull(total, NULL, 10));
         }
         number += width > 0 ? width : 1;
     }
