@@ -11,8 +11,8 @@
  * @typedef {(options: Options) => Promise<Result>} Verify
  *
  * @typedef {object} Findings
- * @property {'rejected' | 'receipt' | 'status' | 'unasked' | 'pack' | 'fork'} kind `unasked` is a status proof that
- *   needs a question.
+ * @property {'rejected' | 'receipt' | 'status' | 'unasked' | 'unanswered' | 'pack' | 'fork'} kind `unasked` is a status
+ *   proof that needs a question, and `unanswered` is other evidence that was given one.
  * @property {number} status The exit status of `tally verify` for all the files.
  * @property {Result} evidence The result without the model's files, unless the question included them.
  * @property {string} [endpoint] The endpoint of the question.
@@ -20,7 +20,7 @@
  * @property {Result & {matches: boolean}} [model] The result with the model's files.
  */
 
-export const STATUS = { OK: 0, MISMATCH: 15, STALE: 17, USAGE: 64 };
+export const STATUS = { OK: 0, INVALID: 1, MISMATCH: 15, STALE: 17, USAGE: 64 };
 const ANY_AGE = { 'max-age': '36500d' };
 
 /**
@@ -65,7 +65,7 @@ async function ask(verify, [question, ...others]) {
 }
 
 /**
- * The user has named the place, so her question is asked as it is. Only its artifact may come from the proof.
+ * Asks the user's question as it is. `root` comes from the proof, and is used only if she named no artifact.
  * @type {(verify: Verify, given: Options, dir: string | undefined, root: string | undefined) => Promise<Findings>}
  */
 async function examineQuestion(verify, given, dir, root) {
@@ -98,13 +98,16 @@ export async function examine(verify, given, dir) {
   /** @type {Options[] | undefined} */
   const questions = json?.questions;
   if (!json || json.ok === false || status === STATUS.STALE) return { kind: 'rejected', status, evidence };
-  if (given.environment ?? given.endpoint) return examineQuestion(verify, given, dir, json.questions?.[0]?.root);
+  const kind = 'verdicts' in json ? 'pack' : 'signed_both' in json ? 'fork' : 'receipt';
+  const { root, ...place } = json.questions?.[0] ?? {};
+  if (kind === 'receipt' && (given.environment ?? given.endpoint)) return examineQuestion(verify, given, dir, root);
   if (questions?.length === 0) return { kind: 'unasked', status, evidence };
+  if (questions && given.hosted) return examineQuestion(verify, { ...place, ...given }, dir, root);
   if (questions) {
     const narrowed = questions.map((question) => ({ ...question, ...given }));
     return examineStatus(verify, narrowed, dir);
   }
-  const kind = 'verdicts' in json ? 'pack' : 'signed_both' in json ? 'fork' : 'receipt';
+  if (Object.values(given).some(Boolean)) return { kind: 'unanswered', status: STATUS.INVALID, evidence };
   if (!dir || kind === 'fork') return { kind, status, evidence };
   const model = await verify({ dir });
   const matches = model.json !== null && model.json.ok !== false;

@@ -100,10 +100,20 @@ function receive({ trust, progress, findings, files, error }) {
   if (error) showProblem('The verification stopped before it had a result; choose the files again.', [error]);
   if (!findings) return;
   showVerdict(verdictOf(findings), findings.status);
-  if (findings.kind === 'unasked' || findings.stale) byId('asking').setAttribute('open', '');
+  if (['unasked', 'unanswered'].includes(findings.kind) || findings.stale) byId('asking').setAttribute('open', '');
   if (findings.kind === 'pack') showPack(byId('pack'), files);
 }
 
+/** @type {(message: any) => void} */
+function receiveOrStop(message) {
+  try {
+    receive(message);
+  } catch (error) {
+    receive({ error: String(error) });
+  }
+}
+
+/** @returns {import('./examine.js').Options} */
 function questionOf() {
   const given = [...new FormData(form)]
     .map(([name, value]) => [name, String(value).trim()])
@@ -119,7 +129,7 @@ function start() {
   const code = Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0));
   const started = new Worker(program);
   worker = started;
-  started.addEventListener('message', ({ data }) => worker === started && receive(data));
+  started.addEventListener('message', ({ data }) => worker === started && receiveOrStop(data));
   started.addEventListener('error', ({ message }) => worker === started && receive({ error: message ?? 'no worker' }));
   started.addEventListener('message', () => URL.revokeObjectURL(program), { once: true });
   started.postMessage({ code, choice, question: questionOf() });
@@ -136,7 +146,6 @@ async function update(change) {
   try {
     const changed = await change();
     if (number !== changes) return;
-    checkLimits(changed);
     // A list of files and a question belong to the evidence that they were given for.
     if ('evidence' in changed && choice.evidence) {
       choice.list = undefined;
@@ -145,6 +154,8 @@ async function update(change) {
     choice = { ...choice, ...changed };
     showChoice();
     showTrust(null);
+    // A refused file stays chosen, so that no later verdict is about the file that it replaced.
+    checkLimits(choice);
     start();
   } catch (error) {
     if (number !== changes) return;

@@ -1,4 +1,4 @@
-// Puts the findings into words. Only a current yes without a warning is green, and only if every given file matched.
+// Puts the findings into words. Only a proven, current yes without a warning is green, and only if the files matched.
 // A receipt is never green, because it may record a revocation, and does not show what happened later.
 import { STATUS } from './examine.js';
 
@@ -56,14 +56,14 @@ const REASONS = {
   data_quarantined: 'its training data are in quarantine',
   data_withdrawn: 'its training data were withdrawn',
   evaluation_failed: 'it, or something that it was built from, failed a test',
-  retired: 'it is retired',
+  retired: 'it is retired or was revoked',
   not_approved: 'it has no approval there',
   approval_expired: 'its approval has expired',
   key_compromised: 'its approval depends on a compromised key',
   evidence_retracted: 'a test result that its approval needed no longer counts',
   model_archived: 'the model is archived',
   other_base: 'it was approved on another base model',
-  wrong_behaviour: 'its files differ from what was approved',
+  wrong_behaviour: 'its registration misdescribes its files',
   warning: 'it has a warning, and you asked for none',
 };
 
@@ -134,7 +134,10 @@ function lineOf(answer) {
 }
 
 /** @type {(findings: Findings) => string} */
-const filesClause = ({ model }) => (model ? 'your files are the recorded ones' : 'no model files were compared');
+function filesClause({ model }) {
+  if (!model) return 'no model files were compared';
+  return model.json.version === '' ? 'this answer is about your files' : 'your files are the recorded ones';
+}
 
 /** @type {(findings: Findings, time: string) => string[]} */
 const generalLimits = ({ model }, time) => [
@@ -160,6 +163,16 @@ function ofStatus(findings) {
     ...(json.any_prompt ? ['Which prompts and settings are used with the provider’s model.'] : []),
     ...(json.base && !json.hosted ? [`The files of ${nameOf(json.base.subject)}, on which it was built.`] : []),
   ];
+  if (json.approved && !json.verified) {
+    const sentence = `${said}; but this proof does not show that the weights in your files are free of findings.`;
+    return {
+      tone: 'warn',
+      label: 'Not verified',
+      sentence,
+      notes: [json.unverified, ...notes, ...(findings.stale ?? [])],
+      unverified,
+    };
+  }
   if (!findings.stale) return { tone, label, sentence: `${said}; ${filesClause(findings)}.`, notes, unverified };
   const sentence = `${said}; this proof is too old to show what holds today.`;
   return {
@@ -171,25 +184,32 @@ function ofStatus(findings) {
   };
 }
 
+/** @type {(answer: Answer) => boolean} */
+const isRefusal = ({ yes, reason }) => !yes && reason !== 'verdict_expired';
+
+/**
+ * The sender chooses which answers a pack has, so they are not presented as all the versions of the environment.
+ * @type {(environment: string, answers: Answer[]) => string}
+ */
+function countsOf(environment, answers) {
+  const [yes, no] = [answers.filter((answer) => answer.yes).length, answers.filter(isRefusal).length];
+  const expired = answers.length - yes - no;
+  const proven = `this pack proves that ${counted(yes, 'version')} may run in ${nameOf(environment)}`;
+  return `${proven}${no > 0 ? ` and ${no} may not` : ''}${expired > 0 ? `, and has ${counted(expired, 'answer')} that expired` : ''}`;
+}
+
 /**
  * Summarises the answers of a pack, which share either their version or their environment.
  * @type {(subject: string, answers: Answer[]) => string}
  */
 function summaryOf(subject, answers) {
-  const [yes, no] = [true, false].map((wanted) => answers.filter((answer) => answer.yes === wanted));
   if (answers.length === 1) return `${nameOf(answers[0].version)} ${predicateOf(answers[0])}`;
-  if (answers.some(({ version }) => version !== answers[0].version))
-    return `${yes.length} of the ${answers.length} versions in this pack may run in ${nameOf(subject)}`;
-  const refused = (/** @type {Answer} */ { reason }) => reason !== 'verdict_expired';
-  const places = (/** @type {Answer[]} */ some) =>
-    new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(some.map(({ environment }) => environment));
-  const sameReason = no.every(({ reason }) => reason === no[0].reason) && yes.length === 0 && REASONS[no[0].reason];
-  const parts = [
-    ...[...yes, ...no.filter((answer) => !refused(answer))].map(predicateOf),
-    ...(no.some(refused)
-      ? [`may not run in ${places(no.filter(refused))}${sameReason ? `, because ${sameReason}` : ''}`]
-      : []),
-  ];
+  if (answers.some(({ version }) => version !== answers[0].version)) return countsOf(subject, answers);
+  const places = answers.filter(isRefusal).map(({ environment }) => environment);
+  const anywhere = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(places);
+  const reason = answers.every((answer) => answer.reason === answers[0].reason) && REASONS[answers[0].reason];
+  const parts = answers.filter((answer) => !isRefusal(answer)).map(predicateOf);
+  if (places.length > 0) parts.push(`may not run in ${anywhere}${reason ? `, because ${reason}` : ''}`);
   return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
 }
 
@@ -212,7 +232,7 @@ function packLimits({ subject, complete, documents, recoveries }) {
 
 /** @type {(findings: Findings) => Verdict} */
 function ofPack(findings) {
-  const { json } = findings.evidence;
+  const { json } = findings.model ?? findings.evidence; // the later run, because a yes can end in between
   /** @type {string[] | undefined} */
   const matches = findings.model?.json.matches;
   /** @type {Answer[]} */
@@ -238,7 +258,7 @@ function ofPack(findings) {
   const sentence = `As of ${timeOf(json.as_of)}, ${summaryOf(json.subject, answers)}; ${filesClause(findings)}.`;
   if (lines.length === 1) return { ...lines[0], sentence, unverified };
   const worst = lines.find(({ tone }) => tone === 'bad') ?? lines.find(({ tone }) => tone === 'warn') ?? lines[0];
-  const mixed = answers.some(({ yes }) => yes) && answers.some(({ yes }) => !yes);
+  const mixed = answers.some(({ yes }) => yes) && answers.some(isRefusal);
   const { tone, label } = mixed ? { tone: /** @type {Tone} */ ('plain'), label: 'Yes and no' } : worst;
   return { tone, label, sentence, lines, notes: [], unverified };
 }
@@ -259,8 +279,13 @@ function ofReceipt(findings) {
   const behalf = json.on_behalf_of && ` on behalf of ${personOf(json.on_behalf_of)}`;
   const actor = `${personOf(json.actor) || 'the holders of the root keys'}${behalf}`;
   const subject = nameOf(json.subject);
+  if (json.verdict === 'void') {
+    const sentence = `This receipt of ${when} is valid, but its record is void, so it had no effect.`;
+    return { tone: 'bad', label: 'Refused', sentence, notes };
+  }
   if (json.verdict !== 'allow') {
-    const sentence = `On ${when}, the ledger refused an event of the type ${json.type} about ${subject}, so it had no effect.`;
+    const event = json.type ? `an event of the type ${json.type} about ${subject}` : 'an event';
+    const sentence = `On ${when}, the ledger refused ${event}, so it had no effect.`;
     const rules = json.failed_rules.map((/** @type {any} */ rule) => `failed rule: ${rule.text}`);
     return { tone: 'bad', label: 'Refused', sentence, notes: rules };
   }
@@ -275,7 +300,7 @@ function ofReceipt(findings) {
 
 /** @type {(findings: Findings) => Verdict} */
 function ofRejection({ evidence: { status, notes, json } }) {
-  if (status === 1 || status === STATUS.USAGE)
+  if (status === STATUS.INVALID || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
   const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;
   const sentence = altered ?? REJECTIONS[status] ?? 'This evidence could not be verified.';
@@ -308,6 +333,14 @@ const ofUnasked = () => ({
   notes: [],
 });
 
+/** @type {() => Verdict} */
+const ofUnanswered = () => ({
+  tone: 'warn',
+  label: 'Not verified',
+  sentence: 'Only a status proof can answer your own question; clear the question below to verify this evidence.',
+  notes: [],
+});
+
 const KINDS = {
   status: ofStatus,
   pack: ofPack,
@@ -315,6 +348,7 @@ const KINDS = {
   fork: ofFork,
   rejected: ofRejection,
   unasked: ofUnasked,
+  unanswered: ofUnanswered,
 };
 
 /** @type {(findings: Findings) => Verdict} */
@@ -323,7 +357,9 @@ export function verdictOf(findings) {
   if (!model || model.matches) {
     const verdict = KINDS[kind](findings);
     const ignored = (model?.notes ?? []).filter((note) => /^(ignoring|warning:|an older release)/.test(note));
-    return { ...verdict, notes: [...new Set([...verdict.notes, ...ignored])] };
+    const warned = verdict.tone === 'good' && ignored.some((note) => note.startsWith('warning:'));
+    const notes = [...new Set([...verdict.notes, ...ignored])];
+    return warned ? { ...verdict, tone: 'warn', label: 'Yes, but', notes } : { ...verdict, notes };
   }
   if (model.status !== STATUS.MISMATCH && !model.json?.manifest_root)
     return {
