@@ -112,8 +112,19 @@ export async function readDrop(transfer) {
       for (const child of part) await walk(child, path === '' ? child.name : `${path}/${child.name}`);
     }
   }
-  const roots = Array.from(transfer.items, (item) => item.webkitGetAsEntry()).filter(Boolean);
-  for (const root of roots) await walk(root, root.isFile ? root.name : '');
+  // Chromium cannot read an entry's folder on a page from file://.
+  async function walkHandle(folder, prefix) {
+    for await (const child of folder.values()) {
+      if (child.kind === 'file') found.push({ path: prefix + child.name, file: await child.getFile(), loose: false });
+      else await walkHandle(child, `${prefix}${child.name}/`);
+    }
+  }
+  const items = Array.from(transfer.items).filter((item) => item.webkitGetAsEntry());
+  const roots = items.map((item) => item.webkitGetAsEntry());
+  const needsHandle = (i) => roots[i].isDirectory && location.protocol === 'file:';
+  const handles = await Promise.all(items.map((item, i) => needsHandle(i) && item.getAsFileSystemHandle?.()));
+  for (const [i, root] of roots.entries())
+    await (handles[i] ? walkHandle(handles[i], '') : walk(root, root.isFile ? root.name : ''));
   return found;
 }
 

@@ -45,6 +45,23 @@ async function addFiles(entry, path, files) {
 }
 
 /**
+ * The same for Chromium, which cannot read an entry's folder on a page from file://.
+ * @type {(handle: any, path: string, files: Item['files']) => Promise<void>}
+ */
+async function addFilesOfHandle(handle, path, files) {
+  if (handle.kind === 'file') {
+    files.push({ path, file: await handle.getFile() });
+    return;
+  }
+  const children = [];
+  for await (const child of handle.values()) {
+    if (files.length + children.push(child) > LIMITS.model.files)
+      throw new Unusable(`A folder can have at most ${LIMITS.model.files.toLocaleString('en')} files on this page.`);
+  }
+  await Promise.all(children.map((child) => addFilesOfHandle(child, `${path}/${child.name}`, files)));
+}
+
+/**
  * It must be called during the event, after which the browser empties the transfer.
  * @type {(transfer: DataTransfer) => Promise<Item[]>}
  */
@@ -54,9 +71,10 @@ export function itemsOfDrop(transfer) {
     dropped.map(async (each) => {
       const entry = each.webkitGetAsEntry();
       if (!entry?.isDirectory) return itemOfFile(/** @type {File} */ (each.getAsFile()));
+      const handle = await Reflect.get(each, 'getAsFileSystemHandle')?.call(each);
       /** @type {Item} */
       const item = { name: entry.name, files: [] };
-      await addFiles(entry, entry.name, item.files);
+      await (handle ? addFilesOfHandle(handle, entry.name, item.files) : addFiles(entry, entry.name, item.files));
       if (item.files.length === 0) throw new Unusable(`The folder ${entry.name} has no files.`);
       return item;
     }),
@@ -64,14 +82,37 @@ export function itemsOfDrop(transfer) {
 }
 
 /**
+ * Returns the pack that a folder is, or the only pack in it, as extracting an archive often leaves it; or null.
+ * @type {(item: Item) => Item | null}
+ */
+function packIn({ name, files }) {
+  const tops = new Set(files.map(({ path }) => /^(.*)\/(evidence\.html|receipts\/\d+\.tlog-proof)$/.exec(path)?.[1]));
+  if (tops.has(name)) return { name, files };
+  const [top, other] = [...tops].filter((each) => each && !each.includes('/__MACOSX'));
+  if (!top || other) return null;
+  const inside = files.filter(({ path }) => path.startsWith(`${top}/`));
+  return { name, files: inside.map(({ path, file }) => ({ path: name + path.slice(top.length), file })) };
+}
+
+/** @type {(item: Item) => boolean} */
+const isFolder = ({ name, files }) => files[0].path !== name;
+
+/** @type {(item: Item) => Item} */
+export function evidenceOf(item) {
+  const found = isFolder(item) ? packIn(item) : item;
+  if (found && found.name !== 'evidence.html') return found;
+  throw new Unusable(`${item.name} is not an evidence pack. Choose the whole folder that contains evidence.html.`);
+}
+
+/**
  * A file in a folder belongs to that folder, so the sender of a folder cannot supply the trust file.
  * @type {(item: Item) => Promise<keyof Choice>}
  */
-async function roleOf({ name, files }) {
-  if (files[0].path !== name) {
-    const isOfPack = /^(evidence\.html|receipts\/\d+\.tlog-proof)$/;
-    return files.some(({ path }) => isOfPack.test(path.slice(name.length + 1))) ? 'evidence' : 'model';
-  }
+async function roleOf(item) {
+  const { name, files } = item;
+  // A pack inside a model's folder is one of the model's files.
+  const hasWeights = files.some(({ path }) => /\.(safetensors|gguf|onnx|pt|pth)$/.test(path));
+  if (isFolder(item)) return !hasWeights && packIn(item) ? 'evidence' : 'model';
   const start = await files[0].file.slice(0, 4096).text();
   if (/\.(tlog-proof|status|zip)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start))
     return 'evidence';
@@ -90,7 +131,7 @@ export async function choiceOf(items) {
   for (const item of items) {
     const role = await roleOf(item);
     if (choice[role]) throw new Unusable(`Drop either ${choice[role].name} or ${item.name}, but not both.`);
-    choice[role] = item;
+    choice[role] = role === 'evidence' ? evidenceOf(item) : item;
   }
   return choice;
 }

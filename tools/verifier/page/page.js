@@ -1,6 +1,6 @@
 // The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
 // inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
-import { Unusable, checkLimits, choiceOf, itemOfInput, itemsOfDrop } from './choice.js';
+import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop } from './choice.js';
 import { showPack } from './reader.js';
 import { timeOf, verdictOf } from './verdict.js';
 
@@ -9,7 +9,7 @@ import { timeOf, verdictOf } from './verdict.js';
  * @typedef {import('./verdict.js').Verdict} Verdict
  */
 
-const NOTES_SHOWN = 30;
+const NOTES_SHOWN = 10;
 const ROLES = /** @type {const} */ (['trust', 'evidence', 'model']);
 
 /** @type {(id: string) => HTMLElement} */
@@ -39,7 +39,7 @@ function bullets(texts) {
 }
 
 /** @type {(verdict: Verdict, status?: number) => void} */
-function showVerdict({ tone, label, sentence, lines = [], notes, unverified = [] }, status) {
+function showVerdict({ tone, label, sentence, lines = [], notes, unverified = [], identity }, status) {
   const box = element('div', `verdict ${tone}`, element('h2', '', label), element('p', 'sentence', sentence));
   box.append(...bullets(notes));
   if (status !== undefined) box.dataset.status = String(status);
@@ -52,7 +52,7 @@ function showVerdict({ tone, label, sentence, lines = [], notes, unverified = []
     ),
   );
   const limits = unverified.length > 0 ? [element('h3', '', 'What was not verified'), ...bullets(unverified)] : [];
-  byId('verdict').replaceChildren(box, ...rows, ...limits);
+  byId('verdict').replaceChildren(box, ...rows, ...limits, element('p', 'hint', identity ?? ''));
   byId('verified-at').textContent = `Checked on ${timeOf(Date.now())}, by this computer’s clock.`;
   byId('progress').hidden = true;
   byId('result').hidden = false;
@@ -168,9 +168,10 @@ async function update(change) {
 
 for (const role of ROLES) {
   for (const input of byId(role).querySelectorAll('input'))
-    input.addEventListener('change', () =>
-      update(() => ({ [role]: itemOfInput(input) })).then(() => (input.value = '')),
-    );
+    input.addEventListener('change', async () => {
+      await update(() => ({ [role]: role === 'evidence' ? evidenceOf(itemOfInput(input)) : itemOfInput(input) }));
+      input.value = '';
+    });
   byId(`${role}-remove`).addEventListener('click', () => update(() => ({ [role]: undefined })));
 }
 form.addEventListener('submit', (event) => {

@@ -9,11 +9,12 @@ import { STATUS } from './examine.js';
  *
  * @typedef {object} Verdict
  * @property {Tone} tone
- * @property {string} label One to three words.
+ * @property {string} label A few words.
  * @property {string} sentence
  * @property {Line[]} [lines] The single answers of a pack that has several.
  * @property {string[]} notes Reasons and warnings, in the words of `tally verify`.
  * @property {string[]} [unverified] What the verdict does not cover.
+ * @property {string} [identity] What identifies the evidence on a printout.
  *
  * The answer for a version in an environment, from a status proof or a pack.
  * @typedef {{version: string, environment: string, yes: boolean, reason: string, why: string, recipe: string,
@@ -77,7 +78,7 @@ const DEEDS = {
   'approval.requested': 'requested an approval of',
   'approval.granted': 'voted to approve',
   'approval.rejected': 'voted to reject',
-  'stage.transitioned': 'changed the stage of',
+  'stage.transitioned': 'recorded an approval, or another change of the stage, of',
 };
 
 /** @type {Record<number, string>} */
@@ -136,6 +137,7 @@ function lineOf(answer) {
 /** @type {(findings: Findings) => string} */
 function filesClause({ model }) {
   if (!model) return 'no model files were compared';
+  if (!model.matches) return 'this record names no files, so yours were not compared';
   return model.json.version === '' ? 'this answer is about your files' : 'your files are the recorded ones';
 }
 
@@ -220,7 +222,7 @@ function packLimits({ subject, complete, documents, recoveries }) {
   const [absent, erased] = [count('absent'), count('erased')];
   return [
     'Any version or environment that this verdict does not name.',
-    'The files of the base model and of the training data.',
+    'The files of the base model and of the training data, and any weights that a provider hosts.',
     ...(complete.includes(subject) ? [] : [`That the pack has every record about ${nameOf(subject)}.`]),
     ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
     ...(erased > 0 ? [`${capital(counted(erased, 'document'))} that the ledger has erased.`] : []),
@@ -259,8 +261,11 @@ function ofPack(findings) {
   if (lines.length === 1) return { ...lines[0], sentence, unverified };
   const worst = lines.find(({ tone }) => tone === 'bad') ?? lines.find(({ tone }) => tone === 'warn') ?? lines[0];
   const mixed = answers.some(({ yes }) => yes) && answers.some(isRefusal);
-  const { tone, label } = mixed ? { tone: /** @type {Tone} */ ('plain'), label: 'Yes and no' } : worst;
-  return { tone, label, sentence, lines, notes: [], unverified };
+  if (!mixed) return { tone: worst.tone, label: worst.label, sentence, lines, notes: [], unverified };
+  // A version's pack answers for every environment, also where nobody asked for an approval.
+  const places = answers.filter(({ yes }) => yes).map(({ environment }) => environment);
+  const label = json.subject.startsWith('model/') ? `Only in ${listOf(places)}` : 'Yes and no';
+  return { tone: 'plain', label, sentence, lines, notes: [], unverified };
 }
 
 // ---- the other kinds ----
@@ -298,10 +303,26 @@ function ofReceipt(findings) {
   return { tone: 'plain', label: 'Recorded', sentence, notes, unverified };
 }
 
+/** @type {[RegExp, string][]} Messages that an honest mistake usually causes. */
+const MISTAKES = [
+  [
+    /^(malformed data: )?trust file: (trust file: )?line/,
+    'Your trust file is not a valid one; check that you chose the right file.',
+  ],
+  [/^malformed data: proof file: line 1:/, 'This file is not a proof; check that you chose the right file.'],
+  [
+    /is not a zip file as the console writes it/,
+    'This zip file is not as Tally wrote it; extract it, and drop the folder here.',
+  ],
+  [/^the status proof was made for a different/, 'This status proof was made for other files or another question.'],
+];
+
 /** @type {(findings: Findings) => Verdict} */
 function ofRejection({ evidence: { status, notes, json } }) {
   if (status === STATUS.INVALID || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
+  const mistake = MISTAKES.find(([message]) => message.test(notes[0] ?? ''));
+  if (mistake) return { tone: 'warn', label: 'Not verified', sentence: mistake[1], notes };
   const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;
   const sentence = altered ?? REJECTIONS[status] ?? 'This evidence could not be verified.';
   return { tone: 'bad', label: 'Do not rely on this', sentence, notes };
@@ -351,11 +372,19 @@ const KINDS = {
   unanswered: ofUnanswered,
 };
 
+/** @type {(findings: Findings) => string} */
+function identityOf({ kind, evidence: { json } }) {
+  if (kind === 'status') return `The artifact has the manifest root ${json.manifest_root}.`;
+  if (kind === 'pack') return `The pack has ${json.records} of the ledger’s first ${json.size} records.`;
+  return kind === 'receipt' ? `The receipt is for record ${json.index} of the ledger.` : '';
+}
+
 /** @type {(findings: Findings) => Verdict} */
 export function verdictOf(findings) {
-  const { kind, model } = findings;
-  if (!model || model.matches) {
-    const verdict = KINDS[kind](findings);
+  const { kind, model, evidence } = findings;
+  const namesNoFiles = kind === 'receipt' && model?.notes.some((note) => note.endsWith('cannot be compared with it'));
+  if (!model || model.matches || namesNoFiles) {
+    const verdict = { ...KINDS[kind](findings), identity: identityOf(findings) };
     const ignored = (model?.notes ?? []).filter((note) => /^(ignoring|warning:|an older release)/.test(note));
     const warned = verdict.tone === 'good' && ignored.some((note) => note.startsWith('warning:'));
     const notes = [...new Set([...verdict.notes, ...ignored])];
@@ -368,6 +397,14 @@ export function verdictOf(findings) {
       sentence: 'The evidence is genuine, but your files could not be compared with it.',
       notes: model.notes,
     };
-  const sentence = 'The evidence is genuine, but your files are not the ones that it is about.';
-  return { tone: 'bad', label: 'Other files', sentence, notes: kind === 'status' ? [] : model.notes };
+  const subject = evidence.json.version ?? evidence.json.subject;
+  const about = subject?.includes('/version/') ? `those of ${nameOf(subject)}` : 'the ones that it is about';
+  const hint = 'give the folder that was registered, and not its base model, an archive or a folder around it';
+  const notes = [...(kind === 'status' ? [] : model.notes), hint];
+  return {
+    tone: 'bad',
+    label: 'Other files',
+    sentence: `The evidence is genuine, but your files are not ${about}.`,
+    notes,
+  };
 }
