@@ -44,6 +44,15 @@ async function addFiles(entry, path, files) {
   }
 }
 
+/** @type {(folder: any, path: string, files: Item['files']) => Promise<void>} */
+async function addFilesOfHandle(folder, path, files) {
+  for await (const [name, handle] of folder) {
+    if (files.length > LIMITS.model.files) return;
+    if (handle.kind === 'file') files.push({ path: `${path}/${name}`, file: await handle.getFile() });
+    else await addFilesOfHandle(handle, `${path}/${name}`, files);
+  }
+}
+
 /**
  * It must be called during the event, after which the browser empties the transfer.
  * @type {(transfer: DataTransfer) => Promise<Item[]>}
@@ -56,7 +65,9 @@ export function itemsOfDrop(transfer) {
       if (!entry?.isDirectory) return itemOfFile(/** @type {File} */ (each.getAsFile()));
       /** @type {Item} */
       const item = { name: entry.name, files: [] };
-      await addFiles(entry, entry.name, item.files);
+      // Chromium cannot read an entry in a page that was opened from a file. Only Chromium has handles.
+      const handle = await Reflect.get(each, 'getAsFileSystemHandle')?.call(each);
+      await (handle ? addFilesOfHandle(handle, entry.name, item.files) : addFiles(entry, entry.name, item.files));
       if (item.files.length === 0) throw new Unusable(`The folder ${entry.name} has no files.`);
       return item;
     }),
