@@ -93,7 +93,7 @@ tally_area(static
   TESTS process/test_static
   PROGRAMS ${static_program})
 tally_area(audit
-  TESTS unit/report/ fuzz/export "process/test_(export|pack|remote_log|report)"
+  TESTS unit/report/ fuzz/export "process/test_(export|pack|pack_reader|remote_log|report)"
   PROGRAMS parity)
 
 tally_area(gateway

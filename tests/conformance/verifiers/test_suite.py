@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Goal: `tally verify` and the console's modules give every verdict of the conformance suite, and the suite can tell a
-wrong verifier from a right one. lib/python/tests/test_conformance.py does the same for the Python package.
+"""Goal: `tally verify`, its WebAssembly module and the console's modules give every verdict of the conformance suite,
+and the suite can tell a wrong verifier from a right one. lib/python/tests/test_conformance.py does the same for the
+Python package.
 
-test_suite.py cases|tally|console"""
+test_suite.py cases|tally|module|console"""
 
 import json
 import shutil
@@ -12,6 +13,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "process"))
+from runner.verifier_page import SCRIPTS, built
 from support import SOURCE, check, good, run
 from test_verifier import RUNNER, modules
 
@@ -51,6 +53,15 @@ def tally():
     passes(["receipt", "status", "pack", "fork"], sys.executable, HERE / "adapters/command.py")
 
 
+def module():
+    code = built("tally-verify.wasm")
+    with tempfile.TemporaryDirectory(prefix="tally-conformance-") as folder:
+        shutil.copytree(SCRIPTS, folder, dirs_exist_ok=True)
+        Path(folder, "package.json").write_text('{"type": "module"}')
+        node = "node", "--require", RUNNER / "webcrypto.cjs"
+        passes(["receipt", "status", "pack", "fork"], *node, HERE / "adapters/module.mjs", folder, code)
+
+
 def console():
     if shutil.which("node") is None:
         print("skipped: there is no Node.js")
@@ -67,4 +78,4 @@ def console():
         )
 
 
-{"cases": cases, "tally": tally, "console": console}[sys.argv[1]]()
+{"cases": cases, "tally": tally, "module": module, "console": console}[sys.argv[1]]()

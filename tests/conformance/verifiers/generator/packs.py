@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from generator.case import Case, Folder, read_folder, released
 from generator.paper import RECORD, Proof, flip
 
-PAGE = "evidence.html"
+PAGE, GUIDE = "evidence.html", "how-to-verify.txt"
 
 
 def zipped(pack: Folder, method: int = zipfile.ZIP_STORED) -> bytes:
     """Return the only zip file that is valid for the pack, unless `method` compresses it."""
     file = io.BytesIO()
     with zipfile.ZipFile(file, "w") as archive:
-        for name in sorted(pack, key=lambda each: (each != PAGE, each)):
+        for name in sorted(pack, key=lambda each: (each != PAGE, each != GUIDE, "/" in each, each)):
             entry = zipfile.ZipInfo(name)
             entry.create_system, entry.create_version, entry.extract_version = 0, 10, 10
             archive.writestr(entry, pack[name], method)

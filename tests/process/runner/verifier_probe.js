@@ -1,0 +1,84 @@
+(() => {
+  // The part of verifier_page.py that runs in the page. It is one expression.
+  const byId = (id) => document.getElementById(id);
+  const verdict = () => document.querySelector('#verdict .verdict');
+  const until = async (condition) => {
+    while (!condition()) await new Promise((done) => setTimeout(done, 4));
+  };
+  const faults = [];
+  let changes = 0;
+  let spare = null;
+
+  // These listeners run after the page's own.
+  function changed({ type, target }) {
+    if (type === 'change' && target.type !== 'file') return;
+    changes++;
+    if (verdict() || !byId('pack').hidden) faults.push(`a former result is still shown after a ${type}`);
+  }
+  for (const type of ['change', 'drop']) addEventListener(type, changed);
+  addEventListener('securitypolicyviolation', ({ blockedURI }) => faults.push(`a request for ${blockedURI}`));
+  addEventListener('error', ({ message }) => faults.push(message));
+  addEventListener('unhandledrejection', ({ reason }) => faults.push(String(reason)));
+
+  function give(id, files, paths) {
+    paths.forEach((value, i) => Object.defineProperty(files[i], 'webkitRelativePath', { value }));
+    Object.defineProperty(byId(id), 'files', { value: files, configurable: true });
+    byId(id).dispatchEvent(new Event('change', { bubbles: true }));
+    delete byId(id).files;
+  }
+
+  window.probe = {
+    faults: () => [
+      ...faults,
+      ...performance.getEntriesByType('resource').flatMap(({ name }) => (/^(blob|data):/.test(name) ? [] : name)),
+    ],
+
+    /** Waits until the page has received the files that were chosen or dropped. */
+    async taken() {
+      await until(() => changes > 0);
+      changes = 0;
+    },
+
+    /** An input that takes the files of a folder, which passOn() gives to the page with their paths. */
+    spareInput() {
+      spare = Object.assign(document.createElement('input'), { type: 'file', multiple: true });
+      spare.addEventListener('change', (event) => event.stopPropagation());
+      return document.body.appendChild(spare);
+    },
+
+    passOn(id, paths) {
+      give(id, [...spare.files], paths);
+      spare.remove();
+    },
+
+    giveEmptyFiles(id, count) {
+      const files = Array.from({ length: count }, (_, i) => new File([], `${i}`));
+      const paths = files.map(({ name }) => `many/${name}`);
+      give(id, files, paths);
+    },
+
+    drop() {
+      const dataTransfer = new DataTransfer();
+      for (const file of spare.files) dataTransfer.items.add(file);
+      spare.remove();
+      document.body.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true, cancelable: true }));
+    },
+
+    ask(question) {
+      for (const [name, value] of Object.entries(question))
+        byId('question').elements[name][value === true ? 'checked' : 'value'] = value;
+      byId('question').requestSubmit();
+    },
+
+    async verdict() {
+      await until(verdict);
+      return {
+        status: 'status' in verdict().dataset ? Number(verdict().dataset.status) : null,
+        tone: ['good', 'plain', 'warn', 'bad'].filter((tone) => verdict().classList.contains(tone)).join(),
+        text: byId('verdict').textContent,
+        pack: !byId('pack').hidden,
+        fingerprint: byId('fingerprint').textContent,
+      };
+    },
+  };
+})();
