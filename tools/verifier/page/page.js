@@ -27,6 +27,8 @@ function element(tag, className, ...children) {
 let choice = {};
 /** @type {Worker | null} */
 let worker = null;
+/** @type {Promise<WebAssembly.Module> | undefined} */
+let compiled;
 let changes = 0;
 
 // ---- showing ----
@@ -122,17 +124,23 @@ function questionOf() {
   return Object.fromEntries(given.map(([name, value]) => [name, isFlag(name) ? true : value]));
 }
 
+/** @type {() => Promise<WebAssembly.Module>} */
+const compile = () =>
+  WebAssembly.compile(Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0)));
+
 function start() {
   if (!choice.trust && choice.evidence) showProblem('Add the ledger’s trust file.');
   if (!choice.trust) return;
   const program = URL.createObjectURL(new Blob([byId('worker').textContent ?? ''], { type: 'text/javascript' }));
-  const code = Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0));
   const started = new Worker(program);
   worker = started;
   started.addEventListener('message', ({ data }) => worker === started && receiveOrStop(data));
   started.addEventListener('error', ({ message }) => worker === started && receive({ error: message ?? 'no worker' }));
   started.addEventListener('message', () => URL.revokeObjectURL(program), { once: true });
-  started.postMessage({ code, choice, question: questionOf() });
+  const job = { choice, question: questionOf() };
+  (compiled ??= compile())
+    .then((module) => started.postMessage({ module, ...job }))
+    .catch((error) => worker === started && receive({ error: String(error) }));
   if (choice.evidence) showProgress('Verifying');
 }
 

@@ -7,7 +7,7 @@ import { MemoryFile, folderOf } from './system.js';
 /**
  * @typedef {import('./choice.js').Choice} Choice
  * @typedef {import('./system.js').Source} Source
- * @typedef {{code: Uint8Array<ArrayBuffer>, choice: Choice, question: import('./examine.js').Options}} Job
+ * @typedef {{module: WebAssembly.Module, choice: Choice, question: import('./examine.js').Options}} Job
  */
 
 const WINDOW_SIZE = 4 << 20; // bytes; each read from the browser has a fixed cost
@@ -68,9 +68,9 @@ const contentsOf = (folder, prefix = '') =>
   );
 
 /** @param {Job} job */
-async function perform({ code, choice, question }) {
+async function perform({ module, choice, question }) {
   const { trust, evidence, model } = choice;
-  const [module, files] = await Promise.all([WebAssembly.compile(code), filesOf(choice)]);
+  const files = await filesOf(choice);
   const command = commandOf(module, files);
   postMessage({ trust: resultOf(await command(['trust', `trust/${trust?.name}`])) });
   if (!evidence) return {};
