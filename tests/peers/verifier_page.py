@@ -268,11 +268,13 @@ def main():
         for name in [options.browser] if options.browser else BROWSERS:
             print(name)
             with opened(name, Path(name)) as page:
+                began = time.monotonic()
                 web_crypto(page)
                 drops(page, with_folders=name == "chromium")
                 reading(page, Path(name))
                 markup(page)
                 limits(page)
+                print(f"  Web Crypto, drops, links, markup and limits in {time.monotonic() - began:.0f} s", flush=True)
                 differences = sum(compare(page, *group) for group in groups.items())
                 check(differences == 0, f"{name} differs from tally verify {differences} times (seed {options.seed})")
 

@@ -69,6 +69,7 @@ class Page:
         self.chosen: dict[str, Path | None] = {}
         self.url = built("tally-verify.html").as_uri()
         browser.load(self.url)
+        browser.wait("document.readyState === 'complete'")
         browser.ask(PROBE.read_text().strip().removesuffix(";"))
 
     def probe(self, method: str, *arguments: object) -> Any:

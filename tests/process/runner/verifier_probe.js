@@ -8,14 +8,18 @@
   const faults = [];
   let changes = 0;
   let spare = null;
+  let former = null;
 
-  // These listeners run after the page's own.
+  // It runs after the page's own listeners.
   function changed({ type, target }) {
     if (type === 'change' && target.type !== 'file') return;
     changes++;
-    if (verdict() || !byId('pack').hidden) faults.push(`a former result is still shown after a ${type}`);
+    if (former?.isConnected || !byId('pack').hidden) faults.push(`a former result is still shown after a ${type}`);
   }
-  for (const type of ['change', 'drop']) addEventListener(type, changed);
+  for (const type of ['change', 'drop']) {
+    addEventListener(type, () => (former = verdict()), { capture: true });
+    addEventListener(type, changed);
+  }
   addEventListener('securitypolicyviolation', ({ blockedURI }) => faults.push(`a request for ${blockedURI}`));
   addEventListener('error', ({ message }) => faults.push(message));
   addEventListener('unhandledrejection', ({ reason }) => faults.push(String(reason)));
@@ -52,7 +56,7 @@
     },
 
     giveEmptyFiles(id, count) {
-      const files = Array.from({ length: count }, (_, i) => new File([], `${i}`));
+      const files = Array.from({ length: count }, (_, i) => ({ name: `${i}`, size: 0 })); // a File is slow to make
       const paths = files.map(({ name }) => `many/${name}`);
       give(id, files, paths);
     },
