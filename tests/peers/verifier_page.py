@@ -92,6 +92,13 @@ def new_evidence():
     for model in "v1", "v2", "v3", "prompts":
         yield from (new(pack, model) for pack in ("pack-2.zip", "pack-app", "pack-production"))
     yield new("revocation.tlog-proof")
+    # Each of these folders has two faults with different statuses, which file systems list in different orders.
+    case = TESTS / "conformance/verifiers/cases/pack-3-folder"
+    pack = read_folder(case / "pack")
+    document = min(name for name in pack if "salted" in name and name.endswith(".txt"))
+    for number, name in enumerate([document + ".bak", "documents/a", "documents/b", "documents/z"]):
+        write(Path(f"renamed-{number}"), {name if each == document else each: data for each, data in pack.items()})
+        yield Inputs(case / TRUST, Path(f"renamed-{number}"))
 
 
 def guesses(cases):

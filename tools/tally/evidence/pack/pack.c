@@ -129,6 +129,11 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
     return err;
 }
 
+enum tally_err pack_either(enum tally_err one, enum tally_err other)
+{
+    return one == TALLY_OK || (other != TALLY_OK && other < one) ? other : one;
+}
+
 bool pack_ignores(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||

@@ -164,6 +164,10 @@ enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
 bool pack_ignores(const char *name);
 /* Append the fault that a file does not belong to the pack. Returns TALLY_E_MISMATCH. */
 enum tally_err pack_foreign(struct json_t *faults, const char *path);
+
+/* Returns the error with the lower number, or TALLY_OK if neither is an error. The status of a
+ * pack must not depend on the order in which a file system lists a folder. */
+enum tally_err pack_either(enum tally_err one, enum tally_err other);
 /* Append a fault to `faults`. Returns `err`. */
 enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_err err,
                           const char *format, ...) __attribute__((format(printf, 4, 5)));

@@ -245,7 +245,7 @@ static enum tally_err refuse_file(const struct pack_folder *folder, const char *
 static enum tally_err find_foreign(const struct reading *reading)
 {
     char path[PATH_SIZE];
-    enum tally_err first = TALLY_OK;
+    enum tally_err result = TALLY_OK;
     const struct dirent *entry;
     DIR *directory = opendir(full_path(reading, PACK_DOCUMENTS, path));
 
@@ -258,11 +258,10 @@ static enum tally_err find_foreign(const struct reading *reading)
 
         (void)snprintf(path, sizeof path, PACK_DOCUMENTS "/%s", name);
         if (pack_ignores(name) || json_object_get(reading->known, path) != NULL) continue;
-        const enum tally_err err = refuse_file(reading->folder, path);
-        if (first == TALLY_OK) first = err;
+        result = pack_either(result, refuse_file(reading->folder, path));
     }
     (void)closedir(directory);
-    return first;
+    return result;
 }
 
 enum tally_err pack_read_documents(const struct pack_folder *folder)

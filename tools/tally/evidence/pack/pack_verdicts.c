@@ -281,14 +281,14 @@ enum tally_err pack_read_verdicts(const struct pack_folder *folder)
     struct pack_verdict *verdicts =
         arena_zalloc(folder->arena, PACK_RECORDS_MAX, sizeof *verdicts);
     char path[DISK_PATH_MAX + PACK_PATH_SIZE];
-    enum tally_err first = TALLY_OK;
+    enum tally_err result = TALLY_OK;
     const struct dirent *entry;
 
     if (verdicts == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, folder->directory);
     DIR *directory = opendir(path);
     if (directory == NULL)
-        return disk_exists(path) ? pack_foreign(folder->faults, PACK_STATUS) : first;
+        return disk_exists(path) ? pack_foreign(folder->faults, PACK_STATUS) : result;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): own stream */
     while ((entry = readdir(directory)) != NULL) {
         const char *name = entry->d_name;
@@ -302,10 +302,10 @@ enum tally_err pack_read_verdicts(const struct pack_folder *folder)
                                        : read_verdict(folder, root, &verdict);
 
         if (err == TALLY_OK) verdicts[pack->verdicts_count++] = verdict;
-        if (first == TALLY_OK) first = err;
+        result = pack_either(result, err);
     }
     (void)closedir(directory);
     qsort(verdicts, pack->verdicts_count, sizeof *verdicts, compare_verdicts);
     pack->verdicts = verdicts;
-    return first;
+    return result;
 }
