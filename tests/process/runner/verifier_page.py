@@ -18,7 +18,7 @@ from support import SOURCE, check, good
 
 SCRIPTS = Path(SOURCE, "tools/verifier/page")
 BROWSERS = ["chromium", "firefox"]
-PROBE = Path(__file__).with_name("verifier_probe.js")
+PROBE = Path(__file__).with_name("verifier_probe.mjs")
 
 
 def built(name: str) -> Path:
@@ -73,7 +73,7 @@ class Page:
         browser.ask(PROBE.read_text().strip().removesuffix(";"))
 
     def probe(self, method: str, *arguments: object) -> Any:
-        """Call a function of verifier_probe.js."""
+        """Call a function of verifier_probe.mjs."""
         return self.browser.ask(f"window.probe.{method}(...{json.dumps(arguments)})")
 
     def fill_spare_input(self, files: list[Path]) -> None:
