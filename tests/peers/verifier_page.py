@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Goal: tally-verify.html gives the verdict of `tally verify`, and is green only for a yes without a warning. Method: one
-page, opened from its file, gets the conformance suite, the packs of all releases, new evidence and seeded alterations.
+"""Goal: tally-verify.html gives the verdict of `tally verify`, and is green only for a yes without a warning. Method:
+one page, opened from its file, gets the conformance suite, the packs of all releases, new evidence and alterations.
 
-Run cluster/verifier first. Firefox needs root, because it runs in a network namespace with only a loopback interface."""
+Run cluster/verifier first. Firefox needs root, because it runs in a network namespace of its own."""
 
 import argparse
 import collections
@@ -103,7 +103,7 @@ def new_evidence():
 
 def guesses(cases):
     """Yield inputs without a question, and the same ones with the question for which their proof was made."""
-    asked = [new(proof, model, environment="production") for proof, model in (("yes.status", "v2"), ("no.status", "v3"))]
+    asked = [new("yes.status", "v2", environment="production"), new("no.status", "v3", environment="production")]
     asked.append(new("twin.status", "v2", environment="production", version="m/twin"))
     names = "3-approved 3-revoked 4-failed 4-twin 4-warning 5-endpoint 5-hosted 5-prompts 5-revoked-hosted 5-too-old"
     for inputs in asked + [cases["status-" + name] for name in names.split()]:
@@ -227,7 +227,7 @@ def limits(page):
 
 
 def signature_vectors():
-    """Yield the vectors of lib/crypto that platform/crypto.c leaves to the browser. An empty signature tests the key."""
+    """Yield the vectors of lib/crypto that platform/crypto.c leaves to the browser. Some have only a key."""
     for line in (TESTS / "unit/crypto/p256_vectors.txt").read_text().splitlines():
         verdict, key, message, signature, name = line.split(" ", 4)
         if key.startswith("0104") and len(key) == 2 * 66:

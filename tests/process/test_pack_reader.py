@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: an auditor can confirm her trust file, learn how to verify a pack, compare a model with it, and find the question
-of a status proof. Method: `tally verify` on the evidence of a sandbox that has stopped."""
+"""Goal: an auditor can confirm her trust file, learn how to verify a pack, compare a model with it, and find the
+question of a status proof. Method: `tally verify` on the evidence of a sandbox that has stopped."""
 
 import contextlib
 import hashlib
