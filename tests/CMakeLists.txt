@@ -136,6 +136,8 @@ foreach(part cases console)
   tally_test(conformance/verifiers_${part} 180 ONCE COMMAND ${here}/conformance/verifiers/test_suite.py ${part})
 endforeach()
 
+tally_test(conformance/verifiers_wording 60 ONCE COMMAND node ${here}/unit/verifier/test_wording.mjs)
+
 # ---- generated inputs ----
 
 # Every failure names the seed that repeats it. 500 seeds are twice as many as the hardest mutant needs.

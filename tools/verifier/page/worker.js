@@ -11,6 +11,7 @@ import { MemoryFile, folderOf } from './system.js';
  */
 
 const WINDOW_SIZE = 4 << 20; // bytes; each read from the browser has a fixed cost
+const PRESSURE_SIZE = 64 << 20; // bytes
 const PROGRESS_MS = 200;
 
 /** Reads the model's files through one window, and reports how much was read. */
@@ -19,6 +20,7 @@ class ModelReader {
     /** @type {{file: File | null, at: number, bytes: Uint8Array}} */
     this.window = { file: null, at: 0, bytes: new Uint8Array() };
     this.reader = new (Reflect.get(globalThis, 'FileReaderSync'))();
+    this.pressure = new ArrayBuffer(0);
     this.done = 0;
     this.reportedMs = 0;
   }
@@ -29,6 +31,9 @@ class ModelReader {
     if (old.file !== file || at < old.at || at >= old.at + old.bytes.length) {
       const bytes = new Uint8Array(this.reader.readAsArrayBuffer(file.slice(at, at + WINDOW_SIZE)));
       this.window = { file, at, bytes };
+      // Chromium keeps every read until it collects garbage, which it delays by 700 MiB in a worker that never waits.
+      // An untouched buffer uses no memory, but counts towards the next collection.
+      if (bytes.length === WINDOW_SIZE) this.pressure = new ArrayBuffer(PRESSURE_SIZE);
     }
     const part = this.window.bytes.subarray(at - this.window.at, at - this.window.at + size);
     this.done += part.length;
