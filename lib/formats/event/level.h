@@ -11,9 +11,11 @@
  *   level 3   findings end approvals of the same model; votes are checked when they are given;
  *             status proofs; members have keys for TLS, and one log key
  *   level 4   findings have an authority; thresholds, recipes; P-256 keys; passkeys
- *   level 5   eligibility as docs/reference/eligibility.md defines it; status proofs cover
+ *   level 5   one definition of evidence; hosted models and prompts; status proofs cover
  *             endpoints; the ledger records who may read; RS256 passkeys; a passkey's client
  *             data is parsed as JSON
+ *   level 6   eligibility as docs/reference/eligibility.md defines it: independent
+ *             applications, and one table of what each adverse record reaches
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -32,7 +34,8 @@ enum {
     LEVEL_EVIDENCE = 5,
     LEVEL_READERS = 5,
     LEVEL_AUTHENTICATORS = 5,
-    LEVEL_NEWEST = LEVEL_ENDPOINTS, /* new ledgers begin with it */
+    LEVEL_APPLICATIONS = 6,
+    LEVEL_NEWEST = LEVEL_APPLICATIONS, /* new ledgers begin with it */
 };
 
 /* Does this program support the level? */

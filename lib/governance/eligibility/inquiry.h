@@ -30,6 +30,11 @@ static inline bool inquiry_at_level_5(const struct inquiry *inquiry)
 {
     return inquiry->governance.level >= LEVEL_EVIDENCE;
 }
+/* Do the principles of feature level 6 apply? */
+static inline bool inquiry_at_level_6(const struct inquiry *inquiry)
+{
+    return inquiry->governance.level >= LEVEL_APPLICATIONS;
+}
 /* The answer depends on this record. */
 void inquiry_note(struct inquiry *inquiry, uint64_t index);
 /* The answer can change at this time. Times that are not in the future are ignored. */

@@ -59,6 +59,13 @@ static inline bool provenance_is_training_data(const struct provenance_item *ite
     return item->what == ITEM_DATA && provenance_by_makers(item);
 }
 
+/* Is the subject an application that runs on the item's weights? */
+static inline bool provenance_runs_on(const struct provenance *provenance,
+                                      const struct provenance_item *item)
+{
+    return provenance->items[0].registration.is_application && item == &provenance->items[1];
+}
+
 /* The content keys that a caller found in the files of a version and of its base. */
 struct found_keys {
     struct hashes version, base;

@@ -8,6 +8,7 @@
 #include "governance/state/registration.h"
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- corrections ----------------------------------------------------------------------- */
@@ -72,6 +73,8 @@ static void decode_registration(struct value_reader *reader, void *ret)
     value_names(reader, &registration->authors);
     value_names(reader, &registration->origins);
     if (!value_ends(reader)) registration->hosted = value_string(reader);
+    if (!value_ends(reader)) registration->is_application = value_flag(reader);
+    registration->hosted = text_or_null(registration->hosted);
 }
 
 static void encode_registration(struct bytes_writer *writer, const void *from)
@@ -96,7 +99,9 @@ static void encode_registration(struct bytes_writer *writer, const void *from)
     bytes_put_u8(writer, registration->shares_results);
     value_put_names(writer, &registration->authors);
     value_put_names(writer, &registration->origins);
-    if (registration->hosted != NULL) value_put_string(writer, registration->hosted);
+    if (registration->hosted == NULL && !registration->is_application) return;
+    value_put_string(writer, registration->hosted == NULL ? "" : registration->hosted);
+    if (registration->is_application) bytes_put_u8(writer, true);
 }
 
 enum tally_err registration_get(const struct entries *entries, const char *path,

@@ -62,6 +62,8 @@ struct registration {
     struct names authors;        /* the parties of it and of its origins */
     struct names origins;        /* the run of a version, and the code that the run names */
     const char *hosted;          /* the identifier of a hosted model; otherwise NULL */
+    /* From feature level 6 on: it is prompts and settings that run on its first input. */
+    bool is_application;
 };
 TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, const char *path,
                                                 struct registration *ret_registration);

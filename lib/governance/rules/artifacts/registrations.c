@@ -218,6 +218,8 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
     if (event_is_hosted(event)) registration->hosted = event->hosted;
     if (event->type == EVENT_VERSION_REGISTERED) {
         registration->kind = (uint8_t)event->version_registered.kind;
+        registration->is_application =
+            facts->governance.level >= LEVEL_APPLICATIONS && event_is_prompts(event);
         err = add_version_inputs(entries, event, facts);
         if (err == TALLY_OK)
             err = order_prompt_inputs(entries, event, &registration->inputs,
