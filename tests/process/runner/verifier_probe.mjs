@@ -57,7 +57,7 @@
 
     giveEmptyFiles(id, count) {
       const files = Array.from({ length: count }, (_, i) => ({ name: `${i}`, size: 0 })); // a File is slow to make
-      const paths = files.map(({ name }) => `many/${name}`);
+      const paths = files.map(({ name }) => `many/receipts/${name}.tlog-proof`);
       give(id, files, paths);
     },
 
