@@ -11,20 +11,20 @@ from typing import Any
 
 from evidence import is_about, is_under, suite_of, thresholds_for, was_counted
 from history import Clause, Policy, Step, model_of
+from level5 import Level5
 from lineage import Subject
 from monitoring import Breach
-from rules import Rules
 from state import Approval, Record
 from thresholds import has_absolute, lacks, misses_absolute
 
 
 def below_level_5(old: Callable[..., Any]) -> Callable[..., Any]:
     """Let a method replace that of `Rules` only until the upgrade."""
-    new = getattr(Rules, old.__name__)
+    new = getattr(Level5, old.__name__)
     return lambda self, *arguments: (old if self.level < 5 else new)(self, *arguments)
 
 
-class AllLevels(Rules):
+class AllLevels(Level5):
     """No registration below level 5 has a behaviour digest, so the rules about behaviour need no replacement."""
 
     @below_level_5

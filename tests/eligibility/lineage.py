@@ -36,6 +36,7 @@ class Subject:
     named_by: tuple[Subject, ...] = ()  # those that name it in that way
     namers: tuple[Subject, ...] = ()  # itself if it names any, and those whose overlaps it has as a copy
     is_old: bool = False  # it was registered below level 5
+    level: int = 0  # at which it was registered
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)

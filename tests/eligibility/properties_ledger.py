@@ -17,7 +17,7 @@ from history import ENVIRONMENTS, Answer, Artifact, Metric, Question, Step
 from lineage import Subject
 from session import Failure, Played, Session, parse_answer, words_of
 
-LEVEL = 5  # from which the properties hold
+LEVEL = 6  # from which the properties hold
 FIRST_ADDED = 2000  # the number of the first step that a property adds
 
 NAMES = (("auc", ""), ("eval/loss", ""), ("rate", ""), ("rate", "sex=f"), ("rate", "sex=m"))

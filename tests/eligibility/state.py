@@ -197,7 +197,7 @@ class State:
         subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
         subject.givers = frozenset(givers).union(run.givers if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
-        subject.run, subject.is_old = run, self.level < 5
+        subject.run, subject.level, subject.is_old = run, self.level, self.level < 5
         code = self.code[step.code] if step.code and not subject.is_old else None
         named_code = [code, self.names_of(code)[0]] if code else []
         subject.code = (*named_code, *(run.code if run else ()))
