@@ -19,7 +19,7 @@ from thresholds import has_absolute, lacks, misses_absolute
 
 
 def below_level_5(old: Callable[..., Any]) -> Callable[..., Any]:
-    """Let a method replace that of `Rules` only until the upgrade."""
+    """Let a method replace that of `Level5` only until the upgrade."""
     new = getattr(Level5, old.__name__)
     return lambda self, *arguments: (old if self.level < 5 else new)(self, *arguments)
 
@@ -216,5 +216,5 @@ class AllLevels(Level5):
     @below_level_5
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
         return (
-            each for each in Rules.evaluation_warnings(self, version, approval) if each == "tested_on_training_data"
+            each for each in Level5.evaluation_warnings(self, version, approval) if each == "tested_on_training_data"
         )
