@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/legacy/passes.h"
@@ -537,57 +538,6 @@ struct search {
     struct evidence evidence; /* opened for the first failure */
 };
 
-static bool applies(const struct search *search, const struct provenance_item *item,
-                    const struct finding *finding)
-{
-    const bool itself = item == search->version;
-
-    switch (finding->kind) {
-    case FINDING_REVOCATION:
-    case FINDING_QUARANTINE:
-    case FINDING_WITHDRAWAL:
-        return true;
-    case FINDING_FAILURE:
-        return item->what == ITEM_VERSION;
-    case FINDING_ADVISORY:
-    case FINDING_DEPRECATION:
-        if (itself) return strcmp(finding->subject, item->subject) == 0;
-        return item->link == LINK_DECLARED && item->what == ITEM_BASE &&
-               bytes_begin_with(text_bytes(finding->subject), text_bytes("base/"));
-    case FINDING_INCIDENT:
-        return item->link == LINK_DECLARED;
-    case FINDING_ASSESSMENT:
-    case FINDING_REJECTION:
-        return itself || (inquiry_at_level_5(search->inquiry) && provenance_is_ancestor(item));
-    case FINDING_APPROVAL_WITHDRAWN:
-        return false;
-    case FINDING_ROLLBACK:
-    case FINDING_BREACH:
-        break;
-    }
-    return itself;
-}
-
-static enum reason reason_of(const struct search *search, const struct provenance_item *item,
-                             const struct finding *finding)
-{
-    const bool itself = item == search->version;
-
-    switch (finding->kind) {
-    case FINDING_REVOCATION:
-        return itself ? REASON_REVOKED : REASON_INPUT_REVOKED;
-    case FINDING_QUARANTINE:
-        if (itself) return REASON_QUARANTINED;
-        return item->what == ITEM_DATA ? REASON_DATA_QUARANTINED : REASON_INPUT_QUARANTINED;
-    case FINDING_WITHDRAWAL:
-        return REASON_DATA_WITHDRAWN;
-    case FINDING_FAILURE:
-        return REASON_EVALUATION_FAILED;
-    default:
-        return REASON_NONE;
-    }
-}
-
 static bool is_binding(const struct search *search, const struct provenance_item *item,
                        const struct authority *authority)
 {
@@ -652,28 +602,28 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
         err = is_exempt_data(inquiry, &search->concerns->provenance, concern->item, finding,
                              ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
-    if (finding->kind == FINDING_FAILURE) return is_cleared(search, concern, ret_ended);
-    if (finding->kind == FINDING_QUARANTINE) return is_released(search, concern, ret_ended);
+    if (adverse_ends_by(finding, ENDS_BY_PASS)) return is_cleared(search, concern, ret_ended);
+    if (adverse_ends_by(finding, ENDS_BY_RELEASE))
+        return is_released(search, concern, ret_ended);
     return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 
 /* ---- collecting concerns --------------------------------------------------------------- */
 
-/* A result or a rejection is about behaviour; every other finding is about weights. */
 static enum tally_err compare_behaviour(const struct search *search, struct concern *concern)
 {
     const struct finding *finding = concern->finding;
     struct registration other;
 
-    if (!inquiry_at_level_5(search->inquiry) ||
-        (finding->kind != FINDING_FAILURE && finding->kind != FINDING_REJECTION))
+    if (!inquiry_at_level_5(search->inquiry) || !adverse_table[finding->kind].about_behaviour)
         return TALLY_OK;
     const enum tally_err err =
         registration_get(search->inquiry->entries, finding->subject, &other);
 
     concern->of_other_behaviour =
         registration_behaves_differently(&other, &concern->item->registration) ||
-        (finding->kind == FINDING_REJECTION && concern->item != search->version);
+        (finding->kind == FINDING_REJECTION && concern->item != search->version &&
+         !provenance_runs_on(&search->concerns->provenance, concern->item));
     if (concern->of_other_behaviour) concern->binding = false;
     return err;
 }
@@ -684,7 +634,7 @@ static enum tally_err add_concern(struct search *search, const struct provenance
     struct concerns *concerns = search->concerns;
     struct concern concern = {.finding = finding,
                               .item = item,
-                              .reason = reason_of(search, item, finding),
+                              .reason = adverse_reason(&concerns->provenance, item, finding),
                               .binding = is_binding(search, item, &finding->authority)};
     struct concern *items;
     bool ended = false;
@@ -721,7 +671,9 @@ static enum tally_err add_concerns_of(struct search *search, const struct proven
         for (uint32_t i = 0; i < findings->count && err == TALLY_OK; i++) {
             const struct finding *finding = &findings->items[i];
 
-            if (applies(search, item, finding) && !is_repeated(item, key, finding->index))
+            if (adverse_reaches(search->inquiry, &search->concerns->provenance, item,
+                                finding) &&
+                !is_repeated(item, key, finding->index))
                 err = add_concern(search, item, finding);
         }
     }

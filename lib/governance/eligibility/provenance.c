@@ -108,6 +108,8 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
 {
     /* A copy, because the list moves when it grows. */
     const struct provenance_item item = walk->provenance->items[position];
+    const bool itself = position == 0 || provenance_runs_on(walk->provenance,
+                                                            &walk->provenance->items[position]);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
@@ -118,7 +120,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
         if (err == TALLY_OK && item.what == ITEM_BASE && i >= item.listed_count)
             err = add_origin(walk, &item, content);
         for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
-            if (follows(walk, &item, position == 0, &content->claims[k]))
+            if (follows(walk, &item, itself, &content->claims[k]))
                 err = add_input(walk, content->claims[k].input);
     }
     return err;

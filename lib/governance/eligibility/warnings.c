@@ -13,6 +13,7 @@
 #include "base/text/duration.h"
 #include "crypto/hash.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/eligibility/legacy/passes.h"
@@ -299,57 +300,99 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
 #define WORD_OF(words, number)                                                                 \
     ((number) < sizeof(words) / sizeof(words)[0] ? (words)[number] : "other")
 
-static void add_report(struct inquiry *inquiry, const struct finding *finding,
-                       struct warnings *warnings)
+static const char *report_text(struct inquiry *inquiry, const struct finding *finding)
 {
-    /* RejectionCause and DeploymentFault of event.proto. */
+    /* RejectionCause, DeploymentFault and EndCause of event.proto. */
     static const char *const rejections[] = {"",         "quality", "fairness", "safety",
                                              "security", "privacy", "evidence", "authority"};
     static const char *const faults[] = {"",          "mismatch", "health", "capacity",
                                          "cancelled", "quality",  "safety", "fairness"};
-    const char *type, *text;
+    static const char *const ends[] = {"",          "replaced", "age",     "safety",
+                                       "security",  "privacy",  "licence", "quality",
+                                       "integrity", "fairness"};
 
     switch (finding->kind) {
     case FINDING_REJECTION:
-        type = "rejected";
-        text = inquiry_text(inquiry, "%s rejected %s for %s, with the cause %s", finding->actor,
+        return inquiry_text(inquiry, "%s rejected %s for %s, with the cause %s", finding->actor,
                             finding->subject, finding->label,
                             WORD_OF(rejections, finding->detail));
-        break;
     case FINDING_ROLLBACK:
-        type = "rolled_back";
-        text = inquiry_text(inquiry, "%s was rolled back from these weights, with the cause %s",
+        return inquiry_text(inquiry, "%s was rolled back from these weights, with the cause %s",
                             finding->subject, WORD_OF(faults, finding->detail));
-        break;
     case FINDING_BREACH:
-        type = "monitoring_breach";
-        text =
-            inquiry_text(inquiry, "monitoring of %s reported a %s breach%s%s", finding->subject,
-                         policy_word_text(POLICY_WORD_MONITORING, finding->detail),
-                         finding->label[0] == '\0' ? "" : ": ", finding->label);
-        break;
+        return inquiry_text(inquiry, "monitoring of %s reported a %s breach%s%s",
+                            finding->subject,
+                            policy_word_text(POLICY_WORD_MONITORING, finding->detail),
+                            finding->label[0] == '\0' ? "" : ": ", finding->label);
+    case FINDING_RETIREMENT:
+        return inquiry_text(inquiry,
+                            "%s, which has these weights, was retired with the cause %s",
+                            finding->subject, WORD_OF(ends, finding->detail));
+    case FINDING_APPROVAL_WITHDRAWN:
+        return inquiry_text(inquiry, "the approval of %s for %s was withdrawn",
+                            finding->subject, finding->label);
     default:
-        type = "incident";
-        text = inquiry_text(inquiry, "%s about %s is open", finding->subject, finding->label);
-        break;
+        return inquiry_text(inquiry, "%s about %s is open", finding->subject, finding->label);
     }
-    WARNINGS_PRINTF(inquiry, warnings, type, finding->index, "%s (record %" PRIu64 ")", text,
-                    finding->index);
 }
 
-static void add_concern(struct inquiry *inquiry, const struct verdict *verdict,
-                        const struct concern *concern, struct warnings *warnings)
+/* `runs_on` names the weights through which it reaches an application, or is "". */
+static void add_report(struct inquiry *inquiry, const struct finding *finding,
+                       const char *runs_on, struct warnings *warnings)
 {
-    const struct finding *finding = concern->finding;
+    WARNINGS_PRINTF(inquiry, warnings, adverse_table[finding->kind].warning, finding->index,
+                    "%s (record %" PRIu64 ")%s%s", report_text(inquiry, finding),
+                    finding->index, runs_on[0] == '\0' ? "" : "; this version runs on ",
+                    runs_on);
+}
 
-    if (concern->reason != REASON_NONE || finding->kind == FINDING_ASSESSMENT) return;
-    if (finding->kind == FINDING_ROLLBACK && finding->index < verdict->stage.index) return;
-    if (concern->of_other_behaviour) return;
-    if (finding->kind == FINDING_ADVISORY || finding->kind == FINDING_DEPRECATION)
-        warnings_add(inquiry, warnings, "deprecated", finding->index,
-                     concern_text(inquiry, &verdict->concerns, concern));
+static enum tally_err add_concern(struct inquiry *inquiry, const struct verdict *verdict,
+                                  const struct concern *concern, struct warnings *warnings)
+{
+    const struct concerns *concerns = &verdict->concerns;
+    const struct finding *finding = concern->finding;
+    const struct adverse_row *row = &adverse_table[finding->kind];
+    const bool runs_on = provenance_runs_on(&concerns->provenance, concern->item);
+    bool answered = false;
+
+    if (row->warning == NULL || concern->of_other_behaviour) return TALLY_OK;
+    const enum tally_err err = adverse_answered(
+        inquiry, concerns, concern, verdict->environment, verdict->stage.index, &answered);
+
+    if (err != TALLY_OK || answered) return err;
+    if (row->reach == REACH_BASES)
+        warnings_add(inquiry, warnings, row->warning, finding->index,
+                     concern_text(inquiry, concerns, concern));
     else
-        add_report(inquiry, finding, warnings);
+        add_report(inquiry, finding, runs_on ? concern->item->subject : "", warnings);
+    return TALLY_OK;
+}
+
+/* Warn if the model of the weights that an application runs on is archived. A base stands for
+ * the versions as which its weights were first registered. */
+static enum tally_err add_archived(struct inquiry *inquiry, const struct provenance *provenance,
+                                   struct warnings *warnings)
+{
+    const struct provenance_item *weights = provenance->items + 1;
+    enum tally_err err = TALLY_OK;
+
+    if (provenance->count < 2 || !provenance_runs_on(provenance, weights)) return TALLY_OK;
+    const struct names versions = weights->what == ITEM_BASE
+                                      ? weights->registration.inputs
+                                      : (struct names){1, (const char *[]){weights->subject}};
+
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++) {
+        const char *model = subject_top(inquiry->entries->arena, versions.items[i]);
+        struct subject_state state;
+
+        err = model == NULL ? TALLY_E_NO_MEMORY
+                            : subject_state_of(inquiry->entries, model, &state);
+        if (err == TALLY_OK && state.ended)
+            WARNINGS_PRINTF(inquiry, warnings, adverse_table[ADVERSE_ARCHIVING].warning,
+                            state.head_index, "%s is archived; this version runs on %s", model,
+                            versions.items[i]);
+    }
+    return err;
 }
 
 void warnings_of_relatives(struct inquiry *inquiry, const struct verdict *verdict,
@@ -359,7 +402,7 @@ void warnings_of_relatives(struct inquiry *inquiry, const struct verdict *verdic
         const struct concern *concern = &verdict->concerns.items[i];
 
         if (concern->of_other_behaviour && concern->finding->kind == FINDING_REJECTION)
-            add_report(inquiry, concern->finding, warnings);
+            add_report(inquiry, concern->finding, "", warnings);
     }
 }
 
@@ -367,7 +410,7 @@ static void add_incidents(struct inquiry *inquiry, const struct setting *setting
                           struct warnings *warnings)
 {
     for (uint32_t i = 0; i < setting->incidents.count; i++)
-        add_report(inquiry, &setting->incidents.items[i], warnings);
+        add_report(inquiry, &setting->incidents.items[i], "", warnings);
 }
 
 static void add_untraced(struct inquiry *inquiry, const struct provenance *provenance,
@@ -392,16 +435,17 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
 
     if (err == TALLY_OK)
         err = setting_of_environment(inquiry->entries, verdict->environment, &environment);
+    for (uint32_t i = 0; i < verdict->concerns.count && err == TALLY_OK; i++)
+        err = add_concern(inquiry, verdict, &verdict->concerns.items[i], warnings);
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < verdict->concerns.count; i++)
-        add_concern(inquiry, verdict, &verdict->concerns.items[i], warnings);
     for (uint32_t i = 0; i < count; i++) add_incidents(inquiry, &settings[i], warnings);
     add_incidents(inquiry, &environment, warnings);
     if (verdict->archived_index != 0)
         warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
                      "the model is archived, so no new deployment of it is allowed");
     add_untraced(inquiry, &verdict->concerns.provenance, warnings);
-    err = training_data_warn(inquiry, verdict, warnings);
+    err = add_archived(inquiry, &verdict->concerns.provenance, warnings);
+    if (err == TALLY_OK) err = training_data_warn(inquiry, verdict, warnings);
     return err == TALLY_OK ? add_results(inquiry, verdict, warnings) : err;
 }
 

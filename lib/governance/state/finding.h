@@ -21,7 +21,7 @@ bool authority_includes(const struct authority *wider, const struct authority *n
 void value_authority(struct value_reader *reader, struct authority *ret_authority);
 void value_put_authority(struct bytes_writer *writer, const struct authority *authority);
 
-/* The values are stored. The first four can end an approval; the others are only warnings. */
+/* The values are stored. eligibility/adverse.h has the effect and the reach of each kind. */
 enum finding_kind {
     FINDING_REVOCATION = 1,
     FINDING_QUARANTINE,
@@ -34,13 +34,14 @@ enum finding_kind {
     FINDING_ROLLBACK,    /* detail: DeploymentFault */
     FINDING_BREACH,      /* detail: MonitoringKind; label: the missed threshold, or "" */
     FINDING_INCIDENT,    /* label: the subject that it is about */
-    /* From feature level 5 on; label: the environment. It gives no warning, but closes the
-     * requests of versions with the same behaviour and stops their recipes. */
+    /* From feature level 5 on; label: the environment. It also closes the requests of versions
+     * with the same behaviour and stops their recipes. */
     FINDING_APPROVAL_WITHDRAWN,
-    FINDING_KIND_LAST = FINDING_APPROVAL_WITHDRAWN,
+    FINDING_RETIREMENT, /* from feature level 6 on; detail: EndCause */
+    FINDING_KIND_LAST = FINDING_RETIREMENT,
 };
 
-/* A release, retraction or override. It stays stored beside its finding, because it stops
+/* A release, retraction, override or vote. It stays stored beside its finding, because it stops
  * counting if its signer's key turns out to be compromised. */
 struct ending {
     enum ending_extent {
@@ -58,6 +59,7 @@ struct ending {
 struct finding {
     enum finding_kind kind;
     uint8_t detail;
+    bool personal;  /* never stored: it replaces only findings of the same actor */
     uint64_t index; /* of its record */
     const char *subject, *actor, *label;
     struct tally_hash root;        /* FAILURE, ROLLBACK, BREACH: the artifact */

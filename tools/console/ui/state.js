@@ -41,6 +41,8 @@ const CONCERNS = new Map([
   ['incident', 'open incident'],
   ['outside_finding', 'adverse finding'],
   ['monitoring_breach', 'monitoring breach'],
+  ['weights_retired', 'weights retired'],
+  ['approval_withdrawn', 'approval of weights withdrawn'],
   ['data_withdrawal', 'data withdrawn'],
   ['missed_other_tests', 'limit missed on other tests'],
   ['reused_report', 'reused report'],

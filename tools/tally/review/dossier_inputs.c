@@ -26,6 +26,8 @@ static const char *state_of(const struct history *history, struct arena *arena)
 
         if (event->type == EVENT_BASE_MODEL_STATUS)
             state = event_value_text(event->bytes, "status", arena);
+        if (event->type == EVENT_VERSION_DEPRECATED) state = "deprecated";
+        if (event->type == EVENT_VERSION_RETIRED) state = "retired";
         if (event->type == EVENT_VERSION_REVOKED) state = "revoked";
         if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) state = "consent withdrawn";
         if (event->type == EVENT_DATASET_QUARANTINED ||

@@ -9,6 +9,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/failures.h"
@@ -167,6 +168,8 @@ static enum tally_err gather_override(struct search *search, const struct event 
         err = findings_of_event(entries, &search->findings,
                                 &event_ref(event, REL_CORRECTS)->event_hash, &finding);
     if (err != TALLY_OK || finding == NULL || override->version == NULL) return err;
+    if (inquiry_at_level_6(&search->inquiry) && !adverse_ends_by(finding, ENDS_BY_OVERRIDE))
+        return TALLY_OK;
     err = inquiry_ended(&search->inquiry, finding, ENDING_ENTIRELY, "", &ended);
     if (err == TALLY_OK && !ended)
         err = inquiry_ended(&search->inquiry, finding, override->extent, override->version,

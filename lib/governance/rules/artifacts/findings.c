@@ -4,15 +4,17 @@
  * A finding is stored under each of its subject's own content keys, with the authority of its
  * signers if that decides for whom it is binding. A finding that repeats or updates others
  * replaces the oldest of that series. Apart from that, only a monitoring report removes a
- * finding: a retraction, release or override adds an ending to it, which stops counting if its
- * key is compromised. */
+ * finding: a retraction, release, override or vote adds an ending to it, which stops counting
+ * if its key is compromised. */
 #include "governance/rules/artifacts/findings.h"
 
 #include <stdlib.h>
 
 #include "crypto/hash.h"
 #include "governance/authority/person.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/policy/policy_monitor.h"
+#include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/govern.h"
@@ -291,6 +293,14 @@ static struct finding finding_of(const struct govern *govern, const struct event
     if (event->type == EVENT_APPROVAL_WITHDRAWN && facts->withdraws == WITHDRAWS_APPROVAL &&
         facts->governance.level >= LEVEL_EVIDENCE)
         finding.kind = FINDING_APPROVAL_WITHDRAWN;
+    if (findings_retires(event) && facts->governance.level >= LEVEL_APPLICATIONS) {
+        finding.kind = FINDING_RETIREMENT;
+        finding.detail = (uint8_t)event->bytes_changed.cause;
+    }
+    /* Only the rejecter's vote ends a rejection, so another person's must not replace it. */
+    finding.personal =
+        finding.kind == FINDING_FAILURE || finding.kind == FINDING_ASSESSMENT ||
+        (finding.kind == FINDING_REJECTION && facts->governance.level >= LEVEL_APPLICATIONS);
     return finding;
 }
 
@@ -305,7 +315,6 @@ static struct test test_of(const struct event *event)
 static bool same_series(const struct finding *older, const struct finding *newer)
 {
     const bool status = older->kind == FINDING_ADVISORY || older->kind == FINDING_DEPRECATION;
-    const bool personal = newer->kind == FINDING_FAILURE || newer->kind == FINDING_ASSESSMENT;
     const bool typed = newer->kind == FINDING_FAILURE || newer->kind == FINDING_BREACH;
 
     if (strcmp(older->subject, newer->subject) != 0) return false;
@@ -314,7 +323,7 @@ static bool same_series(const struct finding *older, const struct finding *newer
            (newer->kind == FINDING_BREACH || strcmp(older->label, newer->label) == 0) &&
            hash_equal(&older->root, &newer->root) &&
            hash_equal(&older->test_digest, &newer->test_digest) &&
-           (!personal || strcmp(older->actor, newer->actor) == 0) &&
+           (!newer->personal || strcmp(older->actor, newer->actor) == 0) &&
            (!typed || older->detail == newer->detail);
 }
 
@@ -490,45 +499,43 @@ static bool is_premature(const struct event *event, uint64_t time_ms)
            event->monitoring.to_ms > time_ms + CLOCK_TOLERANCE_MS;
 }
 
-/* Find the record of the breach that stands in the report's series; 0 if there is none. */
-static enum tally_err find_breach(const struct entries *entries, const struct hashes *keys,
-                                  const struct finding *report, uint64_t *ret_index)
+/* Remove the breaches that a report within the limits ends. */
+static enum tally_err end_breaches(const struct govern *govern, const struct event *event,
+                                   uint32_t level)
 {
-    struct content content = {.first = ""};
-    const enum tally_err err =
-        keys->count == 0 ? TALLY_OK : content_get(entries, &keys->items[0], &content);
+    const struct entries *entries = &govern->entries;
+    const struct period own = period_of(event, govern->time_ms);
+    struct findings breaches;
 
-    *ret_index = 0;
-    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
-        const struct finding *finding = &content.findings.items[i];
+    if (is_premature(event, govern->time_ms)) return TALLY_OK;
+    enum tally_err err = breaches_of_report(entries, level, event, &breaches);
 
-        if (finding->kind == FINDING_BREACH && finding->detail == report->detail &&
-            hash_equal(&finding->root, &report->root) &&
-            strcmp(finding->subject, report->subject) == 0)
-            *ret_index = finding->index;
+    for (uint32_t i = 0; i < breaches.count && err == TALLY_OK; i++) {
+        struct period standing;
+        struct hashes keys;
+
+        err = period_get(entries, breaches.items[i].index, &standing);
+        if (err != TALLY_OK || own.start_ms < standing.start_ms ||
+            own.end_ms <= standing.end_ms)
+            continue;
+        err = registrations_keys_of(entries, &breaches.items[i].root, &keys);
+        if (err == TALLY_OK) err = attach_finding(entries, &keys, &breaches.items[i], false);
     }
     return err;
 }
 
-/* Let the periods decide whether a report replaces or ends the breach of its series. */
-static enum tally_err weigh_report(const struct govern *govern, const struct event *event,
-                                   const struct hashes *keys, const struct finding *report,
-                                   bool is_breach)
+/* One breach stands for all of its series, so only a report that is later than all ends it. */
+static enum tally_err add_breach(const struct govern *govern, const struct event *event,
+                                 const struct hashes *keys, const struct finding *report)
 {
     const struct entries *entries = &govern->entries;
     struct period own = period_of(event, govern->time_ms), standing = {0, 0};
-    uint64_t index;
-    enum tally_err err = find_breach(entries, keys, report, &index);
+    struct findings series;
+    enum tally_err err = breaches_of_report(entries, LEVEL_EVIDENCE, event, &series);
+    const uint64_t index = series.count == 0 ? 0 : series.items[series.count - 1].index;
 
     if (err == TALLY_OK && index != 0) err = period_get(entries, index, &standing);
     if (err != TALLY_OK) return err;
-    if (!is_breach) {
-        const bool ends = index != 0 && !is_premature(event, govern->time_ms) &&
-                          own.start_ms >= standing.start_ms && own.end_ms > standing.end_ms;
-
-        return ends ? attach_finding(entries, keys, report, false) : TALLY_OK;
-    }
-    /* One breach stands for both, so only a report that is later than both ends it. */
     if (own.start_ms < standing.start_ms) own.start_ms = standing.start_ms;
     if (own.end_ms < standing.end_ms)
         return period_put(entries, index, (struct period){own.start_ms, standing.end_ms});
@@ -548,6 +555,8 @@ static enum tally_err add_report(const struct govern *govern, const struct event
 
     if (report->label == NULL) return TALLY_E_NO_MEMORY;
     if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
+    if (!is_breach && facts->governance.level >= LEVEL_EVIDENCE)
+        return end_breaches(govern, event, facts->governance.level);
     report->kind = FINDING_BREACH;
     report->detail = (uint8_t)event->monitoring.kind;
     report->root = event->monitoring.manifest_root;
@@ -556,7 +565,7 @@ static enum tally_err add_report(const struct govern *govern, const struct event
     if (err != TALLY_OK) return err;
     return facts->governance.level < LEVEL_EVIDENCE
                ? attach_finding(entries, &keys, report, is_breach)
-               : weigh_report(govern, event, &keys, report, is_breach);
+               : add_breach(govern, event, &keys, report);
 }
 
 static enum tally_err add_rollback(const struct entries *entries, const struct event *event,
@@ -575,6 +584,34 @@ static enum tally_err add_rollback(const struct entries *entries, const struct e
 
 /* ---- ending ---------------------------------------------------------------------------- */
 
+/* Add an ending to the finding of a record. If `actor` is not NULL, it must be the finding's. */
+static enum tally_err add_ending(const struct entries *entries, struct hashes keys,
+                                 uint64_t index, const char *actor, struct ending ending)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        struct content content;
+        struct finding *finding;
+
+        err = content_get(entries, &keys.items[i], &content);
+        finding = findings_at(&content.findings, index);
+        if (err != TALLY_OK || finding == NULL ||
+            (actor != NULL && strcmp(finding->actor, actor) != 0))
+            continue;
+        if ((ending.extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
+            (ending.extent == ENDING_IN_SCOPE &&
+             authority_includes(&ending.authority, &finding->authority)))
+            ending.extent = ENDING_ENTIRELY;
+        finding->endings = arena_grow(entries->arena, finding->endings, finding->endings_count,
+                                      sizeof *finding->endings);
+        if (finding->endings == NULL) return TALLY_E_NO_MEMORY;
+        finding->endings[finding->endings_count++] = ending;
+        err = content_put(entries, &keys.items[i], &content);
+    }
+    return err;
+}
+
 /* Add an ending to the finding that the event `ended` recorded against the same subject. */
 static enum tally_err end_finding(const struct govern *govern, const struct event *event,
                                   const struct facts *facts, const struct tally_hash *ended,
@@ -589,25 +626,53 @@ static enum tally_err end_finding(const struct govern *govern, const struct even
 
     ending.index = govern->index;
     if (err == TALLY_OK) err = keys_of_subject(entries, event, facts, &keys);
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
-        struct content content;
-        struct finding *finding;
+    if (err != TALLY_OK) return err;
+    /* Below level 4 others could retract a failure. That does not end it. */
+    return add_ending(entries, keys, position.index, retracts ? event->actor : NULL, ending);
+}
 
-        err = content_get(entries, &keys.items[i], &content);
-        finding = findings_at(&content.findings, position.index);
-        /* Below level 4 others could retract a failure. That does not end it. */
-        if (err != TALLY_OK || finding == NULL ||
-            (retracts && strcmp(finding->actor, event->actor) != 0))
-            continue;
-        if ((ending.extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
-            (ending.extent == ENDING_IN_SCOPE &&
-             authority_includes(&ending.authority, &finding->authority)))
-            ending.extent = ENDING_ENTIRELY;
-        finding->endings = arena_grow(entries->arena, finding->endings, finding->endings_count,
-                                      sizeof *finding->endings);
-        if (finding->endings == NULL) return TALLY_E_NO_MEMORY;
-        finding->endings[finding->endings_count++] = ending;
-        err = content_put(entries, &keys.items[i], &content);
+/* End a rejection of the same behaviour if the rejecter voted for the new approval. The ending
+ * names the vote, so that it stops counting if the vote depends on a compromised key. */
+static enum tally_err end_rejection(const struct govern *govern, const struct event *event,
+                                    const struct facts *facts, const struct finding *rejection)
+{
+    const struct entries *entries = &govern->entries;
+    const struct inquiry inquiry = inquiry_of(entries, &facts->governance, govern->time_ms);
+    struct registration rejected;
+    struct terms terms;
+    bool ended = false;
+    enum tally_err err = inquiry_ended(&inquiry, rejection, ENDING_ENTIRELY, "", &ended);
+
+    if (err == TALLY_OK) err = registration_get(entries, rejection->subject, &rejected);
+    if (err != TALLY_OK || ended ||
+        !registration_same_behaviour(&rejected, &facts->usage.provenance.items[0].registration))
+        return err;
+    err = terms_get(entries, event->subject, text_bytes(event->environment), &terms);
+    for (uint32_t i = 0; err == TALLY_OK && i < terms.voters_count; i++)
+        if (terms.voters[i].index > rejection->index)
+            err = add_ending(entries, registration_own(&rejected), rejection->index,
+                             terms.voters[i].principal,
+                             (struct ending){.extent = ENDING_ENTIRELY,
+                                             .index = terms.voters[i].index,
+                                             .version = ""});
+    return err;
+}
+
+static enum tally_err end_rejections(const struct govern *govern, const struct event *event,
+                                     const struct facts *facts)
+{
+    const struct provenance_item *version = facts->usage.provenance.items;
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level < LEVEL_APPLICATIONS || event_recipe(event) != NULL)
+        return TALLY_OK;
+    for (uint32_t i = 0; i < version->registration.own_count; i++) {
+        const struct findings *findings = &version->contents[i].findings;
+
+        for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
+            if (adverse_ends_by(&findings->items[k], ENDS_BY_VOTE) &&
+                strcmp(findings->items[k].label, event->environment) == 0)
+                err = end_rejection(govern, event, facts, &findings->items[k]);
     }
     return err;
 }
@@ -632,6 +697,8 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
         if (!facts->facts.objection.answered) return TALLY_OK;
         return end_finding(govern, event, facts, &event_ref(event, REL_CORRECTS)->event_hash,
                            facts->override);
+    case EVENT_STAGE_TRANSITIONED:
+        return end_rejections(govern, event, facts);
     case EVENT_MONITORING_REPORTED:
         return add_report(govern, event, facts, &finding);
     case EVENT_DEPLOYMENT_ROLLED_BACK:

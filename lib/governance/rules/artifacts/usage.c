@@ -1,5 +1,6 @@
 #include "governance/rules/artifacts/usage.h"
 
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
 
 /* ---- facts for the policy ---- */
@@ -34,6 +35,7 @@ static void see_concern(const struct concerns *concerns, const struct concern *c
                         struct usage *usage)
 {
     if (concern->item != concerns->provenance.items &&
+        (concern->reason != REASON_NONE || adverse_of_base(concern->item, concern->finding)) &&
         input_of(concern->finding->kind) != POLICY_INPUT_FINE)
         worsen(usage, concern->item, input_of(concern->finding->kind));
     if (concern->reason == REASON_REVOKED) usage->states |= 1U << POLICY_STATE_REVOKED;
@@ -130,7 +132,7 @@ static enum tally_err gather_new(const struct govern *govern, const struct event
         const struct concern *concern = &concerns.items[i];
 
         if (concern->finding->kind == FINDING_DEPRECATION && concern->binding &&
-            concern->item->what == ITEM_BASE)
+            adverse_of_base(concern->item, concern->finding))
             assertion->discouraged = true;
         if (!subject_same_top(concern->finding->subject, event->subject)) continue;
         if (concern->reason == REASON_REVOKED) assertion->revoked = true;

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_clauses.h"
@@ -801,7 +802,9 @@ static enum tally_err check_history(struct match *match, const struct registrati
         [FINDING_REJECTION] = "a rejection",
         [FINDING_ROLLBACK] = "a rollback",
         [FINDING_BREACH] = "a monitoring breach",
-        [FINDING_INCIDENT] = "an open incident"};
+        [FINDING_INCIDENT] = "an open incident",
+        [FINDING_APPROVAL_WITHDRAWN] = "the withdrawal of an approval",
+        [FINDING_RETIREMENT] = "a retirement"};
     const struct event *event = match->event;
     struct terms terms;
     uint64_t withdrawal = 0;
@@ -823,11 +826,16 @@ static enum tally_err check_history(struct match *match, const struct registrati
                     "the approval of a version with the same behaviour was withdrawn (record "
                     "%" PRIu64 ")",
                     withdrawal);
-    for (uint32_t i = 0; i < concerns->count; i++) {
-        const struct finding *finding = concerns->items[i].finding;
+    for (uint32_t i = 0; i < concerns->count && err == TALLY_OK; i++) {
+        const struct concern *concern = &concerns->items[i];
+        const struct finding *finding = concern->finding;
+        bool spared = concern->item != concerns->provenance.items;
 
-        if (concerns->items[i].item == concerns->provenance.items &&
-            reports[finding->kind] != NULL)
+        if (provenance_runs_on(&concerns->provenance, concern->item) &&
+            !concern->of_other_behaviour)
+            err = adverse_answered(&match->inquiry, concerns, concern,
+                                   text_bytes(event->environment), 0, &spared);
+        if (!spared && reports[finding->kind] != NULL)
             MATCH_FAULT(match, RULE_RECIPE_HISTORY,
                         "%s concerns the version's weights (record %" PRIu64 ")",
                         reports[finding->kind], finding->index);

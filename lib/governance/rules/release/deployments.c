@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
@@ -206,7 +207,7 @@ static bool builds_on_deprecated(const struct event *event, const struct verdict
         const struct concern *concern = &verdict->concerns.items[i];
 
         if (concern->finding->kind == FINDING_DEPRECATION && concern->binding &&
-            concern->item->what == ITEM_BASE)
+            adverse_of_base(concern->item, concern->finding))
             return true;
     }
     return false;

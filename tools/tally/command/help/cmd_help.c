@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "base/build_id.h"
+#include "base/count.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "command/options.h"
 #include "command/workflow_command.h"
 #include "explain/policy_load.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 
@@ -98,6 +100,46 @@ static enum tally_err print_rules(struct cli *cli, const char *which)
                      which);
 }
 
+/* Print the table of adverse records in Markdown, for docs/concepts.md. */
+static void print_adverse(FILE *out)
+{
+    static const char *const effects[] = {
+        [ADVERSE_STOPS] = "No",
+        [ADVERSE_STOPS_LATER] = "No, after the deadline",
+        [ADVERSE_WARNS] = "Warning",
+        [ADVERSE_WARNS_OTHERS] =
+            "No for the version; a warning for its copies and applications",
+        [ADVERSE_WARNS_APPLICATIONS] = "A warning for its applications"};
+    static const char *const reaches[] = {
+        [REACH_NONE] = "No",      [REACH_ANCESTORS] = "No", [REACH_BASES] = "From a base",
+        [REACH_DECLARED] = "Yes", [REACH_VERSIONS] = "Yes", [REACH_ALL] = "Yes"};
+    /* In the order of enum adverse_end. */
+    static const char *const ends[] = {
+        "release",
+        "a pass that clears it; retraction",
+        "closing",
+        ("a later period of that kind at its endpoint; or, once that serves neither it nor its "
+         "applications, where it serves at least as near to production"),
+        "a newer approval",
+        "a newer approval of the weights or the application in that environment",
+        "a newer approval in that environment for which the rejecter voted",
+        "override"};
+
+    (void)fputs(
+        "| Record | Effect | Reaches what was built from it | Ends by |\n|---|---|---|---|\n",
+        out);
+    for (const struct adverse_row *row = adverse_table; row < adverse_table + ADVERSE_ROWS;
+         row++) {
+        if (row->record == NULL) continue;
+        (void)fprintf(out, "| %s | %s | %s |", row->record, effects[row->effect],
+                      reaches[row->reach]);
+        for (uint32_t i = 0; i < COUNT(ends); i++)
+            if ((row->ends >> i & 1) != 0)
+                (void)fprintf(out, " %s%s", ends[i], row->ends >> i > 1 ? ";" : "");
+        (void)fputs(row->ends == 0 ? " nothing |\n" : " |\n", out);
+    }
+}
+
 /* ---- the commands ---------------------------------------------------------------------- */
 
 static enum tally_err run_help(struct cli *cli)
@@ -122,6 +164,10 @@ static enum tally_err run_help(struct cli *cli)
     }
     if (strcmp(cli->arguments[0], "rules") == 0)
         return print_rules(cli, cli->arguments_count > 1 ? cli->arguments[1] : NULL);
+    if (strcmp(cli->arguments[0], "adverse") == 0) {
+        print_adverse(cli->output->out);
+        return TALLY_OK;
+    }
     if (strcmp(cli->arguments[0], "options") == 0) {
         cli_help_common(cli->output->out);
         return TALLY_OK;
@@ -155,13 +201,14 @@ static const struct cli_exit help_exits[] = {
 };
 const struct cli_command command_help = {
     .name = "help",
-    .arguments = "[COMMAND | options | rules [RULE]]",
+    .arguments = "[COMMAND | options | adverse | rules [RULE]]",
     CLI_OPTIONS(help_options),
     .summary = "describe the commands, or the rules that can deny an event",
     .description = "Without arguments, lists the commands by task. With a command, describes "
                    "its options and exit statuses. With the first word of several commands, "
                    "such as 'report', lists those commands. 'tally help options' "
-                   "describes the options that many commands share.\n\n"
+                   "describes the options that many commands share. 'tally help adverse' "
+                   "prints the table of adverse records in Markdown.\n\n"
                    "'tally help rules' lists the built-in rules that can deny an event. Add a "
                    "rule's name or number to see only that rule. docs/reference/rules.md "
                    "defines the terms that the rules use.",

@@ -42,6 +42,8 @@ static const char *const warnings[][2] = {
     {"monitoring_breach", "Monitoring reported a breach"},
     {"rolled_back", "An endpoint was rolled back from these weights"},
     {"rejected", "A request to approve these weights was rejected"},
+    {"weights_retired", "A version with these weights was retired for a cause"},
+    {"approval_withdrawn", "The approval of the weights that it runs on was withdrawn"},
     {"stale_evaluation", "An evaluation is older than the policy permits"},
     {"stricter_tier", "Its risk tier is now higher than it was at the approval"},
     {"stricter_policy", "The policy is now stricter than it was at the approval"},

@@ -7,8 +7,9 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
+#include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
-#include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/artifacts/findings.h"
 #include "governance/state/content.h"
 
 enum { RESULT_FAILED = 2, ATTESTATION_FAILED = 3, OUTCOME_BREACH = 3 }; /* proto/event.proto */
@@ -19,6 +20,7 @@ enum condition {
     IF_OVERRIDE,
     IF_CORRECTS_REGISTRATION,
     IF_UNRESTRICTED,
+    IF_FOR_A_CAUSE,
     IF_WEAKER,   /* level_of() is lower than before the event */
     IF_REVERSES, /* an earlier event had this one's type as its `reversed_by` */
 };
@@ -37,6 +39,10 @@ static const struct row {
 } rows[] = {
     {EVENT_VERSION_REVOKED, FINDING(" was revoked"), ALWAYS, 0},
     {EVENT_VERSION_DEPRECATED, FINDING(" was deprecated"), ALWAYS, 0},
+    {EVENT_VERSION_RETIRED,
+     {NOTIFY_FINDING, " was retired for a cause", NOTIFY_BIT(RECORD)},
+     IF_FOR_A_CAUSE,
+     0},
     {EVENT_BASE_MODEL_STATUS, FINDING(" was given a new status"), ALWAYS, 0},
     {EVENT_DATASET_CONSENT_WITHDRAWN, FINDING(" had consent withdrawn"), ALWAYS, 0},
     {EVENT_CORRECTION_RECORDED,
@@ -146,24 +152,17 @@ static enum tally_err find_failure(const struct entries *entries,
 static enum tally_err find_breach(const struct entries *entries, const struct event *event,
                                   uint8_t *ret_level)
 {
-    const struct tally_hash *root = &event->monitoring.manifest_root;
-    struct content content = {.first = ""};
-    struct hashes keys;
-    enum tally_err err = registrations_keys_of(entries, root, &keys);
+    struct findings breaches = {.count = 0};
+    struct governance governance;
+    enum tally_err err = governance_get(entries, &governance);
 
-    if (err == TALLY_OK && keys.count > 0) err = content_get(entries, &keys.items[0], &content);
-    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
-        const struct finding *finding = &content.findings.items[i];
-
-        if (finding->kind == FINDING_BREACH && finding->detail == event->monitoring.kind &&
-            hash_equal(&finding->root, root) && strcmp(finding->subject, event->subject) == 0)
-            *ret_level = 1;
-    }
+    if (err == TALLY_OK) err = breaches_of_report(entries, governance.level, event, &breaches);
+    *ret_level = breaches.count < UINT8_MAX ? (uint8_t)breaches.count : UINT8_MAX;
     return err;
 }
 
-/* The protection that the event could weaken: the severity of its incident, or 1 while a
- * failure of its test or a breach of its series counts. */
+/* The protection that the event could weaken: the severity of its incident, 1 while a
+ * failure of its test counts, or the number of breaches that it could end. */
 static enum tally_err level_of(struct ledger_replay *replay, const struct replay_item *item,
                                uint8_t *ret_level, struct tally_diag *diag)
 {
@@ -268,6 +267,8 @@ static bool holds(enum condition condition, const struct protections *protection
         return event_corrects_registration(event);
     case IF_UNRESTRICTED:
         return event->reading.authorities.size == 0;
+    case IF_FOR_A_CAUSE:
+        return findings_retires(event);
     case IF_WEAKER:
         return weaker;
     case IF_REVERSES:

@@ -1,0 +1,111 @@
+#include "governance/rules/artifacts/breaches.h"
+
+#include "crypto/hash.h"
+#include "governance/eligibility/adverse.h"
+#include "governance/eligibility/corrected.h"
+#include "governance/rules/artifacts/registrations.h"
+#include "governance/state/serving.h"
+
+/* The own keys of an artifact and, for an application, of the weights that it runs on. */
+static enum tally_err running_keys(const struct entries *entries, const struct tally_hash *root,
+                                   struct hashes *ret_keys)
+{
+    struct content artifact = {.first = ""};
+    struct hashes own;
+    enum tally_err err = registrations_keys_of(entries, root, &own);
+
+    *ret_keys = (struct hashes){.count = 0};
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, ret_keys, own);
+    if (err == TALLY_OK) err = content_get(entries, root, &artifact);
+    for (uint32_t i = 0; i < artifact.versions.count && err == TALLY_OK; i++) {
+        struct registration version, weights;
+
+        err = registration_get(entries, artifact.versions.items[i], &version);
+        if (err != TALLY_OK || !version.is_application || version.inputs.count == 0) continue;
+        err = registration_get(entries, version.inputs.items[0], &weights);
+        if (err == TALLY_OK)
+            err = hashes_add_all(entries->arena, ret_keys, registration_own(&weights));
+    }
+    return err;
+}
+
+/* Does an endpoint serve the breach's weights, or an application on them? If `only` is not
+ * NULL, no other artifact counts. */
+static enum tally_err serves(const struct entries *entries, const char *path,
+                             const struct tally_hash *only, const struct finding *breach,
+                             bool *ret_serves)
+{
+    struct endpoint endpoint = {.count = 0};
+    struct hashes breached, keys;
+    enum tally_err err = registrations_keys_of(entries, &breach->root, &breached);
+
+    *ret_serves = false;
+    if (err == TALLY_OK) err = endpoint_get(entries, path, &endpoint);
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK && !*ret_serves; i++) {
+        if (only != NULL && !hash_equal(only, &endpoint.items[i].manifest_root)) continue;
+        err = running_keys(entries, &endpoint.items[i].manifest_root, &keys);
+        for (uint32_t k = 0; k < keys.count; k++)
+            *ret_serves |= hashes_have(&breached, &keys.items[k]);
+    }
+    return err;
+}
+
+static enum tally_err kind_at(const struct entries *entries, const char *endpoint,
+                              uint8_t *ret_kind)
+{
+    struct setting environment;
+    struct about about;
+    enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
+
+    if (err == TALLY_OK) err = setting_of_environment(entries, about.environment, &environment);
+    return err == TALLY_OK ? corrected_kind(entries, &environment, UINT64_MAX, ret_kind) : err;
+}
+
+/* Can a report about another artifact, or at another endpoint, end the breach? */
+static enum tally_err is_successor(const struct entries *entries, const struct event *report,
+                                   const struct finding *breach, bool *ret_is)
+{
+    uint8_t here = 0, there = 0;
+    bool stays = true;
+    enum tally_err err =
+        serves(entries, report->subject, &report->monitoring.manifest_root, breach, ret_is);
+
+    if (err != TALLY_OK || !*ret_is || strcmp(breach->subject, report->subject) == 0)
+        return err;
+    err = kind_at(entries, report->subject, &here);
+    if (err == TALLY_OK) err = kind_at(entries, breach->subject, &there);
+    if (err == TALLY_OK && here >= there)
+        err = serves(entries, breach->subject, NULL, breach, &stays);
+    *ret_is = !stays;
+    return err;
+}
+
+enum tally_err breaches_of_report(const struct entries *entries, uint32_t level,
+                                  const struct event *report, struct findings *ret_breaches)
+{
+    const struct tally_hash *root = &report->monitoring.manifest_root;
+    const bool widely = level >= LEVEL_APPLICATIONS;
+    struct hashes keys;
+    enum tally_err err = (widely ? running_keys : registrations_keys_of)(entries, root, &keys);
+
+    *ret_breaches = (struct findings){.count = 0};
+    for (uint32_t i = 0; i < keys.count && (widely || i == 0) && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &keys.items[i], &content);
+        for (uint32_t k = 0; k < content.findings.count && err == TALLY_OK; k++) {
+            const struct finding *breach = &content.findings.items[k];
+            bool ends = hash_equal(&breach->root, root) &&
+                        strcmp(breach->subject, report->subject) == 0;
+
+            if (!adverse_ends_by(breach, ENDS_BY_REPORT) ||
+                breach->detail != report->monitoring.kind ||
+                findings_at(ret_breaches, breach->index) != NULL)
+                continue;
+            if (!ends && widely) err = is_successor(entries, report, breach, &ends);
+            if (err == TALLY_OK && ends)
+                err = findings_add(entries->arena, ret_breaches, breach);
+        }
+    }
+    return err;
+}

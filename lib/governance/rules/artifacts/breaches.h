@@ -1,0 +1,15 @@
+/* breaches - Finds the monitoring breaches that a report can end. Results live in the entries'
+ * arena; errors are those of the entries. */
+#ifndef ARTIFACTS_BREACHES_H
+#define ARTIFACTS_BREACHES_H
+
+#include "formats/event/event.h"
+#include "governance/state/finding.h"
+
+/* List the breaches that a monitoring report ends at this feature level, provided that it is
+ * within the limits and about a later period. */
+TALLY_NODISCARD enum tally_err breaches_of_report(const struct entries *entries, uint32_t level,
+                                                  const struct event *report,
+                                                  struct findings *ret_breaches);
+
+#endif
