@@ -54,7 +54,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     group = step.command.split()[0]
     yield from (("key", step.by[0]), ("with", ",".join(step.by[1:])))
     yield from subject_options(step)
-    if step.word in ("add", "entirely"):
+    if step.word in ("add", "entirely", "stopped"):
         yield step.word, "true"
     elif group in WORD:
         yield WORD[group], step.word
@@ -82,7 +82,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)
-    yield from (("report", step.report), ("level", str(step.level or "")))
+    yield from (("report", step.report), ("replica", step.replica), ("level", str(step.level or "")))
     if step.code:
         yield "code", f"$step{step.code}"
     if step.since:
@@ -110,6 +110,7 @@ def command(step: Step, denied: bool) -> str:
         text += " " + step.artifact.root
         kinds = [(kind, getattr(step.artifact, kind)) for kind in ("primary", "secondary", "files")]
         notes += [f"{kind} {' '.join(sorted(digests))}" for kind, digests in kinds if digests]
+        notes += [kind for kind in ("hosted", "prompts") if getattr(step.artifact, kind)]
         notes += [f"behaviour {step.artifact.behaviour}"] if step.artifact.behaviour else []
     if step.listed:
         notes.append("lists steps " + " ".join(map(str, step.listed)))
@@ -121,7 +122,8 @@ def command(step: Step, denied: bool) -> str:
 def check(question: Question) -> str:
     names = ("environment", "model", "version", "base", "strict")
     values = (question.environment, short(question.model), short(question.version), question.base_root)
-    return line("check", zip(names, (*values, "true" * question.strict))) + " " + question.root
+    text = line("check", zip(names, (*values, "true" * question.strict)))
+    return f"{text} {'--hosted=' * question.hosted}{question.root}"
 
 
 def script(history: History, denied: set[int], question: Question | None) -> str:

@@ -51,7 +51,7 @@ void driver_checkpoint(struct driver *driver);
 
 /* Reply to a request for an answer or for the status. False: `verb` names no surface. */
 bool surfaces_reply(struct driver *driver, const char *verb, char *request);
-/* Print "SUBJECT HOW ENVIRONMENT VERSION ROOT|ANSWER;". A NULL answer is empty. */
+/* Print "SUBJECT HOW ENVIRONMENT VERSION ROOT REPLICA|ANSWER;". A NULL answer is empty. */
 void surfaces_put_item(const struct tally_serving *item, const struct tally_answer *answer);
 
 /* Print the items that the event would change, each with its new answer. */

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import re
 from decimal import Decimal
-from functools import cache
 from typing import Any
 
 from history import (
@@ -24,6 +22,7 @@ from history import (
     Recipe,
     Step,
 )
+from identities import digest
 from state import State
 
 Json = dict[str, Any]
@@ -62,12 +61,6 @@ ARTIFACT_ROLES = {
 }  # fmt: skip
 LIMIT_KINDS = ("at_least", "at_most", "max_gap", "max_drop", "max_rise")
 OVERRIDES = {"plain": "set_aside", "for": "set_aside_for_version", "entirely": "set_aside_entirely"}
-
-
-@cache
-def digest(name: str) -> str:
-    """Return the hash that a name stands for; the empty name stands for no hash."""
-    return name and hashlib.sha256(name.encode()).hexdigest()
 
 
 def stated(**fields: object) -> Json:
@@ -186,6 +179,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
     deployment, fault = {"deployment": "d"}, {"cause": "DEPLOYMENT_FAULT_" + word}
     tier = "RISK_TIER_" + TIERS[step.tier].upper()
     metrics = {"metrics": [each._asdict() | {"value": number(each.value)} for each in step.metrics]}
+    identity = stated(hosted=step.artifact.hosted, files_root=digest(step.artifact.prompts)) if step.artifact else {}
     match step.command:
         case "principal update":
             return {"responsible": step.other and "principal/" + step.other}
@@ -214,7 +208,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"environment": ENDPOINTS[step.subject], "kind": "ENDPOINT_KIND_ONLINE"}
         case "base register" | "dataset register" | "code register":
             related = stated(derived_from=sorted(step.names), shares_files_with=sorted(step.shares))
-            return {"name": step.subject, "licence": step.licence} | related
+            return {"name": step.subject, "licence": step.licence} | related | identity
         case "correct":
             value = {"licence": step.licence} if subject else {"kind": "ENVIRONMENT_KIND_" + word}
             return value | {"field": next(iter(value)), "digest": digest("report")}
@@ -238,7 +232,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"output_root": digest(step.root), "effort": {"compute_flop": {"value": 1}}}
         case "register":
             run = step.other.rpartition("/")[2]
-            return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run}
+            return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run} | identity
         case "evaluate" if step.test:
             test = {"category": "CATEGORY_" + step.test.category.upper(), "suite": step.test.suite}
             test |= stated(report_digest=digest(step.report))
@@ -280,6 +274,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "deploy rollback":
             return deployment | fault | {"from_root": digest(step.root), "to_root": digest(step.to_root)}
         case "observe":
+            mode |= stated(replica=step.replica, stopped=step.word == "stopped")
             return root | mode | {"method": "OBSERVATION_METHOD_FILES", "observed_ms": state.now}
         case "monitor":
             kind, outcome = "MONITORING_KIND_" + step.other.upper(), "MONITORING_OUTCOME_" + word
@@ -327,8 +322,8 @@ def event(step: Step, state: State, fields: Json) -> Json:
     if artifact := step.artifact:
         kinds = {"weights-primary": artifact.primary, "weights-secondary": artifact.secondary}
         aliases = [{"kind": kind, "digest": digest(name)} for kind in kinds for name in sorted(kinds[kind])]
-        if len(artifact.primary) == 1:  # the alias of level 3, which older clients give alone
-            older_client = step.id % 4 == 0 and not artifact.secondary and not artifact.behaviour
+        if len(artifact.primary) == 1 and not (artifact.hosted or artifact.prompts):  # the alias of level 3
+            older_client = step.id % 4 == 0 and not artifact.secondary and not artifact.behaviour  # gives it alone
             aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
         if artifact.behaviour:
             aliases.append({"kind": "behaviour", "digest": digest(artifact.behaviour)})

@@ -10,7 +10,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from generator_registrations import MODELS, TEAMS, NothingToChoose, Registrations
+from generator_applications import Applications
+from generator_registrations import MODELS, TEAMS, NothingToChoose
 from history import DAY, ENDPOINTS, Policy, Step, Test
 from lineage import Subject
 from state import Record, finding_of
@@ -40,7 +41,7 @@ def random_policy(random: Random, level: int) -> Policy:
     return policy._replace(valid_for=valid_for, traced_merges=random.random() < 0.5)
 
 
-class Generator(Registrations):
+class Generator(Applications):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         return random_policy(random, level)
@@ -385,7 +386,7 @@ class Generator(Registrations):
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
-            self.incident_about_origin: 0.7,
+            self.incident_about_origin: 0.7, self.observe_replica: 3,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -91,9 +91,9 @@ class Registrations:
         secondary = frozenset([self.fresh("w")] if self.chance(0.15) else [])
         return Artifact(root, primary, secondary, self.fresh("prompt") if self.chance(0.8) else "")
 
-    def copy_of(self, original: Subject) -> Artifact:
+    def copy_of(self, original: Subject, artifact: Artifact | None = None) -> Artifact:
         """Return the same files, or the same weights in other files."""
-        artifact = self.model.records[original.index].step.artifact
+        artifact = artifact or self.model.records[original.index].step.artifact
         assert artifact
         root, primary, secondary = artifact[:3]
         other_root, other = self.fresh("files"), frozenset([self.fresh("w")])

@@ -24,6 +24,7 @@ REASONS = (
     "data_withdrawn", "evaluation_failed", "retired", "not_approved", "approval_expired",
     "key_compromised", "evidence_retracted", "model_archived", "other_base", "warning",
 )  # fmt: skip
+UNSPECIFIED = "any reason"  # of a no whose reason and version the documentation leaves open
 EXIT_STATUS = dict.fromkeys(REASONS, 20) | {
     "": 0, "unknown": 23, "revoked": 21, "quarantined": 22, "input_revoked": 22,
     "input_quarantined": 22, "data_quarantined": 27, "data_withdrawn": 27,
@@ -45,6 +46,8 @@ class Artifact(NamedTuple):
     secondary: frozenset[str] = frozenset()
     behaviour: str = ""  # "": the registration lists none
     files: frozenset[str] = frozenset()  # those that a data set lists
+    hosted: str = ""  # the identifier of a hosted model
+    prompts: str = ""  # the folder of an application or a hosted model (identities.py)
 
 
 class Test(NamedTuple):
@@ -144,6 +147,7 @@ class Step:
     metrics: tuple[Metric, ...] = ()
     tested_on: tuple[str, ...] = ()
     report: str = ""  # of an evaluation
+    replica: str = ""  # of an observation
     licence: str = ""
     code: int = 0  # the step that registered the code of a run
     scopes: tuple[str, ...] = ()  # of a delegation
@@ -164,6 +168,7 @@ class Question(NamedTuple):
     version: str = ""
     base_root: str = ""
     strict: bool = False
+    hosted: bool = False  # it names the identifier in its root, and not only that root
 
 
 class Answer(NamedTuple):

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from history import Artifact, model_of
+from identities import carrier_of
 
 
 @dataclass(eq=False)
@@ -37,6 +38,8 @@ class Subject:
     namers: tuple[Subject, ...] = ()  # itself if it names any, and those whose overlaps it has as a copy
     is_old: bool = False  # it was registered below level 5
     level: int = 0  # at which it was registered
+    hosted: str = ""  # its identifier
+    runs_on: Subject | None = None  # the weights that its prompts are for
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)
@@ -82,6 +85,10 @@ class Lineage:
         """Work out the weights of a subject that is about to be registered."""
         subject.root, subject.primary = artifact.root, artifact.primary
         subject.contains = artifact.primary | artifact.secondary
+        subject.hosted = artifact.hosted
+        if artifact.prompts and not artifact.hosted:
+            weights = (each for each in reversed(subject.named) if each.kind != "dataset")
+            subject.runs_on = next((each for each in weights if each.root == carrier_of(artifact.root)), None)
         frozen = frozenset().union(*(each.contains for each in subject.named if subject.kind != "dataset"))
         subject.own = artifact.primary - frozen or artifact.primary
         if artifact.behaviour and not subject.is_old:

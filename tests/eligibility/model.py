@@ -324,7 +324,7 @@ class Model(Evidence, Monitoring):
 
     def answer_for(self, version: Subject, question: Question) -> Answer:
         reasons, warnings, valid_until = self.judge(version, question.environment)
-        if question.base_root not in ("", version.named[0].root):
+        if question.base_root not in ("", (version.runs_on or version.named[0]).root):
             reasons.add("other_base")
         if reasons:
             return Answer(min(reasons, key=REASONS.index), version.name)
@@ -350,6 +350,9 @@ class Model(Evidence, Monitoring):
         answers = [self.answer_for(each, question) for each in self.candidates(question)]
         if answers:  # the first yes, or else the first version that is not retired
             return min(answers, key=lambda each: (each.reason != "", each.version in self.ended))
+        return self.answer_without_candidates(question)
+
+    def answer_without_candidates(self, question: Question) -> Answer:
         subjects = self.lineage.subjects
         versions = (each for each in subjects.values() if each.is_version and each.root == question.root)
         version = subjects.get(question.version) or next(versions, None)
@@ -364,11 +367,14 @@ class Model(Evidence, Monitoring):
         deployed = self.at(endpoint, "rollout", root) + self.at(endpoint, "live", root)
         return model_of(deployed[-1].version) if deployed else ""
 
+    def is_deployed(self, endpoint: str, question: Question) -> bool:
+        return bool(self.deployed_model(endpoint, question.root))
+
     def answer_at(self, endpoint: str, question: Question) -> Answer:
         """Return the answer to a question that names an endpoint of its environment."""
         deployed = self.deployed_model(endpoint, question.root)
         answer = self.answer(question if question.model or question.version else question._replace(model=deployed))
-        if answer.reason or deployed or endpoint not in self.ever_deployed:
+        if answer.reason or self.is_deployed(endpoint, question) or endpoint not in self.ever_deployed:
             return answer
         if question.strict:
             return Answer("warning", answer.version)

@@ -13,6 +13,7 @@ from generator import TESTS
 from generator_evidence import HOLDOUT
 from generator_registrations import ADMINS, MODELS
 from history import ENDPOINTS, SERVICE, Artifact, Policy, Question, Step, model_of
+from identities import repackaged
 from properties_ledger import BEST, LEVEL, Trial, digests_of, following, line_of
 from session import Played, describe
 from thresholds import RELATIVE, misses_absolute
@@ -182,7 +183,7 @@ def attempts(trial: Trial, question: Question, authors: tuple[str, ...]) -> Iter
     version, environment, one, new = question.version, question.environment, authors[:1], trial.new_step
     original, steps = trial.registration(version), [each.step for each in (*trial.before, trial.at)]
     assert original.artifact
-    twins = {version + "-same": original.artifact, version + "-copy": original.artifact._replace(root="another README")}
+    twins = {version + "-same": original.artifact, version + "-copy": repackaged(original.artifact, "README")}
     yield [new("register", one, name, word="adapter", names=original.names, artifact=twins[name]) for name in twins]
     for step in [each for each in steps if each.test][-4:]:
         for subject in dict.fromkeys((step.subject, version, *twins)):

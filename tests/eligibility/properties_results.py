@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import commands
 from history import Clause, Limit, Policy, Question, Step, in_scope
+from identities import repackaged
 from properties_ledger import LEVEL, WORST, Trial, following, line_of
 from session import Played, describe, parse_answer, words_of
 from thresholds import misses_absolute, values
@@ -228,10 +229,10 @@ def packaging(trial: Trial) -> bool | None:
     artifact = original.artifact
     assert artifact
     first = next(each for each in trial.before if each.step.artifact and each.step.artifact.root == artifact.root)
-    if not artifact.behaviour or first.step.artifact != artifact or first.level < LEVEL:
+    if not artifact.behaviour or artifact.hosted or first.step.artifact != artifact or first.level < LEVEL:
         return None  # the artifact has no copies
     name = original.subject + "-copy"
-    fields = {"word": original.word, "names": original.names, "artifact": artifact._replace(root="another README")}
+    fields = {"word": original.word, "names": original.names, "artifact": repackaged(artifact, "README")}
     registration = trial.encode(trial.new_step("register", original.by, name, **fields), trial.at)
     trial.open(trial.before)
     if trial.driver.call(line_of(registration)) != "allowed":

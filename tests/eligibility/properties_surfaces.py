@@ -27,6 +27,7 @@ class Item(NamedTuple):
     environment: str
     version: str
     root: str
+    replica: str = ""
 
 
 def items_of(reply: str) -> dict[Item, Answer | None]:
@@ -173,7 +174,7 @@ def compare_lists(trial: Trial) -> None:
     for item in items_of(trial.driver.call("status")):
         root, aliased = roots.get(item.root, "unregistered"), item.how == "alias"
         position = item.environment if aliased else item.place  # an endpoint implies the deployed model
-        questions[item] = Question(root, position, model_of(item.version))
+        questions[item._replace(replica="")] = Question(root, position, model_of(item.version))
     lists = {
         "status": run(trial, "tally status --cluster=unused")["serving"],
         "API status": run(trial, "http GET /v1/status", 200)["serving"],

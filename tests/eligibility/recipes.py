@@ -6,8 +6,8 @@ from collections.abc import Iterable
 
 from delegations import Delegations, matches
 from history import DAY, SERVICE, Clause, Recipe, Step
+from hosting import Hosting
 from lineage import Subject
-from model import Model
 from state import Record
 
 
@@ -15,7 +15,7 @@ def clause_of(recipe: Recipe) -> Clause:
     return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest)
 
 
-class Recipes(Model, Delegations):
+class Recipes(Hosting, Delegations):
     def proposal(self, name: str) -> Record | None:
         return next((each for each in self.all("recipe propose") if each.step.subject == name), None)
 

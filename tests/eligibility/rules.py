@@ -15,6 +15,8 @@ from state import Record, Served, finding_of, has_quorum, holds
 def needs_level_5(step: Step) -> bool:
     if step.command == "dataset register":
         return bool(step.names or step.shares)
+    if step.replica or step.word == "stopped" or (step.artifact and (step.artifact.hosted or step.artifact.prompts)):
+        return True
     for_data = step.command == "set aside" and step.other.startswith("dataset/")
     return for_data or step.command == "correct" or step.word == "fairness"
 
@@ -33,8 +35,10 @@ class Rules(Approvals):
             return any(each.step.subject == step.subject for each in self.all("incident open"))
         if command == "deploy rollback" and self.level < 4:  # the model does not know its choice
             return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
+        if step.replica or step.word == "stopped":
+            return self.changes_observations(step)
         if command == "cluster upgrade":
-            return self.level < step.level
+            return self.level + 1 == step.level
         names = [*step.names, *step.shares, *step.tested_on]
         if command not in ("base register", "dataset register", "run start", "register"):
             names.append(step.subject)
@@ -183,7 +187,14 @@ class Rules(Approvals):
         return bool(self.at(step.subject, "rollout", step.root))
 
     def allows_deploy_retire(self, step: Step) -> bool:
-        return any(self.at(step.subject, how, step.root) for how in ("live", "observed"))
+        return any(not each.replica for how in ("live", "observed") for each in self.at(step.subject, how, step.root))
+
+    def changes_observations(self, step: Step) -> bool:
+        """The ledger does not record the report of a replica, or a stop, that would change nothing."""
+        roots = [each.root for each in self.observations(step.subject, step.replica)]
+        if step.word == "stopped":
+            return any(step.root in ("", each) for each in roots)
+        return step.root not in roots if step.word == "add" else roots != [step.root]
 
     def rollback_version(self, step: Step) -> Subject | None:
         environment = ENDPOINTS[step.subject]
@@ -242,8 +253,10 @@ class Rules(Approvals):
         step, endpoint = record.step, record.step.subject
         if step.command == "observe":
             if step.word != "add":
-                self.remove(endpoint, "observed")
-            self.serve(record, "observed", step.root)
+                self.remove(endpoint, "observed", step.root if step.word == "stopped" else "", step.replica)
+            if step.word != "stopped":
+                refused = step.replica and self.answer_at(endpoint, Question(step.root, ENDPOINTS[endpoint])).reason
+                self.serve(record, "observed", step.root, is_service=not refused)
         elif step.command == "deploy start":
             self.ever_deployed.add(endpoint)
             self.serve(record, "rollout", self.lineage.subjects[step.other].root, step.other)

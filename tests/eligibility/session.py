@@ -12,8 +12,22 @@ from random import Random
 from typing import NamedTuple
 
 import events
-from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, NEWEST_LEVEL, PEOPLE, Answer, History, Policy, Question, Step
+from history import (
+    ENDPOINTS,
+    ENVIRONMENTS,
+    EXIT_STATUS,
+    NEWEST_LEVEL,
+    PEOPLE,
+    UNSPECIFIED,
+    Answer,
+    History,
+    Policy,
+    Question,
+    Step,
+)
+from identities import ANY, asked_digests, folder_of
 from legacy import AllLevels
+from lineage import Subject
 from metamorphic import Observation, violation
 
 Handler = Callable[[str], None]
@@ -91,9 +105,9 @@ class Driver:
 
 @lru_cache(maxsize=4096)
 def words_of(question: Question) -> str:
-    root, environment, model, version, base_root, strict = question
-    base = events.digest(base_root)
-    return " ".join((events.digest(root), environment, model, version, base, "strict" * strict))
+    root, environment, model, version, base_root, strict, hosted = question
+    base, weights = events.digest(base_root), "".join(asked_digests(root)) if hosted else ""
+    return " ".join((events.digest(root), environment, model, version, base, "strict" * strict, weights))
 
 
 @lru_cache(maxsize=4096)
@@ -209,7 +223,7 @@ class Session:
     def expect_answer(self, surface: str, step: Step, question: Question, expected: Answer) -> Handler:
         def compare(reply: str) -> None:
             got = parse_answer(reply)
-            if got != expected:
+            if got != expected and not (got.reason and expected.reason == UNSPECIFIED):
                 kind = f"{surface}: {expected.reason or 'yes'} in the model, {got.reason or 'yes'} here"
                 kind += "".join(
                     f", {each}"
@@ -235,7 +249,7 @@ class Session:
     def random_question(self, random: Random) -> Question:
         subjects = list(self.model.lineage.subjects.values())
         if self.watched and random.random() < 0.7:
-            root, environment, _, name, _, _ = random.choice(list(self.watched))
+            root, environment, _, name, *_ = random.choice(list(self.watched))
             subject = self.model.lineage.subjects[name]
         else:
             subject, environment = random.choice(subjects), random.choice(list(ENVIRONMENTS))
@@ -244,7 +258,16 @@ class Session:
         version = subject.name if subject.is_version and random.random() < 0.15 else ""
         base = random.choice(subject.named or subjects).root if random.random() < 0.2 else ""
         model = model if model.startswith("model/") and not version else ""
-        return Question(root, environment, model, version, base, random.random() < 0.2)
+        question = Question(root, environment, model, version, base, random.random() < 0.2)
+        return self.by_identifier(question, subject, random)
+
+    def by_identifier(self, question: Question, subject: Subject | None, random: Random) -> Question:
+        """Mostly turn a question about a hosted model into one about its identifier, with some or any prompt."""
+        if not (subject and subject.hosted) or random.random() < 0.2:
+            return question
+        folder = random.choice((ANY, ANY, ANY, folder_of(subject.root), folder_of(subject.root), "p2"))
+        self.coverage["surface any prompt" if folder == ANY else "surface hosted"] += 1
+        return question._replace(root=f"{folder}@{subject.hosted}", hosted=True)
 
     def watch(self, step: Step, question: Question) -> None:
         """Ask a watched question. Compare the answer with the model and with the previous one."""
@@ -269,7 +292,7 @@ class Session:
             model.level = NEWEST_LEVEL
         expected = {}
         for each, question in model.status():
-            item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)}"
+            item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)} {each.replica}"
             expected[item] = self.expect_answer("status", step, question, model.answer(question))
 
         def compare(reply: str) -> None:
@@ -289,7 +312,8 @@ class Session:
         asked = [(random.choice(list(ENDPOINTS)), self.random_question(random))]
         if items := [each for each in model.serving if each.how != "alias"]:
             item = random.choice(items)
-            asked.append((item.place, Question(item.root, item.environment, strict=random.random() < 0.3)))
+            question = Question(item.root, item.environment, strict=random.random() < 0.3)
+            asked.append((item.place, self.by_identifier(question, model.lineage.first.get(item.root), random)))
         for endpoint, question in asked:
             expected = self.count(model.answer_at(endpoint, question._replace(environment=ENDPOINTS[endpoint])))
             self.ask("check", step, question._replace(environment=endpoint), expected)

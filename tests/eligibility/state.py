@@ -72,6 +72,7 @@ class Served(NamedTuple):
     root: str
     version: str
     since: Record
+    replica: str = ""  # of an observation
 
 
 FINDINGS = {
@@ -119,6 +120,9 @@ class State:
 
     def at(self, place: str, how: str, root: str = "") -> list[Served]:
         return [each for each in self.serving if each.place == place and each.how == how and root in ("", each.root)]
+
+    def observations(self, endpoint: str, replica: str) -> list[Served]:
+        return [each for each in self.at(endpoint, "observed") if each.replica == replica]
 
     def advance(self, time: int) -> None:
         """Let time pass, so that roles expire and a pending policy comes into force."""
@@ -253,14 +257,15 @@ class State:
             self.records[step.target].endings.append(record)
         return record
 
-    def serve(self, record: Record, how: str, root: str, version: str = "") -> None:
-        place = record.step.subject
-        served = Served(place, ENDPOINTS.get(place, record.step.environment), how, root, version, record)
+    def serve(self, record: Record, how: str, root: str, version: str = "", is_service: bool = True) -> None:
+        place, replica = record.step.subject, record.step.replica
+        served = Served(place, ENDPOINTS.get(place, record.step.environment), how, root, version, record, replica)
         if how != "alias":  # it takes the place of an equal item
-            self.serving = [each for each in self.serving if each[:5] != served[:5]]
+            self.serving = [each for each in self.serving if each._replace(since=record) != served]
         self.serving.append(served)
-        self.service.append(served)
+        self.service += [served] * is_service
 
-    def remove(self, place: str, how: str, root: str = "") -> None:
+    def remove(self, place: str, how: str, root: str = "", replica: str = "") -> None:
         for each in self.at(place, how, root):
-            self.serving.remove(each)
+            if each.replica == replica:
+                self.serving.remove(each)

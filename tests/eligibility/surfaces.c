@@ -1,8 +1,9 @@
 /* The surfaces through which the driver answers a question.
  *
- * A question is "ROOT ENVIRONMENT MODEL VERSION BASE_ROOT STRICT", with empty words for what it
- * does not name; `check` and `proof` also take an endpoint in the place of the environment. An
- * answer is "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
+ * A question is "ROOT ENVIRONMENT MODEL VERSION BASE_ROOT STRICT WEIGHTS", with empty words for
+ * what it does not name. WEIGHTS are the joined digests of a question about a hosted model.
+ * `check` and `proof` also take an endpoint in the place of the environment. An answer is
+ * "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 
 #include "base/assert.h"
 #include "eligibility/driver.h"
+#include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
@@ -22,7 +24,7 @@
 struct asked {
     struct eligibility_question internal;
     struct tally_question public;
-    struct tally_hash base_root;
+    struct tally_hash base_root, weights[HOSTED_ASKS_COUNT];
 };
 
 static const char *next_name(char **request)
@@ -52,6 +54,13 @@ static void read_question(const struct driver *driver, char *request, struct ask
     internal->version = next_name(&request);
     if (next_hash(&request, &ret_asked->base_root)) internal->base_root = &ret_asked->base_root;
     internal->strict = next_name(&request) != NULL;
+    const char *hex = driver_word(&request);
+
+    if (bytes_unhex(hex, strlen(hex), (uint8_t *)ret_asked->weights,
+                    sizeof ret_asked->weights)) {
+        internal->weights = ret_asked->weights;
+        internal->weights_count = HOSTED_ASKS_COUNT;
+    }
     ret_asked->public = (struct tally_question){
         .check = {.manifest_root = internal->root.bytes,
                   .environment = strchr(position, '/') == NULL ? position : NULL,
@@ -59,7 +68,9 @@ static void read_question(const struct driver *driver, char *request, struct ask
                   .model = internal->model,
                   .version = internal->version},
         .base_root = internal->base_root == NULL ? NULL : internal->base_root->bytes,
-        .strict = internal->strict};
+        .strict = internal->strict,
+        .weights = internal->weights,
+        .weights_count = internal->weights_count};
 }
 
 static void put_answer(const struct tally_answer *answer)
@@ -102,7 +113,9 @@ static void ask_node(struct driver *driver, const struct asked *asked)
 static struct bytes prove(struct driver *driver, const struct asked *asked)
 {
     struct ledger_run *run = &driver->run;
-    const struct tally_question question = {.check = asked->public.check};
+    const struct tally_question question = {.check = asked->public.check,
+                                            .weights = asked->public.weights,
+                                            .weights_count = asked->public.weights_count};
     struct proof_extra shown = {.shown_count = 0};
     struct tally_answer answer;
     enum tally_err err = TALLY_E_BUSY;
@@ -155,8 +168,9 @@ void surfaces_put_item(const struct tally_serving *item, const struct tally_answ
     char root[2 * TALLY_HASH_BYTES + 1];
 
     bytes_hex(item->manifest_root, TALLY_HASH_BYTES, root);
-    printf("%s %s %s %s %s|", item->subject, tally_serving_how_name(item->how),
-           item->environment, item->version, root);
+    printf("%s %s %s %s %s %s|", item->subject, tally_serving_how_name(item->how),
+           item->environment, item->version, root,
+           item->how == TALLY_SERVING_OBSERVED ? item->name : "");
     if (answer != NULL) put_answer(answer);
     printf(";");
 }
