@@ -7,12 +7,12 @@ from typing import Any
 
 from generator_registrations import MODELS, NothingToChoose, Registrations
 from history import ENDPOINTS, Artifact
-from identities import DEPLOYMENT, GPT, IDENTIFIERS, NOVA, TUNED, carrier_of, hosted, prompts, repackaged
+from identities import DEPLOYMENT, GPT, IDENTIFIERS, NOVA, PUBLISHED, TUNED, UNUSED, carrier_of, hosted, prompts, repackaged
 from lineage import Subject
 from session import Session
 
 FOLDERS = ("p1", "p1", "p1+2", "p2", "p3")
-PUBLISHED = (GPT, GPT, GPT, NOVA, "bedrock:us.amazon.nova-pro-v1:0", "openai:gpt-4o")
+USED = [each for each in IDENTIFIERS if each != UNUSED]
 
 
 class Applications(Registrations):
@@ -45,7 +45,7 @@ class Applications(Registrations):
             return super().copy_of(original, artifact._replace(hosted="", prompts=""))
         copies = [artifact, artifact, repackaged(artifact, self.fresh(""))]
         if artifact.hosted:
-            spellings = [each for each in IDENTIFIERS if {*IDENTIFIERS[each]} & original.contains] or [artifact.hosted]
+            spellings = [each for each in USED if {*IDENTIFIERS[each]} & original.contains] or [artifact.hosted]
             copies += [hosted(self.pick(spellings), artifact.prompts), hosted(artifact.hosted, self.pick(FOLDERS))]
         return self.pick(copies)
 
@@ -53,8 +53,7 @@ class Applications(Registrations):
 
     def carriers(self) -> list[Subject]:
         """Return the bases and versions that prompts can be for."""
-        subjects = self.subjects("base") + self.subjects("version")
-        return [each for each in subjects if not (self.artifact_of(each).hosted or self.artifact_of(each).prompts)]
+        return [each for each in self.subjects("base") + self.subjects("version") if "@" not in each.root]
 
     def names_for(self, weights: Subject) -> tuple[str, ...]:
         base = self.model.records[weights.index].step.names[:1]
@@ -64,7 +63,7 @@ class Applications(Registrations):
         """Choose weights for new prompts: often those of other prompts, or a repackaged copy of them."""
         used = [each.runs_on for each in self.subjects("version") if each.runs_on in self.carriers()]
         if not used or self.chance(0.3):
-            return self.recent(self.carriers())
+            return self.pick(self.carriers()[:1]) if self.chance(0.3) else self.recent(self.carriers())
         weights = self.recent(used)
         assert weights
         if self.chance(0.7):
@@ -78,7 +77,7 @@ class Applications(Registrations):
 
     def register_prompts(self, weights: Subject) -> Subject:
         name, kind = self.fresh(self.pick(MODELS[:2] * 2 + MODELS) + "/version/v"), weights.kind
-        artifact = prompts(self.pick(FOLDERS), weights.root)
+        artifact = prompts(self.pick(FOLDERS), weights)
         return self.add_version(name, kind if weights.is_version else "full", artifact, self.names_for(weights))
 
     # ---- Hosted models ----
@@ -94,7 +93,7 @@ class Applications(Registrations):
 
     def register_hosted(self) -> Subject:
         used = [each.hosted for each in self.subjects("version") if each.hosted]
-        new = PUBLISHED + (TUNED, DEPLOYMENT, DEPLOYMENT, self.pick(list(IDENTIFIERS)))
+        new = (GPT, GPT, GPT, NOVA, TUNED, DEPLOYMENT, DEPLOYMENT, self.pick(USED), self.pick(USED))
         identifier = self.recent(used) if used and self.chance(0.6) else self.pick(new)
         if self.chance(0.1):  # the author states another base
             base = self.subject("base")

@@ -9,17 +9,24 @@ from __future__ import annotations
 
 import hashlib
 from functools import cache
+from typing import TYPE_CHECKING
 
 from history import Artifact
+
+if TYPE_CHECKING:
+    from lineage import Subject
 
 ANY = "*"  # the folder in a question about any prompt
 
 GPT, NOVA = "openai:gpt-4o-2024-08-06", "bedrock:amazon.nova-pro-v1:0"
 TUNED, DEPLOYMENT = "openai:ft:gpt-4o-2024-08-06:acme:a:x1", "azure:acme/chat"
+UNUSED = "openai:gpt-4.1-2025-04-14"  # by the generators
+PUBLISHED = (GPT, NOVA, "bedrock:us.amazon.nova-pro-v1:0", "openai:gpt-4o", UNUSED)  # the providers' own models
 
 # Each identifier, the name to which its findings attach, and a wider name whose findings also apply.
 IDENTIFIERS = {
     GPT: (GPT, ""),
+    UNUSED: (UNUSED, ""),
     NOVA: (NOVA, ""),
     "bedrock:us.amazon.nova-pro-v1:0": (NOVA, ""),
     "openai:gpt-4o": ("openai:gpt-4o", ""),
@@ -53,6 +60,10 @@ def folder_of(root: str) -> str:
     return root.partition("@")[0]
 
 
+def contents_of(folder: str) -> str:
+    return folder.partition("+")[0]
+
+
 def carrier_of(root: str) -> str:
     """Return the identifier or the manifest root of weights that a root covers, or ""."""
     return root.partition("@")[2]
@@ -64,14 +75,14 @@ def hosted(identifier: str, folder: str = "") -> Artifact:
     return Artifact(root, frozenset([weights]), frozenset([wider]) - {""}, root, hosted=identifier, prompts=folder)
 
 
-def prompts(folder: str, weights: str) -> Artifact:
-    """Return the artifact of prompts for the weights with this manifest root."""
-    return Artifact(f"{folder}@{weights}", frozenset([f"{folder.partition('+')[0]}-for-{weights}"]), prompts=folder)
+def prompts(folder: str, weights: Subject) -> Artifact:
+    primary = frozenset([f"{contents_of(folder)}-for-{weights.root.replace('@', '-')}"])
+    return Artifact(f"{folder}@{weights.root}", primary, prompts=folder)
 
 
 def repackaged(artifact: Artifact, readme: str) -> Artifact:
     """Return the same content with another README."""
-    folder = f"{artifact.prompts.partition('+')[0]}+{readme}"
+    folder = f"{contents_of(artifact.prompts)}+{readme}"
     if artifact.hosted:
         return hosted(artifact.hosted, folder)
     if artifact.prompts:

@@ -133,7 +133,10 @@ class AllLevels(Level5):
                 ways.append([clause for clause in clauses if not clause.digest])
             for met in ways:
                 newest |= {(suite_of(each), by): each for by in met or [None] * (each.step.word == "passed")}
-        return approval._replace(relied=tuple((each, by) for (_, by), each in newest.items()))
+        relied = [(each, by) for (_, by), each in newest.items()]
+        if self.level < 4:  # a newer pass in the request does not take the place of an older one
+            relied += [(each, None) for each in approval.listed if each in own and each.step.word == "passed"]
+        return approval._replace(relied=tuple(dict.fromkeys(relied)))
 
     def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
         lacks_baseline = (

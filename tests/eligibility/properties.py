@@ -12,6 +12,7 @@ from random import Random
 from typing import NamedTuple
 
 from properties_announcement import announcement
+from properties_applications import has_application, has_weights, hosting, inheritance, is_local_base, isolation
 from properties_authors import derivation, independence, refusals
 from properties_impact import impact
 from properties_inventory import inventory
@@ -45,6 +46,9 @@ PROPERTIES = {
     "Independence": Property(independence, refusals, 0.3),
     "Disclosure": Property(disclosure, at("deploy start", "observe", "alias set"), 0.2),
     "Announcement": Property(announcement, at("request"), 0.2),
+    "Isolation": Property(isolation, has_application, 0.3),
+    "Inheritance": Property(inheritance, has_weights, 0.15),
+    "Hosting": Property(hosting, is_local_base, 0.7),
     "Agreement": Property(agreement, lambda trace, position: trace[position].answers, 0.08),
     "Inventory": Property(inventory, lambda trace, position: trace[position].answers, 0.06),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
