@@ -261,7 +261,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             new = {"version": step.other, "new_root": digest(subjects[step.other].root)} if step.other else {}
             return alias | new
         case "deprecate" | "retire" | "revoke":
-            return root | {"cause": "END_CAUSE_SAFETY"}
+            return root | {"cause": "END_CAUSE_" + (word or "SAFETY")}
         case "set aside":
             return {"field": OVERRIDES[step.word], "digest": digest("report")}
         case "deploy start":

@@ -153,7 +153,11 @@ class Generator(Applications):
             self.do("withdraw", version.name, by=by, environment=environment, target=approval.record.step.id)
 
     def withdraw_any_approval(self) -> None:
-        self.withdraw_approval(*self.approved())
+        version, environment = self.approved()
+        if version.runs_on and version.runs_on.is_version and self.chance(0.7):
+            version = version.runs_on
+            self.approve(version, environment)
+        self.withdraw_approval(version, environment)
 
     def endpoint(self, environment: str) -> str:
         return self.pick([name for name, where in ENDPOINTS.items() if where == environment])
@@ -254,7 +258,7 @@ class Generator(Applications):
         model = self.model
         records: list[Record] = model.all("base status").copy()
         if model.level > 3:
-            records += model.all("reject") + model.all("deprecate")
+            records += model.all("reject") + model.all("deprecate") + model.retirements()
         step = self.recent(records + model.findings).step
         mode = self.pick(("plain", "plain", "for", "entirely")) if model.level > 3 else "plain"
         version = self.approved()[0].name if mode == "for" else ""
@@ -293,7 +297,8 @@ class Generator(Applications):
             self.pick((self.block_data, self.register_export, self.incident))()
 
     def end_version(self) -> None:
-        self.do(self.pick(("retire", "deprecate")), self.subject("version").name)
+        command, cause = self.pick((("retire", ""), ("retire", ""), ("retire", "replaced"), *[("deprecate", "")] * 2))
+        self.do(command, self.subject("version").name, word=cause)
 
     def change_role(self) -> None:
         person = self.pick((*TEAMS, "sam", "sue"))

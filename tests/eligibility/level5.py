@@ -5,10 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
+from lineage import Subject, has_same_behaviour
+from monitoring import Breach
 from rules import Rules
+from state import Record
 
 
 def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
@@ -19,3 +22,26 @@ def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
 
 class Level5(Rules):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""
+
+    @below_level_6
+    def reports(self, version: Subject, environment: str, for_recipe: bool = False) -> Iterator[str]:
+        weights = version.contains
+        if any(each.report.weights & weights for each in self.breaches.values()):
+            yield "monitoring_breach"
+        approval = self.approvals.get((version.name, environment))
+        approved = approval.record.step.id if approval else 0
+        for each in self.all("deploy rollback"):
+            for_cause = each.step.word not in ("capacity", "cancelled")
+            if for_cause and each.weights & weights and each.step.id > approved:
+                yield "rolled_back"
+        for each in self.newest(self.all("reject")):
+            if each.subject and each.weights & weights and has_same_behaviour(each.subject, version):
+                if not self.has_ended(each, version):
+                    yield "rejected"
+        for each in self.newest(self.all("deprecate")):
+            if each.subject is version and not self.has_ended(each, version):
+                yield "deprecated"
+
+    @below_level_6
+    def can_end(self, report: Record, breach: Breach) -> bool:
+        return (report.step.subject, report.root) == (breach.report.step.subject, breach.report.root)

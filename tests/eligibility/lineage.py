@@ -201,6 +201,14 @@ class Lineage:
             self._inputs[version] = self.inputs_without(version, ())
         return self._inputs[version]
 
+    def weights_under(self, version: Subject) -> list[Subject]:
+        """Return what an application runs on, and then the declared inputs with the same own weights."""
+        weights = version.runs_on
+        if not weights or version.level < 6:
+            return []
+        twins = (each for each in self.built_from(self.parents(version)) if each.own & weights.own)
+        return list(dict.fromkeys([weights, *twins]))
+
     def attested_inputs(self, version: Subject) -> list[Subject]:
         """Return the declared inputs, and those that a maker named before the version was registered."""
         return [each.subject for each in self.inputs(version) if each.declared or each.by_maker]
@@ -226,8 +234,9 @@ class Lineage:
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)
 
-        for claim in self.claims(version.contains):
-            attribute(claim, self.made(claim, version.contains))
+        for bearer in (version, *self.weights_under(version)):
+            for claim in self.claims(bearer.contains):
+                attribute(claim, self.made(claim, bearer.contains))
         for each in found:
             if each.subject.kind != "dataset":
                 for claim in self.claims(each.subject.contains):

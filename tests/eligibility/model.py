@@ -63,7 +63,16 @@ class Model(Evidence, Monitoring):
 
     def newest(self, records: Iterable[Record]) -> Iterable[Record]:
         """Drop the statuses, deprecations or rejections that a newer one has replaced."""
-        return {(each.step.subject, each.step.environment): each for each in records}.values()
+
+        def replaces(new: Record, old: Record) -> bool:
+            if new.step.command == "reject" and new.level > 5 and new.step.by[0] != old.step.by[0]:
+                return False
+            return (new.step.subject, new.step.environment) == (old.step.subject, old.step.environment)
+
+        kept: list[Record] = []
+        for record in records:
+            kept = [*(each for each in kept if not replaces(record, each)), record]
+        return kept
 
     def statuses(self) -> Iterable[Record]:
         return self.newest(each for each in self.all("base status") if each.step.word != "revoked")
@@ -148,7 +157,8 @@ class Model(Evidence, Monitoring):
                     continue
                 if kind == "failure":
                     passes = self.clearing_passes(finding, target, version, binding)
-                    if not target.is_version or self.is_cleared(finding, passes, target, version, approval):
+                    is_reached = target.is_version or target in self.lineage.weights_under(version)
+                    if not is_reached or self.is_cleared(finding, passes, target, version, approval):
                         continue
                     assert finding.subject
                     binding &= has_same_behaviour(finding.subject, target)
@@ -240,7 +250,6 @@ class Model(Evidence, Monitoring):
             yield from (origin.name for origin in (each.run, *code) if origin and not each.is_old)
 
     def operation_warnings(self, version: Subject, environment: str) -> Iterator[str]:
-        weights = version.contains
         for each in self.all("incident open"):
             is_linked = each.level > 4 or not (each.step.other.startswith("code/") or "/run/" in each.step.other)
             if each.step.subject not in self.ended and (
@@ -250,18 +259,10 @@ class Model(Evidence, Monitoring):
                 )
             ):
                 yield "incident"
-        if any(each.report.weights & weights for each in self.breaches.values()):
-            yield "monitoring_breach"
-        approval = self.approvals.get((version.name, environment))
-        approved = approval.record.step.id if approval else 0
-        for each in self.all("deploy rollback"):
-            for_cause = each.step.word not in ("capacity", "cancelled")
-            if for_cause and each.weights & weights and each.step.id > approved:
-                yield "rolled_back"
-        for each in self.newest(self.all("reject")):
-            if each.subject and each.weights & weights and has_same_behaviour(each.subject, version):
-                if not self.has_ended(each, version):
-                    yield "rejected"
+        yield from self.reports(version, environment)
+
+    def reports(self, version: Subject, environment: str, for_recipe: bool = False) -> Iterator[str]:
+        raise NotImplementedError  # adverse.py
 
     def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         approval = self.approvals[version.name, environment]
@@ -303,10 +304,7 @@ class Model(Evidence, Monitoring):
         if self.approvals[version.name, environment].record.step.other in self.ended:
             yield "recipe_withdrawn"
         yield from self.evaluation_warnings(version, self.approvals[version.name, environment])
-        if any(self.base_statuses(version)) or any(
-            each.step.subject == version.name and not self.has_ended(each, version)
-            for each in self.newest(self.all("deprecate"))
-        ):
+        if any(self.base_statuses(version)):
             yield "deprecated"
         if version.model in self.ended:
             yield "model_archived"

@@ -40,9 +40,14 @@ class Monitoring(State):
             old = old or new
             newest = old if new.end < old.end else new
             self.breaches[series] = newest._replace(start=max(old.start, new.start))
-        elif step.word == "within" and old:
-            if self.ends_breach(old, new, since < self.now and until <= self.now + CLOCK_SKEW):
-                del self.breaches[series]
+        elif step.word == "within":
+            is_past = since < self.now and until <= self.now + CLOCK_SKEW
+            for key, each in list(self.breaches.items()):
+                if key[2] == step.other and self.can_end(report, each) and self.ends_breach(each, new, is_past):
+                    del self.breaches[key]
+
+    def can_end(self, report: Record, breach: Breach) -> bool:
+        raise NotImplementedError  # adverse.py
 
     def ends_breach(self, breach: Breach, report: Breach, is_past: bool) -> bool:
         return self.reach("period ends a breach", is_past and report.start >= breach.start and report.end > breach.end)

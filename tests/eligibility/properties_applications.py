@@ -125,7 +125,7 @@ def lost(weights: Answer, application: Answer, step: Step) -> str:
         return ""
     if weights.reason in FINDING_REASONS and not application.warnings & {"outside_finding", "data_withdrawal"}:
         return weights.reason
-    if weights.reason and step.command in ("retire", "withdraw") and step.subject == weights.version:
+    if weights.reason and step.command in ("retire", "withdraw") and step.subject == weights.version and not step.word:
         return "" if application.warnings else weights.reason
     return min(weights.warnings & INHERITED - application.warnings, default="")
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from adverse import Adverse
 from delegations import Delegations, matches
 from history import DAY, SERVICE, Clause, Recipe, Step
-from hosting import Hosting
 from lineage import Subject
 from state import Record
 
@@ -15,7 +15,7 @@ def clause_of(recipe: Recipe) -> Clause:
     return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest)
 
 
-class Recipes(Hosting, Delegations):
+class Recipes(Adverse, Delegations):
     def proposal(self, name: str) -> Record | None:
         return next((each for each in self.all("recipe propose") if each.step.subject == name), None)
 
@@ -126,11 +126,12 @@ class Recipes(Hosting, Delegations):
         ):
             return True
         incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
-        deprecations = (each for each in self.all("deprecate") if each.subject is version)
-        statuses = (*self.newest(deprecations), *self.newest(self.all("reject")))
-        reports = (*incidents, *(each for each in statuses if not self.has_ended(each, version)))
-        others = set(self.operation_warnings(version, environment)) - {"incident"}
-        return bool(others) or any(each.weights & version.contains for each in reports)
+        if any(self.about(each, version) for each in incidents):
+            return True
+        rejections = (each for each in self.newest(self.all("reject")) if not self.has_ended(each, version))
+        return any(self.reports(version, environment, True)) or any(
+            each.weights & version.contains for each in rejections
+        )
 
     def matches_recipe(self, step: Step) -> bool:
         version, proposal = self.lineage.subjects[step.subject], self.proposal(step.other)

@@ -154,7 +154,7 @@ class Rules(Approvals):
         if self.is_partly_released(record):
             return None
         current = [*self.findings, *self.statuses()]
-        current += [*self.newest(self.all("reject")), *self.newest(self.all("deprecate"))]
+        current += [*self.newest(self.all("reject")), *self.newest(self.all("deprecate")), *self.retirements()]
         version = self.lineage.subjects.get(step.other)
         repeats = step.word in self.overrides(record, version)
         return record in current and not self.has_ended(record) and not repeats

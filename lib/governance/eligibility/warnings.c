@@ -368,29 +368,25 @@ static enum tally_err add_concern(struct inquiry *inquiry, const struct verdict 
     return TALLY_OK;
 }
 
-/* Warn if the model of the weights that an application runs on is archived. A base stands for
- * the versions as which its weights were first registered. */
+/* Warn if the model of the weights that an application runs on is archived. */
 static enum tally_err add_archived(struct inquiry *inquiry, const struct provenance *provenance,
                                    struct warnings *warnings)
 {
-    const struct provenance_item *weights = provenance->items + 1;
     enum tally_err err = TALLY_OK;
 
-    if (provenance->count < 2 || !provenance_runs_on(provenance, weights)) return TALLY_OK;
-    const struct names versions = weights->what == ITEM_BASE
-                                      ? weights->registration.inputs
-                                      : (struct names){1, (const char *[]){weights->subject}};
-
-    for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++) {
-        const char *model = subject_top(inquiry->entries->arena, versions.items[i]);
+    for (uint32_t i = 1; i < provenance->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance->items[i];
         struct subject_state state;
 
-        err = model == NULL ? TALLY_E_NO_MEMORY
-                            : subject_state_of(inquiry->entries, model, &state);
+        if (item->what != ITEM_VERSION || !provenance_runs_on(provenance, item)) continue;
+        const char *model = subject_top(inquiry->entries->arena, item->subject);
+
+        if (model == NULL) return TALLY_E_NO_MEMORY;
+        err = subject_state_of(inquiry->entries, model, &state);
         if (err == TALLY_OK && state.ended)
             WARNINGS_PRINTF(inquiry, warnings, adverse_table[ADVERSE_ARCHIVING].warning,
                             state.head_index, "%s is archived; this version runs on %s", model,
-                            versions.items[i]);
+                            item->subject);
     }
     return err;
 }
