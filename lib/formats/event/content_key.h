@@ -13,6 +13,15 @@ static inline void content_key(const struct tally_hash *digest, struct tally_has
     hash_tagged("tally/content/v1", digest->bytes, sizeof digest->bytes, ret_key);
 }
 
+/* The key of the pair of some weights, given by their key, and the files of an application. */
+static inline void application_key(const struct tally_hash *weights,
+                                   const struct tally_hash *files, struct tally_hash *ret_key)
+{
+    const struct tally_hash parts[] = {*weights, *files};
+
+    hash_tagged("tally/application/v1", parts, sizeof parts, ret_key);
+}
+
 /* The key of a behaviour digest: H("tally/behaviour-key/v1" || 0x00 || digest || the distinct
  * primary weight digests in ascending order). Registrations with different primary weights
  * therefore never share a key, whatever they state. A zero `digest` (none) gives zeros. */

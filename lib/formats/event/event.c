@@ -323,6 +323,7 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
         artifacts[i].files_root = artifacts[i].manifest_root;
         view_alias(from->artifacts[i], "weights", &artifacts[i].weights);
         view_alias(from->artifacts[i], EVENT_ALIAS_BEHAVIOUR, &artifacts[i].behaviour);
+        view_alias(from->artifacts[i], EVENT_ALIAS_CONTENTS, &artifacts[i].contents);
         if (!view_digests(from->artifacts[i], arena, &artifacts[i])) return false;
     }
     for (size_t i = 0; i < from->n_refs; i++) {

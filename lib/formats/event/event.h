@@ -59,6 +59,7 @@ struct event_artifact {
     struct tally_hash files_root;
     struct tally_hash weights;   /* its alias "weights"; zeros: it has none */
     struct tally_hash behaviour; /* its alias "behaviour"; zeros: it has none */
+    struct tally_hash contents;  /* its alias "contents"; zeros: it has none */
     /* Its "weights-primary" aliases, followed by its "weights-secondary" aliases. */
     const struct tally_hash *digests;
     uint32_t primary_count, digests_count;
@@ -358,6 +359,8 @@ struct event {
 #define EVENT_ALIAS_DATA_FILE "data-file"
 /* The kind of the alias that holds a model's behaviour digest. */
 #define EVENT_ALIAS_BEHAVIOUR "behaviour"
+/* The digest that the files of a hosted model would have as a data set. */
+#define EVENT_ALIAS_CONTENTS "contents"
 
 /* Values of correction_recorded.field that make the event an override. The last two begin with
  * feature level 4. An override for one version names the registration of that version in its

@@ -27,6 +27,7 @@ struct hosted_form {
     char model[HOSTED_TEXT_SIZE]; /* gives the weight digest, in lower case; "": `id` does */
     char wider[HOSTED_TEXT_SIZE]; /* or "" */
     const char *movable;
+    bool is_tuned;
 };
 
 #define DIGITS  "0123456789"
@@ -130,6 +131,7 @@ static const char *read_openai(struct hosted_form *form)
     if (!begins(id, "ft:")) {
         const bool tuned = find_pattern(id, ":ft-") != NULL;
 
+        form->is_tuned = tuned;
         if (!tuned) lower(id, strlen(id));
         if (!tuned && find_pattern(id, "-####") == NULL) form->movable = alias;
         return NULL;
@@ -139,6 +141,7 @@ static const char *read_openai(struct hosted_form *form)
     if (id[base_end] == '\0' || strchr(id + base_end + 1, ':') == NULL ||
         id[strlen(id) - 1] == ':')
         return "give the whole name of the fine-tuned model, as openai:ft:BASE:ORG:SUFFIX:ID";
+    form->is_tuned = true;
     lower(id, base_end);
     copy_text(form->model, id);
     char *date = find_pattern(form->model, "-####");
@@ -189,6 +192,7 @@ static const char *read_azure(struct hosted_form *form)
         form->movable = "it names a deployment, which its owner or an automatic update can "
                         "point to another model";
     } else if (strstr(id, ".ft-") != NULL) {
+        form->is_tuned = true;
         note_checkpoint(form, id);
     } else {
         form->movable = "it names a deployment, which can be pointed to another model, and "
@@ -263,7 +267,9 @@ static const char *read_bedrock(struct hosted_form *form)
         if (resource[kind] == '\0' || id[strlen(id) - 1] == '/') return usage;
         lower(id, (size_t)(resource - id) + kind);
         if (!begins(resource, "foundation-model/") && !begins(resource, "inference-profile/")) {
-            if (!begins(resource, "custom-model/") && !begins(resource, "imported-model/"))
+            form->is_tuned =
+                begins(resource, "custom-model/") || begins(resource, "imported-model/");
+            if (!form->is_tuned)
                 form->movable = "it names a resource that serves a model, and its owner may be "
                                 "able to point it to another one";
             return NULL;
@@ -303,6 +309,7 @@ static const char *read_vertex_resource(struct hosted_form *form, const struct p
     else if (!consists_of(part[1], DIGITS))
         return "give the project's number instead of its name, because the resource's id is "
                "not unique without it";
+    form->is_tuned = is_model;
     if (!is_model)
         form->movable = "it names an endpoint, to which its owner can deploy another model";
     return NULL;
@@ -352,6 +359,9 @@ static const char *read_vertex(struct hosted_form *form)
 
 static const char *read_other(struct hosted_form *form)
 {
+    static const char *const publishers[] = {"anthropic",  "cerebras",   "deepseek",
+                                             "gemini",     "groq",       "mistral",
+                                             "openrouter", "perplexity", "xai"};
     const size_t size = strlen(form->provider);
 
     if (begins(form->id, form->provider) && form->id[size] == '/')
@@ -359,6 +369,11 @@ static const char *read_other(struct hosted_form *form)
     if (find_pattern(form->id, "20##") == NULL)
         form->movable = "it has no date, and Tally does not know whether this provider can "
                         "point it to another model";
+    /* A fixed name is taken for a fine-tune, unless the provider marks its fine-tunes. */
+    form->is_tuned = form->movable == NULL;
+    for (size_t i = 0; i < COUNT(publishers); i++)
+        if (is(form->provider, publishers[i])) form->is_tuned = false;
+    if (begins(form->id, "ft:") || begins(form->id, "tunedmodels/")) form->is_tuned = true;
     return NULL;
 }
 
@@ -561,6 +576,48 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
     weights_of(form.provider, form.model[0] != '\0' ? form.model : form.id, &hosted.weights);
     if (form.wider[0] != '\0') weights_of(form.provider, form.wider, &hosted.wider);
     hosted.movable = form.movable;
+    hosted.is_tuned = form.is_tuned;
     *ret_hosted = hosted;
     return TALLY_OK;
+}
+
+/* ---- the base of a fine-tune ----------------------------------------------------------- */
+
+/* Reduces ft:BASE:..., BASE.ft-ID and ...:custom-model/BASE/ID to BASE; false for others. */
+static bool reduce_to_base(char *id)
+{
+    const char *custom = find_pattern(id, ":custom-model/");
+    char *end = find_pattern(id, ".ft-");
+
+    if (custom != NULL) {
+        copy_text(id, strchr(custom, '/') + 1);
+        end = strchr(id, '/');
+    } else if (drop_prefix(id, "ft:")) {
+        end = strchr(id, ':');
+    }
+    if (end != NULL) *end = '\0';
+    return end != NULL;
+}
+
+static bool adds_date(const char *dated, const char *name)
+{
+    return strncmp(dated, name, strlen(name)) == 0 && begins(dated + strlen(name), "-20##");
+}
+
+bool hosted_shows_base(const char *identifier, const char *base)
+{
+    char text[HOSTED_TEXT_SIZE];
+    struct hosted shown, stated;
+
+    if (hosted_parse(identifier, &shown, NULL) != TALLY_OK ||
+        hosted_parse(base, &stated, NULL) != TALLY_OK)
+        return false;
+    if (hash_equal(&shown.weights, &stated.weights)) return true;
+    copy_text(text, shown.identifier);
+    if (!shown.is_tuned || !reduce_to_base(strchr(text, ':') + 1) ||
+        hosted_parse(text, &shown, NULL) != TALLY_OK)
+        return false;
+    return hash_equal(&shown.weights, &stated.weights) ||
+           adds_date(shown.identifier, stated.identifier) ||
+           adds_date(stated.identifier, shown.identifier);
 }

@@ -2,8 +2,9 @@
  * it (docs/reference/hosted-models.md).
  *
  * Nodes accept only a canonical identifier, so these and their hashes are part of the event
- * format: a change to them needs a feature level. `movable` may change freely, and a refused
- * text may become a spelling of an existing identifier. Pure; thread-safe. */
+ * format: a change to them needs a feature level, as does a change to which identifiers are
+ * movable or tuned. A refused text may become a spelling of an existing identifier. Pure;
+ * thread-safe. */
 #ifndef EVENT_HOSTED_H
 #define EVENT_HOSTED_H
 
@@ -25,11 +26,15 @@ struct hosted {
     struct tally_hash wider;
     /* Why the identifier can come to name another model; static. NULL: it cannot. */
     const char *movable;
+    bool is_tuned; /* it names a customer's model, and not a published one or a location */
 };
 
 /* Errors: TALLY_E_INVALID, with the right spelling in the diag, which may be NULL. */
 TALLY_NODISCARD enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                                             struct tally_diag *diag);
+
+/* Is the canonical `identifier` a spelling of `base`, or a fine-tune whose name contains it? */
+bool hosted_shows_base(const char *identifier, const char *base);
 
 void hosted_digest(const char *identifier, struct tally_hash *ret_digest);
 

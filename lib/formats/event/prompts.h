@@ -2,7 +2,7 @@
  * another subject (docs/reference/model-folders.md, "Prompts").
  *
  * Both hashes cover the manifest root of those weights, so the same files for other weights are
- * another artifact, which shares no approval, result or finding. Pure; thread-safe. */
+ * another artifact, which shares no approval or result. Pure; thread-safe. */
 #ifndef EVENT_PROMPTS_H
 #define EVENT_PROMPTS_H
 
@@ -41,6 +41,20 @@ static inline void prompts_digest(const struct tally_hash *weights,
     const struct tally_hash parts[] = {*weights, *contents};
 
     hash_tagged("tally/prompts/v1", parts, sizeof parts, ret_digest);
+}
+
+/* The `contents` of its primary digest, which a registration lists as secondary; or zeros. */
+static inline struct tally_hash prompts_contents(const struct event *event,
+                                                 const struct tally_hash *weights)
+{
+    const struct event_artifact *artifact = event->artifacts;
+    struct tally_hash digest;
+
+    for (uint32_t i = artifact->primary_count; i < artifact->digests_count; i++) {
+        prompts_digest(weights, &artifact->digests[i], &digest);
+        if (hash_equal(&digest, &artifact->digests[0])) return artifact->digests[i];
+    }
+    return (struct tally_hash){{0}};
 }
 
 #endif

@@ -746,8 +746,8 @@ enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
     enum tally_err err;
 
     *ret_concerns = (struct concerns){.count = 0};
-    err = provenance_read(inquiry->entries, subject, registration, inquiry->found,
-                          &ret_concerns->provenance);
+    err = provenance_read(inquiry->entries, inquiry->governance.level, subject, registration,
+                          inquiry->found, &ret_concerns->provenance);
     search.version = provenance->items;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         err = add_concerns_of(&search, &provenance->items[i]);
@@ -804,6 +804,8 @@ const char *concern_text(struct inquiry *inquiry, const struct concerns *concern
                                ? ", which it is built from,"
                                : ", which another model names as an input of these weights,";
 
+    if (names_have(&concerns->provenance.items[0].registration.located_on, item->subject))
+        relation = ", the base of the newest approval of its identifier,";
     if (!itself && !same_name &&
         item->registration.shared.count + item->registration.overlaps.count > 0)
         relation = inquiry_text(inquiry, "%s has data of a data set that", relation);

@@ -41,11 +41,14 @@ static enum tally_err find_keys(struct arena *arena,
                                 const struct eligibility_question *question,
                                 const struct provenance *listed, struct found_keys *ret_found)
 {
+    /* The first digest of a hosted question is the identifier, on which an application runs. */
+    const uint32_t first =
+        question->hosted != NULL && listed->items[0].registration.is_application;
     enum tally_err err = TALLY_OK;
     bool of_base = false;
 
     *ret_found = (struct found_keys){.version.count = 0};
-    for (uint32_t i = 0; i < question->weights_count && err == TALLY_OK; i++) {
+    for (uint32_t i = first; i < question->weights_count && err == TALLY_OK; i++) {
         struct tally_hash key;
 
         if (hash_is_zero(&question->weights[i])) {
@@ -538,7 +541,11 @@ static enum tally_err put_inputs(struct arena *arena, const struct verdict *verd
 
 static struct tally_contents contents_of(const struct registration *registration)
 {
-    return (struct tally_contents){registration->keys.items, registration->keys.count};
+    const uint32_t skipped = registration->paired_count;
+
+    return (struct tally_contents){skipped == 0 ? registration->keys.items
+                                                : registration->keys.items + skipped,
+                                   registration->keys.count - skipped};
 }
 
 /* Released clients read one text; it holds as many warnings as fit. */

@@ -1,13 +1,19 @@
 #include "governance/eligibility/provenance.h"
 
+#include "base/text/text.h"
+#include "formats/event/level.h"
+#include "governance/eligibility/legacy/hosted.h"
+#include "governance/state/application.h"
 #include "governance/state/subject.h"
 
 struct walk {
     const struct entries *entries;
+    uint32_t level;
     struct provenance *provenance;
     const struct found_keys *found; /* or NULL */
     enum provenance_link link;      /* of the inputs that are being added */
     uint32_t count_max;             /* no more items are added beyond this count */
+    uint32_t direct_count;          /* of the subject and the inputs that it has itself */
 };
 
 /* The first item is the version, and the second is its base. */
@@ -38,6 +44,12 @@ static enum tally_err add_overlaps(struct arena *arena, struct registration *dat
     return err == TALLY_OK ? hashes_add_all(arena, &data->keys, data->overlaps) : err;
 }
 
+static bool is_hosted_version(const struct walk *walk, const struct registration *registration)
+{
+    return walk->level >= LEVEL_APPLICATIONS && registration->kind != 0 &&
+           registration->hosted != NULL;
+}
+
 static enum tally_err add_item(struct walk *walk, const char *subject,
                                const struct registration *registration)
 {
@@ -53,12 +65,17 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
     enum tally_err err = add_found_keys(walk, &item.registration.keys);
 
     if (err == TALLY_OK) err = add_overlaps(arena, &item.registration);
+    /* It shares the findings of an application with the same root. */
+    if (err == TALLY_OK && is_hosted_version(walk, registration))
+        err = hashes_add(arena, &item.registration.keys, &registration->root);
     item.contents = arena_zalloc(arena, keys->count, sizeof *item.contents);
     if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
     for (uint32_t i = 0; i < keys->count && err == TALLY_OK; i++)
         err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
+    if (err == TALLY_OK && registration->is_application && registration->hosted != NULL)
+        legacy_hosted_drop_claims(&item);
     items[provenance->count++] = item;
     provenance->items = items;
     return err;
@@ -104,21 +121,54 @@ static enum tally_err add_origin(struct walk *walk, const struct provenance_item
     return err;
 }
 
+/* Add the bases that have a hosted version's identifier, unless its own base has it, and those
+ * that were last approved behind it. */
+static enum tally_err add_hosted_bases(struct walk *walk, const struct registration *version,
+                                       const struct identifier *id)
+{
+    struct registration own = {.index = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (version->inputs.count > 0)
+        err = registration_get(walk->entries, version->inputs.items[0], &own);
+    for (uint32_t i = 0; i < id->count && err == TALLY_OK; i++) {
+        const char *base = NULL;
+
+        if (!hashes_have(&own.keys, &id->keys[i]))
+            err = hosted_base_get(walk->entries, &id->keys[i], text_bytes(PLACE_REGISTERED),
+                                  &base);
+        if (err == TALLY_OK && base != NULL) err = add_input(walk, base);
+    }
+    for (uint32_t i = 0; i < version->located_on.count && err == TALLY_OK; i++)
+        err = add_input(walk, version->located_on.items[i]);
+    return err;
+}
+
 static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
 {
     /* A copy, because the list moves when it grows. */
     const struct provenance_item item = walk->provenance->items[position];
+    bool is_location = false; /* the bases that others state for it are former ones */
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
         err = add_input(walk, item.registration.inputs.items[i]);
+    if (err == TALLY_OK && is_hosted_version(walk, &item.registration)) {
+        const struct identifier id = identifier_of(&item.registration);
+
+        is_location = item.registration.is_application && id.hosted.movable != NULL;
+        err = add_hosted_bases(walk, &item.registration, &id);
+    }
+    if (position == 0 && walk->link == LINK_DECLARED)
+        walk->direct_count = walk->provenance->count;
     for (uint32_t i = 0; i < item.registration.keys.count; i++) {
         const struct content *content = &item.contents[i];
 
         if (err == TALLY_OK && item.what == ITEM_BASE && i >= item.listed_count)
             err = add_origin(walk, &item, content);
         for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
-            if (follows(walk, &item, position == 0, &content->claims[k]))
+            if (follows(walk, &item, position == 0, &content->claims[k]) &&
+                !(is_location && text_begins(content->claims[k].input, "base/")))
                 err = add_input(walk, content->claims[k].input);
     }
     return err;
@@ -136,12 +186,30 @@ static enum tally_err add_all(struct walk *walk, enum provenance_link link, uint
     return err;
 }
 
-enum tally_err provenance_read(const struct entries *entries, const char *subject,
-                               const struct registration *registration,
+static void mark_carriers(const struct walk *walk)
+{
+    const struct provenance *provenance = walk->provenance;
+    struct provenance_item *items = provenance->items;
+
+    for (uint32_t i = 1; i < walk->direct_count; i++) {
+        const struct hashes weights = registration_own(&items[i].registration);
+
+        if (i > 1 && (items[0].registration.hosted == NULL || items[i].what != ITEM_BASE))
+            continue;
+        for (uint32_t k = 1; k < provenance->count; k++)
+            for (uint32_t key = 0; key < items[k].registration.own_count; key++)
+                items[k].carries_subject |=
+                    hashes_have(&weights, &items[k].registration.keys.items[key]);
+    }
+}
+
+enum tally_err provenance_read(const struct entries *entries, uint32_t level,
+                               const char *subject, const struct registration *registration,
                                const struct found_keys *found,
                                struct provenance *ret_provenance)
 {
-    struct walk walk = {.entries = entries, .provenance = ret_provenance, .found = found};
+    struct walk walk = {
+        .entries = entries, .level = level, .provenance = ret_provenance, .found = found};
     enum tally_err err;
 
     *ret_provenance = (struct provenance){.count = 0};
@@ -149,6 +217,7 @@ enum tally_err provenance_read(const struct entries *entries, const char *subjec
     /* Declared inputs are never cut off: leaving one out could give a wrong yes. */
     if (err == TALLY_OK) err = add_all(&walk, LINK_DECLARED, INT32_MAX);
     ret_provenance->declared_count = ret_provenance->count;
+    if (err == TALLY_OK && registration->is_application) mark_carriers(&walk);
     if (err == TALLY_OK) err = add_all(&walk, LINK_BY_MAKER, PROVENANCE_BY_MAKER_MAX);
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
 }

@@ -33,6 +33,7 @@ struct provenance_item {
     struct registration registration;
     struct content *contents; /* one for each of registration.keys */
     uint32_t listed_count;    /* of those keys; the others are found keys, or overlaps */
+    bool carries_subject;     /* see provenance_runs_on() */
 };
 
 /* The subject itself, then its declared inputs, then its attributed inputs; each once. */
@@ -59,11 +60,12 @@ static inline bool provenance_is_training_data(const struct provenance_item *ite
     return item->what == ITEM_DATA && provenance_by_makers(item);
 }
 
-/* Is the subject an application that runs on the item's weights? */
+/* Is the subject an application that runs on the item's weights? Those are its first input, the
+ * other bases of a hosted one, and every declared input that owns weights of one of them. */
 static inline bool provenance_runs_on(const struct provenance *provenance,
                                       const struct provenance_item *item)
 {
-    return provenance->items[0].registration.is_application && item == &provenance->items[1];
+    return provenance->items[0].registration.is_application && item->carries_subject;
 }
 
 /* The content keys that a caller found in the files of a version and of its base. */
@@ -73,7 +75,7 @@ struct found_keys {
 
 /* The registration need not be stored yet. The version and its base also contain the keys in
  * `found`, which may be NULL. */
-TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries,
+TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries, uint32_t level,
                                                const char *subject,
                                                const struct registration *registration,
                                                const struct found_keys *found,

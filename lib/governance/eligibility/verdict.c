@@ -15,6 +15,7 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
+#include "governance/state/application.h"
 
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
@@ -201,6 +202,25 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
     return err;
 }
 
+/* A movable identifier serves one model, whichever base an older approval states. An approval
+ * in another environment must not hide the newest one in this environment, so both count. */
+static enum tally_err read_location(const struct entries *entries, struct verdict *verdict)
+{
+    struct registration *version = &verdict->registration;
+    const struct identifier id = identifier_of(version);
+    const struct bytes places[] = {verdict->environment, text_bytes(PLACE_ANYWHERE)};
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; id.hosted.movable != NULL && i < COUNT(places) && err == TALLY_OK; i++) {
+        const char *base = NULL;
+
+        err = hosted_base_get(entries, &id.keys[0], places[i], &base);
+        if (err == TALLY_OK && base != NULL && !names_have(&version->inputs, base))
+            err = names_add(entries->arena, &version->located_on, base);
+    }
+    return err;
+}
+
 enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
                             struct bytes environment, struct verdict *ret_verdict)
 {
@@ -211,6 +231,8 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
     if (strlen(version) > VERSION_SIZE_MAX)
         return entry_damaged(inquiry->entries, "name of a version");
     err = read_state(inquiry, verdict);
+    if (err == TALLY_OK && inquiry_at_level_6(inquiry) && verdict->stage.approved)
+        err = read_location(inquiry->entries, verdict);
     if (err == TALLY_OK)
         err = concerns_find_for(inquiry, version, &verdict->registration, &verdict->terms,
                                 &verdict->concerns);

@@ -14,10 +14,10 @@
  *
  *   B I N O        registration.h     what subjects were registered with
  *   D              delegation.h       delegations to services
- *   E              serving.h          the environments and deployed models of endpoints
+ *   E              serving.h, application.h  what endpoints serve; the bases of hosted models
  *   F P W          content.h          findings about weights and data, and passes
  *   H              period.h, in_use.h, delegation.h  breaches; observed versions; lost keys
- *   J              in_use.h, results.h, code.h  approvals; reports; first names
+ *   J              in_use.h, results.h, code.h, application.h  indexes for decisions
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets

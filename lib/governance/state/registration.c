@@ -74,6 +74,10 @@ static void decode_registration(struct value_reader *reader, void *ret)
     value_names(reader, &registration->origins);
     if (!value_ends(reader)) registration->hosted = value_string(reader);
     if (!value_ends(reader)) registration->is_application = value_flag(reader);
+    if (!value_ends(reader)) registration->paired_count = bytes_get_u16(&reader->bytes);
+    if (registration->paired_count > registration->own_count ||
+        (registration->is_application && registration->own_count == 0))
+        reader->bytes.bad = true;
     registration->hosted = text_or_null(registration->hosted);
 }
 
@@ -101,7 +105,9 @@ static void encode_registration(struct bytes_writer *writer, const void *from)
     value_put_names(writer, &registration->origins);
     if (registration->hosted == NULL && !registration->is_application) return;
     value_put_string(writer, registration->hosted == NULL ? "" : registration->hosted);
-    if (registration->is_application) bytes_put_u8(writer, true);
+    if (!registration->is_application) return;
+    bytes_put_u8(writer, true);
+    bytes_put_u16(writer, (uint16_t)registration->paired_count);
 }
 
 enum tally_err registration_get(const struct entries *entries, const char *path,
@@ -121,14 +127,18 @@ enum tally_err registration_put(const struct entries *entries, const char *path,
 bool registration_behaves_differently(const struct registration *a,
                                       const struct registration *b)
 {
-    return !hash_equal(&a->root, &b->root) && !hash_is_zero(&a->behaviour) &&
-           !hash_is_zero(&b->behaviour) && !hash_equal(&a->behaviour, &b->behaviour);
+    if (hash_equal(&a->root, &b->root)) return false;
+    if (a->hosted != NULL && b->hosted != NULL && a->is_application != b->is_application)
+        return true;
+    return !hash_is_zero(&a->behaviour) && !hash_is_zero(&b->behaviour) &&
+           !hash_equal(&a->behaviour, &b->behaviour);
 }
 
 bool registration_same_behaviour(const struct registration *a, const struct registration *b)
 {
     const struct hashes own = registration_own(b);
 
+    if (a->is_application != b->is_application && hash_equal(&a->root, &b->root)) return true;
     for (uint32_t i = 0; i < a->own_count; i++)
         if (hashes_have(&own, &a->keys.items[i]))
             return !registration_behaves_differently(a, b);

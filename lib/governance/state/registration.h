@@ -64,6 +64,9 @@ struct registration {
     const char *hosted;          /* the identifier of a hosted model; otherwise NULL */
     /* From feature level 6 on: it is prompts and settings that run on its first input. */
     bool is_application;
+    uint32_t paired_count; /* the first keys of prompts, which no file has as a digest */
+    /* Not stored: in a verdict, the bases of the newest approvals of its movable identifier. */
+    struct names located_on;
 };
 TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, const char *path,
                                                 struct registration *ret_registration);

@@ -10,6 +10,7 @@
 #include "ledger/read/read.h"
 #include "ledger/remarks/remarks.h"
 #include "ledger/views/place.h"
+#include "ledger/views/version_inputs.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
 
@@ -48,8 +49,14 @@ struct stages {
 static bool names_input(struct stages *stages, const char *version)
 {
     struct registration registration;
+    struct provenance provenance = {.count = 0};
 
     stages->err = registration_get(stages->entries, version, &registration);
+    /* A hosted version can have a base that it does not name. */
+    if (stages->err == TALLY_OK && registration.hosted != NULL)
+        stages->err = version_provenance(stages->entries, version, &provenance);
+    for (uint32_t i = 1; i < provenance.declared_count && stages->err == TALLY_OK; i++)
+        if (strcmp(provenance.items[i].subject, stages->input) == 0) return true;
     return stages->err == TALLY_OK && names_have(&registration.inputs, stages->input);
 }
 

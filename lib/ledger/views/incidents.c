@@ -143,7 +143,8 @@ static enum tally_err add_of_lineage(struct search *search, const struct entries
 
     if (err == TALLY_OK) err = registration_get(entries, version, &registration);
     if (err == TALLY_OK)
-        err = provenance_read(entries, version, &registration, NULL, &provenance);
+        err = provenance_read(entries, inquiry.governance.level, version, &registration, NULL,
+                              &provenance);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < provenance.count; i++) {
         const struct provenance_item *item = &provenance.items[i];

@@ -14,11 +14,14 @@ enum tally_err version_provenance(const struct entries *entries, const char *sub
                                   struct provenance *ret_provenance)
 {
     struct registration registration;
-    const enum tally_err err = registration_get(entries, subject, &registration);
+    struct governance governance;
+    enum tally_err err = registration_get(entries, subject, &registration);
 
     *ret_provenance = (struct provenance){.count = 0};
+    if (err == TALLY_OK) err = governance_get(entries, &governance);
     if (err != TALLY_OK) return err;
-    return provenance_read(entries, subject, &registration, NULL, ret_provenance);
+    return provenance_read(entries, governance.level, subject, &registration, NULL,
+                           ret_provenance);
 }
 
 const char *version_link_word(enum provenance_link link)

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/os/clock.h"
+#include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
@@ -460,12 +461,70 @@ START_TEST(an_export_has_only_permitted_data)
 }
 END_TEST
 
+/* ---- hosted versions ---- */
+
+#define GPT            "openai:gpt-4o-2024-08-06"
+#define PROMOTE_HOSTED "promote --version=c-1/1 --environment=production --recipe=hosted"
+
+/* The service makes c-1/1 with this identifier and no files, as recipe/hosted prescribes. */
+static void run_hosted_pipeline(const char *identifier)
+{
+    struct tally_hash digest, files, root;
+    char hex[2 * TALLY_HASH_BYTES + 1];
+
+    team_do("ann", "base register --base=gpt --hosted=" GPT);
+    cli_run_write_text("hosted.yaml",
+                       "models: [c-1]\nenvironment: production\nbases: [gpt]\ncode: [t]\n"
+                       "data: [d]\nservice: ci\nexpires: 90d\n"
+                       "suites: [{category: quality, suite: holdout, tests: report,\n"
+                       "          metrics: [{name: auc, at_least: 0.8}]}]\n");
+    run_script("ann: recipe propose --recipe=hosted --file=hosted.yaml;"
+               "bo: recipe approve --recipe=hosted;cem: recipe approve --recipe=hosted;"
+               "ci: " START "--base=gpt --code=t --trained-on=d");
+    hosted_digest(identifier, &digest);
+    hosted_no_files(&files);
+    hosted_root(&digest, &files, &root);
+    bytes_hex(root.bytes, sizeof root.bytes, hex);
+    team_do("ci", "run complete --run=c-1/r --output-root=%s --flop=1e9", hex);
+    team_do("ci", "register --model=c-1 --version=1 --base=gpt --run=r --hosted=%s",
+            identifier);
+    team_do("ci", AUC "0.9");
+}
+
+START_TEST(an_identifier_must_show_the_base)
+{
+    static const char *const identifiers[] = {"openai:ft:gpt-4o-2024-08-06:acme::a",
+                                              "openai:ft:gpt-4o-mini:acme::a",
+                                              "deepseek:deepseek-chat", "azure:acme/chat"};
+
+    run_hosted_pipeline(identifiers[_i]);
+    if (_i == 0)
+        team_do("ci", PROMOTE_HOSTED);
+    else
+        must_be_denied("ci", PROMOTE_HOSTED, ORIGIN, "does not show");
+}
+END_TEST
+
+START_TEST(a_finding_against_another_application_needs_people)
+{
+#define RESULT "evaluate --version=c-1/0 --category=safety --suite=s --tests=report --result="
+    run_hosted_pipeline(GPT);
+    team_do("ci", "register --model=c-1 --version=0 --base=gpt --hosted=" GPT " evil");
+    team_do("bo", RESULT "failed");
+    must_be_denied("ci", PROMOTE_HOSTED, "recipe_history", "model/c-1/version/0");
+    team_do("bo", RESULT "passed");
+    team_do("ci", PROMOTE_HOSTED);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_recipes");
     TCase *tests = tcase_create("recipes"), *newest = tcase_create("level 5");
 
     cli_shared_fixture(tests, setup, team_close);
+    tcase_add_loop_test(tests, an_identifier_must_show_the_base, 0, 4);
+    tcase_add_test(tests, a_finding_against_another_application_needs_people);
     tcase_add_loop_test(tests, a_mismatch_is_denied_with_its_cause, 0,
                         sizeof mismatches / sizeof mismatches[0]);
     tcase_add_test(tests, only_the_service_uses_a_recipe_within_its_scope);

@@ -192,6 +192,36 @@ START_TEST(a_long_identifier_is_refused)
 }
 END_TEST
 
+static const struct {
+    const char *identifier, *base;
+    bool is_tuned, shows;
+} tunings[] = {
+    {"openai:" TUNED, "openai:gpt-4o-mini-2024-07-18", true, true},
+    {"openai:" TUNED, "openai:gpt-4o", true, false},
+    {"openai:ft:gpt-4o-2024-08-06:acme::a", "openai:gpt-4o", true, true},
+    {"openai:ft:gpt-4o-2024-08-06:acme::a", "openai:gpt-4o-2024-11-20", true, false},
+    {"openai:gpt-4o-2024-08-06", "openai:gpt-4o-2024-08-06", false, true},
+    {"openai:gpt-4o", "openai:gpt-4o-2024-08-06", false, false},
+    {"azure:gpt-4o.ft-1", "azure:gpt-4o", true, true},
+    {"azure:gpt-4o.ft-1", "openai:gpt-4o", true, false},
+    {"azure:acme/gpt-4o.ft-1", "azure:acme/gpt-4o", false, false},
+    {"bedrock:" ARN "custom-model/" NOVA ":300k/a", "bedrock:" NOVA, true, true},
+    {"bedrock:" ARN "imported-model/a", "bedrock:" NOVA, true, false},
+    {"bedrock:us." NOVA, "bedrock:" NOVA, false, true},
+    {"vertex:projects/1" PLACE "models/2@1", "vertex:gemini-2.0-flash-001", true, false},
+    {"mistral:ft:open-mistral-7b:a:20240514:b", "mistral:open-mistral-7b", true, true},
+    {"anthropic:claude-3-5-haiku-20241022", "openai:gpt-4o", false, false},
+    {"together_ai:acme/llama-2025-01-01", "together_ai:llama", true, false},
+};
+
+START_TEST(a_fine_tune_is_recognised_and_can_show_its_base)
+{
+    ck_assert_int_eq(parse(tunings[_i].identifier).is_tuned, tunings[_i].is_tuned);
+    ck_assert_int_eq(hosted_shows_base(tunings[_i].identifier, tunings[_i].base),
+                     tunings[_i].shows);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("hosted");
@@ -200,6 +230,8 @@ int main(void)
     tcase_add_loop_test(all, spellings_have_one_canonical_form, 0, COUNT(spellings));
     tcase_add_loop_test(all, what_is_ambiguous_is_refused, 0, COUNT(refused));
     tcase_add_loop_test(all, findings_reach_further_than_a_yes, 0, COUNT(pairs));
+    tcase_add_loop_test(all, a_fine_tune_is_recognised_and_can_show_its_base, 0,
+                        COUNT(tunings));
     tcase_add_test(all, a_canonical_form_is_stable);
     tcase_add_test(all, a_long_identifier_is_refused);
     suite_add_tcase(suite, all);

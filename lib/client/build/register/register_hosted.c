@@ -44,18 +44,23 @@ static json_t *artifacts_of(const struct tally_manifest *manifest, const char *r
                             const struct hosted *hosted)
 {
     struct tally_hash digest, root, files = manifest->root;
+    struct weight_digests contents = {.count = 0};
 
+    if (manifest->files_count > 0 && weights_of_data(manifest, &contents) != TALLY_OK)
+        return NULL;
     if (hash_is_zero(&files)) hosted_no_files(&files);
     hosted_digest(hosted->identifier, &digest);
     hosted_root(&digest, &files, &root);
     return json_pack(
-        "[{s:s, s:o, s:o, s:o, s:[o, o, o*]}]", "role", role, "manifest_root",
+        "[{s:s, s:o, s:o, s:o, s:[o, o, o*, o*]}]", "role", role, "manifest_root",
         out_json_hex(root.bytes, TALLY_HASH_BYTES), "size", out_json_number(manifest->size),
         "file_count", out_json_number(manifest->files_count), "aliases",
         workflow_alias(EVENT_ALIAS_PRIMARY, &hosted->weights),
         workflow_alias(EVENT_ALIAS_BEHAVIOUR, &root),
         hash_is_zero(&hosted->wider) ? NULL
-                                     : workflow_alias(EVENT_ALIAS_SECONDARY, &hosted->wider));
+                                     : workflow_alias(EVENT_ALIAS_SECONDARY, &hosted->wider),
+        contents.count == 0 ? NULL
+                            : workflow_alias(EVENT_ALIAS_CONTENTS, &contents.digests[0]));
 }
 
 enum tally_err register_hosted(struct workflow_run *run, const char *role)

@@ -10,6 +10,7 @@
 #include "crypto/hash.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/rules/artifacts/applications.h"
 #include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/incidents.h"
@@ -67,8 +68,9 @@ static enum tally_err add_behaviour(const struct entries *entries, const struct 
     uint32_t results = 0;
     enum tally_err err = content_registration(entries, event->subject, &to->root, &first);
 
-    behaviour_key(&artifact->behaviour, artifact->digests, artifact->primary_count,
-                  &to->behaviour);
+    if (!to->is_application)
+        behaviour_key(&artifact->behaviour, artifact->digests, artifact->primary_count,
+                      &to->behaviour);
     if (hash_is_zero(&to->behaviour)) to->behaviour = first.behaviour;
     if (err != TALLY_OK || hash_is_zero(&to->behaviour)) return err;
     if (first.index == 0) err = results_count(entries, &to->root, &results);
@@ -338,6 +340,7 @@ enum tally_err artifacts_change(struct govern *govern, const struct event *event
     if (err == TALLY_OK) err = registrations_change(govern, event, facts);
     if (err == TALLY_OK && event->type == EVENT_CODE_REGISTERED)
         err = put_code(govern, event, facts);
+    if (err == TALLY_OK) err = applications_change(govern, event, facts);
     if (err == TALLY_OK) err = findings_change(govern, event, facts);
     return err == TALLY_OK ? incidents_change(govern, event, facts->governance.level) : err;
 }

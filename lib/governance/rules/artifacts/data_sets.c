@@ -101,7 +101,8 @@ enum tally_err data_sets_gather(const struct entries *entries, const struct even
         err = add_from_first(entries, &data->keys.items[i], facts);
     if (err == TALLY_OK) err = add_named(entries, event, facts);
     if (err != TALLY_OK || data->inputs.count == 0) return err;
-    err = provenance_read(entries, event->subject, data, NULL, &provenance);
+    err = provenance_read(entries, facts->governance.level, event->subject, data, NULL,
+                          &provenance);
     facts->facts.assertion.full = provenance.declared_count > PROVENANCE_DECLARED_MAX + 1;
     return err;
 }

@@ -11,7 +11,9 @@
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/prompts.h"
+#include "governance/rules/artifacts/applications.h"
 #include "governance/rules/artifacts/data_sets.h"
+#include "governance/state/application.h"
 #include "governance/state/content.h"
 #include "governance/state/licences.h"
 #include "governance/state/registration.h"
@@ -172,34 +174,57 @@ static enum tally_err add_unfrozen(const struct entries *entries, const struct h
     return err;
 }
 
-/* Every subject with one manifest root has the keys of the first one. A finding against any of
- * them therefore reaches the others, whatever digests each of them lists. */
-static enum tally_err add_keys(const struct entries *entries,
-                               const struct event_artifact *artifact,
-                               struct registration *registration)
+/* The keys of the digests that the artifact lists, and those of `first`. */
+static enum tally_err add_listed(const struct entries *entries,
+                                 const struct event_artifact *artifact,
+                                 const struct content *known, const struct registration *first,
+                                 struct registration *registration)
 {
     struct arena *arena = entries->arena;
     struct hashes *keys = &registration->keys, primary = {.count = 0};
-    struct registration first = {.index = 0};
-    struct content known;
-    enum tally_err err = content_get(entries, &artifact->manifest_root, &known);
+    enum tally_err err =
+        add_digests(arena, &primary, artifact->digests, artifact->primary_count);
 
-    if (err == TALLY_OK && known.first[0] != '\0')
-        err = registration_get(entries, known.first, &first);
-    if (err == TALLY_OK)
-        err = add_digests(arena, &primary, artifact->digests, artifact->primary_count);
     if (err == TALLY_OK) err = add_unfrozen(entries, &primary, registration);
     if (err == TALLY_OK && !hash_is_zero(&artifact->weights))
         err = add_digests(arena, keys, &artifact->weights, 1);
-    if (err == TALLY_OK) err = hashes_add_all(arena, keys, registration_own(&first));
-    if (err == TALLY_OK && first.index == 0 && (keys->count == 0 || known.findings.count > 0))
+    if (err == TALLY_OK) err = hashes_add_all(arena, keys, registration_own(first));
+    if (err == TALLY_OK && known->first[0] == '\0' &&
+        (keys->count == registration->paired_count || known->findings.count > 0))
         err = hashes_add(arena, keys, &artifact->manifest_root);
     registration->own_count = keys->count;
     if (err == TALLY_OK) err = hashes_add_all(arena, keys, primary);
     if (err == TALLY_OK && artifact->digests_count > artifact->primary_count)
         err = add_digests(arena, keys, artifact->digests + artifact->primary_count,
                           artifact->digests_count - artifact->primary_count);
-    return err == TALLY_OK ? hashes_add_all(arena, keys, first.keys) : err;
+    return err == TALLY_OK ? hashes_add_all(arena, keys, first->keys) : err;
+}
+
+/* Every subject with one manifest root has the keys of the first one. A finding against any of
+ * them therefore reaches the others, whatever digests each of them lists. The exception is that
+ * a hosted application can have the root of a subject that owns the identifier. */
+static enum tally_err add_keys(const struct entries *entries, const struct event *event,
+                               uint32_t level, struct registration *registration)
+{
+    struct registration first = {.index = 0};
+    struct content known;
+    enum tally_err err = content_get(entries, &registration->root, &known);
+
+    if (err == TALLY_OK && known.first[0] != '\0')
+        err = registration_get(entries, known.first, &first);
+    if (err == TALLY_OK && level >= LEVEL_APPLICATIONS && registration->kind != 0)
+        err = applications_gather(entries, event, &first, registration);
+    if (err == TALLY_OK && registration->hosted != NULL && first.hosted != NULL &&
+        first.is_application != registration->is_application) {
+        if (registration->is_application)
+            err = names_add_all(entries->arena, &registration->authors, &first.authors);
+        first = (struct registration){.index = 0};
+    }
+    if (err != TALLY_OK) return err;
+    if (registration->hosted != NULL && registration->is_application)
+        return hashes_add_all(entries->arena, &registration->keys, first.keys);
+    return add_listed(entries, event_artifact(event, event_type_info(event->type)->artifact),
+                      &known, &first, registration);
 }
 
 enum tally_err registrations_gather(const struct govern *govern, const struct event *event,
@@ -218,14 +243,12 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
     if (event_is_hosted(event)) registration->hosted = event->hosted;
     if (event->type == EVENT_VERSION_REGISTERED) {
         registration->kind = (uint8_t)event->version_registered.kind;
-        registration->is_application =
-            facts->governance.level >= LEVEL_APPLICATIONS && event_is_prompts(event);
         err = add_version_inputs(entries, event, facts);
         if (err == TALLY_OK)
             err = order_prompt_inputs(entries, event, &registration->inputs,
                                       &facts->facts.assertion.merged_other);
     }
-    if (err == TALLY_OK) err = add_keys(entries, artifact, registration);
+    if (err == TALLY_OK) err = add_keys(entries, event, facts->governance.level, registration);
     if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
     return event->type == EVENT_BASE_MODEL_REGISTERED ? add_base_inputs(entries, registration)
                                                       : inherit_kind(entries, registration);
@@ -234,7 +257,7 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
 enum tally_err registrations_keys_of(const struct entries *entries,
                                      const struct tally_hash *root, struct hashes *ret_keys)
 {
-    struct registration first;
+    struct registration first, newest = {.index = 0};
     struct content content;
     enum tally_err err = content_get(entries, root, &content);
 
@@ -242,7 +265,12 @@ enum tally_err registrations_keys_of(const struct entries *entries,
     if (err != TALLY_OK) return err;
     if (content.first[0] == '\0') return hashes_add(entries->arena, ret_keys, root);
     err = registration_get(entries, content.first, &first);
-    *ret_keys = registration_own(&first);
+    /* What is reported about an application does not concern the owner of its identifier. */
+    if (err == TALLY_OK && first.hosted != NULL && !first.is_application &&
+        content.versions.count > 0)
+        err = registration_get(entries, content.versions.items[content.versions.count - 1],
+                               &newest);
+    *ret_keys = registration_own(newest.is_application ? &newest : &first);
     return err;
 }
 
@@ -339,19 +367,35 @@ static enum tally_err add_from_output(struct arena *arena, struct content *conte
     return err;
 }
 
-static enum tally_err add_subject(struct arena *arena, struct content *content,
-                                  const struct event *event)
+static enum tally_err add_version(struct arena *arena, struct names *versions,
+                                  const char *version)
 {
-    struct names *versions = &content->versions;
-
-    if (content->first[0] == '\0') content->first = event->subject;
-    if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
     if (versions->count == CONTENT_VERSIONS_MAX) {
         versions->count--;
         memmove(&versions->items[1], &versions->items[2],
                 (versions->count - 1) * sizeof *versions->items);
     }
-    return names_add(arena, versions, event->subject);
+    return names_add(arena, versions, version);
+}
+
+static enum tally_err add_subject(struct arena *arena, struct content *content,
+                                  const struct event *event)
+{
+    if (content->first[0] == '\0') content->first = event->subject;
+    if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
+    return add_version(arena, &content->versions, event->subject);
+}
+
+/* An application does not own its identifier, but a question about that must find it. */
+static enum tally_err put_application(const struct entries *entries, const char *subject,
+                                      const struct registration *application)
+{
+    const struct identifier id = identifier_of(application);
+    struct content content;
+    enum tally_err err = content_get(entries, &id.keys[0], &content);
+
+    if (err == TALLY_OK) err = add_version(entries->arena, &content.versions, subject);
+    return err == TALLY_OK ? content_put(entries, &id.keys[0], &content) : err;
 }
 
 static enum tally_err put_contents(const struct entries *entries, const struct event *event,
@@ -396,6 +440,8 @@ static enum tally_err put_registered(const struct govern *govern, const struct e
     if (err == TALLY_OK && subject_run(event, run))
         err = add_run_authors(entries, run, &statement.authors);
     if (err == TALLY_OK) err = registered_path_put(entries, &event->hash, event->subject);
+    if (err == TALLY_OK && event_is_hosted(event) && facts->registration.is_application)
+        err = put_application(entries, event->subject, &facts->registration);
     return err == TALLY_OK ? put_contents(entries, event, &facts->registration, &statement)
                            : err;
 }

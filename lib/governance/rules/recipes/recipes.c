@@ -19,12 +19,14 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_thresholds.h"
+#include "governance/rules/artifacts/applications.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
+#include "governance/state/application.h"
 #include "governance/state/data_files.h"
 #include "governance/state/recipe.h"
 #include "governance/state/terms.h"
@@ -348,7 +350,8 @@ static void check_weights(struct match *match, const struct provenance_item *ver
 
     for (uint32_t i = 0; i < registration->keys.count; i++) {
         const struct content *content = &version->contents[i];
-        const bool own = i < registration->own_count;
+        /* An application without files has the manifest root of its base. */
+        const bool own = i < registration->own_count && !registration->is_application;
 
         if (!own && names_have(&registration->inputs, content->first)) continue;
         if (content->first[0] != '\0' && strcmp(content->first, version->subject) != 0)
@@ -360,6 +363,21 @@ static void check_weights(struct match *match, const struct provenance_item *ver
                              "another run or version of %s names %s as an input of the weights",
                              content->claims[k].model, content->claims[k].input);
     }
+}
+
+/* The base of a hosted version is only the service's statement. */
+static void check_identifier(struct match *match, const struct provenance *provenance)
+{
+    const char *identifier = provenance->items[0].registration.hosted;
+
+    if (identifier == NULL || !inquiry_at_level_6(&match->inquiry) || provenance->count < 2)
+        return;
+    const struct provenance_item *base = &provenance->items[1];
+
+    if (base->registration.hosted == NULL ||
+        !hosted_shows_base(identifier, base->registration.hosted))
+        ORIGIN_FAULT(match, "the identifier %s does not show that the model is built on %s",
+                     identifier, base->subject);
 }
 
 /* Check how the version was made: RULE_RECIPE_ORIGIN. `version` is the first item of its
@@ -835,6 +853,45 @@ static enum tally_err check_history(struct match *match, const struct registrati
     return err;
 }
 
+static enum tally_err check_sibling(struct match *match, const char *sibling)
+{
+    struct registration registration;
+    struct concerns concerns = {.count = 0};
+    enum tally_err err = registration_get(match->entries, sibling, &registration);
+
+    if (err == TALLY_OK)
+        err = concerns_find(&match->inquiry, sibling, &registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count; i++)
+        if (concerns.items[i].reason != REASON_NONE &&
+            strcmp(concerns.items[i].finding->subject, sibling) == 0)
+            MATCH_FAULT(match, RULE_RECIPE_HISTORY,
+                        "%s runs on the same weights, and has an open finding (record %" PRIu64
+                        ")",
+                        sibling, concerns.items[i].finding->index);
+    return err;
+}
+
+/* One changed byte makes another application, so people must judge whether it is a remedy. */
+static enum tally_err check_siblings(struct match *match, const struct registration *version)
+{
+    struct hashes weights;
+    enum tally_err err = applications_weights(match->entries, version, &weights);
+
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++) {
+        struct names siblings;
+
+        err = faulted_get(match->entries, match->event->subject, &weights.items[i], &siblings);
+        if (siblings.count == APPLICATIONS_FAULTED_MAX)
+            MATCH_FAULT(match, RULE_RECIPE_HISTORY,
+                        "%d applications of the model on these weights have had findings",
+                        APPLICATIONS_FAULTED_MAX);
+        for (uint32_t k = 0; k < siblings.count && err == TALLY_OK; k++)
+            if (strcmp(siblings.items[k], match->event->subject) != 0)
+                err = check_sibling(match, siblings.items[k]);
+    }
+    return err;
+}
+
 static enum tally_err check_version(struct match *match, const struct decide_governed *governed)
 {
     const char *version = match->event->subject, *model = version + strlen("model/");
@@ -848,7 +905,9 @@ static enum tally_err check_version(struct match *match, const struct decide_gov
         err = concerns_find(&match->inquiry, version, &registration, &concerns);
     if (err == TALLY_OK) err = check_approvers(match, governed);
     if (err == TALLY_OK) err = match_origin(match, concerns.provenance.items);
+    if (err == TALLY_OK) check_identifier(match, &concerns.provenance);
     if (err == TALLY_OK) err = match_results(match);
+    if (err == TALLY_OK) err = check_siblings(match, &registration);
     return err == TALLY_OK ? check_history(match, &registration, &concerns) : err;
 }
 

@@ -1,0 +1,36 @@
+#include "governance/eligibility/legacy/hosted.h"
+
+#include "governance/state/subject.h"
+
+enum tally_err legacy_hosted_contain(const struct entries *entries, const struct identifier *id,
+                                     struct registration *application)
+{
+    enum tally_err err = TALLY_OK;
+
+    /* The owner of a fine-tune is an input of the application's base. */
+    for (uint32_t i = 0; i < id->count && !id->hosted.is_tuned && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &id->keys[i], &content);
+        if (err == TALLY_OK && content.claims_count > 0)
+            err = hashes_add(entries->arena, &application->keys, &id->keys[i]);
+    }
+    return err;
+}
+
+void legacy_hosted_drop_claims(struct provenance_item *application)
+{
+    const struct registration *registration = &application->registration;
+    const struct names *versions = &application->contents[0].versions; /* of its root */
+    const char *first = versions->count > 0 ? versions->items[0] : application->subject;
+
+    for (uint32_t i = registration->own_count; i < registration->keys.count; i++) {
+        struct content *content = &application->contents[i];
+        uint32_t kept = 0;
+
+        for (uint32_t k = 0; k < content->claims_count; k++)
+            if (subject_same_top(content->claims[k].model, first))
+                content->claims[kept++] = content->claims[k];
+        content->claims_count = kept;
+    }
+}

@@ -1,0 +1,19 @@
+/* hosted - Connects applications with the hosted versions of feature level 5, which own their
+ * identifiers (docs/reference/rules-legacy.md). Results live in the entries' arena; errors are
+ * those of the entries. */
+#ifndef ELIGIBILITY_LEGACY_HOSTED_H
+#define ELIGIBILITY_LEGACY_HOSTED_H
+
+#include "governance/eligibility/provenance.h"
+#include "governance/state/application.h"
+
+/* Let a new application contain its identifier if a version owns that, so that the findings
+ * against that version keep their reach. */
+TALLY_NODISCARD enum tally_err legacy_hosted_contain(const struct entries *entries,
+                                                     const struct identifier *id,
+                                                     struct registration *application);
+/* Of the inputs and tiers that come with what a hosted application only contains, keep those of
+ * the model that first registered its artifact. */
+void legacy_hosted_drop_claims(struct provenance_item *application);
+
+#endif

@@ -1,0 +1,150 @@
+#include "governance/rules/artifacts/applications.h"
+
+#include "formats/event/prompts.h"
+#include "governance/eligibility/legacy/hosted.h"
+#include "governance/rules/artifacts/evidence.h"
+#include "governance/state/application.h"
+#include "governance/state/content.h"
+
+/* Files are known by their manifest root, and by their contents without documentation if the
+ * event states those. */
+static enum tally_err add_pairs(struct arena *arena, struct hashes weights,
+                                const struct event *event, const struct tally_hash *contents,
+                                struct hashes *keys)
+{
+    const struct tally_hash *files[] = {&event->files_root, contents};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < weights.count; i++) {
+        for (size_t k = 0; k < (hash_is_zero(contents) ? 1U : 2U) && err == TALLY_OK; k++) {
+            struct tally_hash key;
+
+            application_key(&weights.items[i], files[k], &key);
+            err = hashes_add(arena, keys, &key);
+        }
+    }
+    return err;
+}
+
+static enum tally_err gather_hosted(const struct entries *entries, const struct event *event,
+                                    const struct registration *base,
+                                    struct registration *version)
+{
+    struct arena *arena = entries->arena;
+    struct identifier id = identifier_of(version);
+    const struct tally_hash *contents = &event->artifacts[0].contents;
+    const char *registered = NULL;
+    enum tally_err err =
+        hosted_base_get(entries, &id.keys[0], text_bytes(PLACE_REGISTERED), &registered);
+
+    version->is_application = !id.hosted.is_tuned || registered != NULL;
+    if (err != TALLY_OK || !version->is_application) return err;
+    err = hashes_add(arena, &version->keys, &version->root);
+    if (err == TALLY_OK)
+        err = add_pairs(arena, (struct hashes){1, id.keys}, event, contents, &version->keys);
+    /* Another location for the same prompts and the same model is no other application. */
+    if (err == TALLY_OK && id.hosted.movable != NULL && base->hosted != NULL &&
+        version->inputs.count == 1 && !hash_is_zero(&event->files_root))
+        err = add_pairs(arena, registration_own(base), event, contents, &version->keys);
+    version->own_count = version->keys.count;
+    if (err == TALLY_OK)
+        err = add_pairs(arena, (struct hashes){id.count - 1, id.keys + 1}, event, contents,
+                        &version->keys);
+    return err == TALLY_OK ? legacy_hosted_contain(entries, &id, version) : err;
+}
+
+enum tally_err applications_gather(const struct entries *entries, const struct event *event,
+                                   const struct registration *first,
+                                   struct registration *version)
+{
+    struct registration weights;
+
+    if (version->inputs.count == 0 || !(event_is_hosted(event) || event_is_prompts(event)))
+        return TALLY_OK;
+    enum tally_err err = registration_get(entries, version->inputs.items[0], &weights);
+
+    if (err != TALLY_OK) return err;
+    if (event_is_hosted(event)) return gather_hosted(entries, event, &weights, version);
+    const struct tally_hash contents = prompts_contents(event, &weights.root);
+
+    version->is_application = true;
+    err = hashes_add_all(entries->arena, &version->keys,
+                         (struct hashes){first->paired_count, first->keys.items});
+    if (err == TALLY_OK)
+        err = add_pairs(entries->arena, registration_own(&weights), event, &contents,
+                        &version->keys);
+    version->paired_count = version->keys.count;
+    return err;
+}
+
+enum tally_err applications_weights(const struct entries *entries,
+                                    const struct registration *application,
+                                    struct hashes *ret_keys)
+{
+    const struct identifier id = identifier_of(application);
+    struct registration weights = {.index = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (application->is_application)
+        err = registration_get(entries, application->inputs.items[0], &weights);
+    *ret_keys = registration_own(&weights);
+    if (err != TALLY_OK || !application->is_application || id.count == 0) return err;
+    return hashes_add(entries->arena, ret_keys, &id.keys[0]);
+}
+
+/* ---- state changes --------------------------------------------------------------------- */
+
+static enum tally_err put_faulted(const struct entries *entries, const char *subject)
+{
+    struct registration version;
+    struct hashes weights = {.count = 0};
+    enum tally_err err = registration_get(entries, subject, &version);
+
+    if (err == TALLY_OK) err = applications_weights(entries, &version, &weights);
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++)
+        err = faulted_add(entries, subject, &weights.items[i]);
+    return err;
+}
+
+static enum tally_err put_base(const struct entries *entries, const struct event *event,
+                               const struct registration *base)
+{
+    const struct identifier id = identifier_of(base);
+    const struct bytes place = text_bytes(PLACE_REGISTERED);
+    const char *first = NULL;
+    const enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
+
+    if (err != TALLY_OK || first != NULL) return err;
+    return hosted_base_put(entries, &id.keys[0], place, event->subject);
+}
+
+static enum tally_err put_location(const struct entries *entries, const struct event *event,
+                                   const struct registration *version)
+{
+    const struct identifier id = identifier_of(version);
+
+    if (id.hosted.movable == NULL || version->inputs.count == 0) return TALLY_OK;
+    const char *base = version->inputs.items[0];
+    const enum tally_err err =
+        hosted_base_put(entries, &id.keys[0], text_bytes(event->environment), base);
+
+    return err == TALLY_OK
+               ? hosted_base_put(entries, &id.keys[0], text_bytes(PLACE_ANYWHERE), base)
+               : err;
+}
+
+enum tally_err applications_change(const struct govern *govern, const struct event *event,
+                                   const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+
+    if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
+    if (event->type == EVENT_BASE_MODEL_REGISTERED && event_is_hosted(event))
+        return put_base(entries, event, &facts->registration);
+    if (event->type == EVENT_STAGE_TRANSITIONED)
+        return put_location(entries, event, &facts->usage.provenance.items[0].registration);
+    if (event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
+        (evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED))
+        return put_faulted(entries, event->subject);
+    return TALLY_OK;
+}

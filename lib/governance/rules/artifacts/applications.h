@@ -1,0 +1,27 @@
+/* applications - Decides, from feature level 6 on, whether a version is an application, and
+ * derives what it owns: the pairs of its files with the weights that it runs on.
+ *
+ * The nodes derive the pairs themselves, so they do not depend on the client that registers the
+ * version. Results live in the entries' arena; errors are those of the entries. */
+#ifndef ARTIFACTS_APPLICATIONS_H
+#define ARTIFACTS_APPLICATIONS_H
+
+#include "governance/rules/govern.h"
+
+/* Set `is_application` of a version whose inputs are complete. An application gets its pairs as
+ * its first keys; a hosted one gets all of its keys. `first` is the first subject with its
+ * manifest root, or empty. */
+TALLY_NODISCARD enum tally_err applications_gather(const struct entries *entries,
+                                                   const struct event *event,
+                                                   const struct registration *first,
+                                                   struct registration *version);
+/* For any allowed event, after registrations_change(). */
+TALLY_NODISCARD enum tally_err applications_change(const struct govern *govern,
+                                                   const struct event *event,
+                                                   const struct facts *facts);
+/* The content keys of the identifier of an application and of its first input. */
+TALLY_NODISCARD enum tally_err applications_weights(const struct entries *entries,
+                                                    const struct registration *application,
+                                                    struct hashes *ret_keys);
+
+#endif

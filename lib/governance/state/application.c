@@ -1,0 +1,80 @@
+#include "governance/state/application.h"
+
+#include "base/text/text.h"
+#include "governance/state/content.h"
+
+#define PREFIX "hosted-base/"
+
+struct identifier identifier_of(const struct registration *registration)
+{
+    struct identifier found = {.count = 0};
+
+    if (registration->hosted == NULL ||
+        hosted_parse(registration->hosted, &found.hosted, NULL) != TALLY_OK)
+        return found;
+    content_key(&found.hosted.weights, &found.keys[found.count++]);
+    if (!hash_is_zero(&found.hosted.wider))
+        content_key(&found.hosted.wider, &found.keys[found.count++]);
+    return found;
+}
+
+static struct entry_key *base_key(const struct tally_hash *key, struct bytes place,
+                                  struct entry_key *ret_key)
+{
+    char name[sizeof PREFIX + 2 * sizeof key->bytes] = PREFIX;
+
+    bytes_hex(key->bytes, sizeof key->bytes, name + strlen(PREFIX));
+    return entry_key_parts('E', (const struct bytes[]){text_bytes(name), place}, 2, ret_key);
+}
+
+enum tally_err hosted_base_get(const struct entries *entries, const struct tally_hash *key,
+                               struct bytes place, const char **ret_base)
+{
+    struct content content = {.first = ""};
+    enum tally_err err = TALLY_OK;
+
+    /* A base that was the first subject with its identifier needs no entry. */
+    if (bytes_equal(place, text_bytes(PLACE_REGISTERED)))
+        err = content_get(entries, key, &content);
+    *ret_base = text_begins(content.first, "base/") ? content.first : NULL;
+    if (err != TALLY_OK || *ret_base != NULL) return err;
+    return value_get(entries, base_key(key, place, NEW_KEY), "base of a hosted model",
+                     value_decode_string, ret_base);
+}
+
+enum tally_err hosted_base_put(const struct entries *entries, const struct tally_hash *key,
+                               struct bytes place, const char *base)
+{
+    return entry_put(entries, base_key(key, place, NEW_KEY), bytes_of(base, strlen(base) + 1));
+}
+
+static struct entry_key *faulted_key(const char *version, const struct tally_hash *weights,
+                                     struct entry_key *ret_key)
+{
+    const char *model = version + strlen("model/");
+    const struct bytes parts[] = {text_bytes("s"), bytes_of(model, strcspn(model, "/")),
+                                  hash_bytes(weights)};
+
+    return entry_key_parts('J', parts, COUNT(parts), ret_key);
+}
+
+enum tally_err faulted_get(const struct entries *entries, const char *version,
+                           const struct tally_hash *weights, struct names *ret_applications)
+{
+    *ret_applications = (struct names){.count = 0};
+    return value_get(entries, faulted_key(version, weights, NEW_KEY), "list of applications",
+                     value_decode_names, ret_applications);
+}
+
+enum tally_err faulted_add(const struct entries *entries, const char *version,
+                           const struct tally_hash *weights)
+{
+    struct names faulted;
+    enum tally_err err = faulted_get(entries, version, weights, &faulted);
+
+    if (err != TALLY_OK || faulted.count == APPLICATIONS_FAULTED_MAX) return err;
+    err = names_add(entries->arena, &faulted, version);
+    return err == TALLY_OK ? value_put(entries, faulted_key(version, weights, NEW_KEY),
+                                       value_encode_names, &faulted)
+                           : err;
+}
