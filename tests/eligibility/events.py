@@ -22,7 +22,7 @@ from history import (
     Recipe,
     Step,
 )
-from identities import digest
+from identities import contents_of, digest
 from state import State
 
 Json = dict[str, Any]
@@ -327,6 +327,8 @@ def event(step: Step, state: State, fields: Json) -> Json:
             aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
         if artifact.behaviour:
             aliases.append({"kind": "behaviour", "digest": digest(artifact.behaviour)})
+        if artifact.hosted and artifact.prompts:
+            aliases.append({"kind": "contents", "digest": digest(contents_of(artifact.prompts))})
         aliases += [{"kind": "data-file", "digest": digest(name)} for name in sorted(artifact.files)]
         files = {"role": ARTIFACT_ROLES[step.command], "size": 1, "file_count": 1}
         envelope["artifacts"] = [files | {"manifest_root": digest(artifact.root), "aliases": aliases}]

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from generator_applications import Applications
+from generator_applications import ApplicationRegistrations
 from generator_registrations import MODELS, TEAMS, NothingToChoose
 from history import DAY, ENDPOINTS, Policy, Step, Test
 from lineage import Subject
@@ -41,7 +41,7 @@ def random_policy(random: Random, level: int) -> Policy:
     return policy._replace(valid_for=valid_for, traced_merges=random.random() < 0.5)
 
 
-class Generator(Applications):
+class Generator(ApplicationRegistrations):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         return random_policy(random, level)

@@ -7,7 +7,7 @@ from typing import Any
 
 from generator_registrations import MODELS, NothingToChoose, Registrations
 from history import ENDPOINTS, Artifact
-from identities import DEPLOYMENT, GPT, IDENTIFIERS, NOVA, PUBLISHED, TUNED, UNUSED, carrier_of, hosted, prompts, repackaged
+from identities import DEPLOYMENT, GPT, IDENTIFIERS, NOVA, PUBLISHED, TUNED, UNUSED, carrier_of, hosted, is_tuned, prompts, repackaged
 from lineage import Subject
 from session import Session
 
@@ -15,7 +15,7 @@ FOLDERS = ("p1", "p1", "p1+2", "p2", "p3")
 USED = [each for each in IDENTIFIERS if each != UNUSED]
 
 
-class Applications(Registrations):
+class ApplicationRegistrations(Registrations):
     def __init__(self, session: Session, random: Random) -> None:
         super().__init__(session, random)
         # The probabilities that a new version consists of prompts, and that it is hosted.
@@ -77,7 +77,7 @@ class Applications(Registrations):
 
     def register_prompts(self, weights: Subject) -> Subject:
         name, kind = self.fresh(self.pick(MODELS[:2] * 2 + MODELS) + "/version/v"), weights.kind
-        artifact = prompts(self.pick(FOLDERS), weights)
+        artifact = prompts(self.pick(FOLDERS), weights.root)
         return self.add_version(name, kind if weights.is_version else "full", artifact, self.names_for(weights))
 
     # ---- Hosted models ----
@@ -101,7 +101,7 @@ class Applications(Registrations):
             base = self.hosted_base(identifier)
         else:
             base = self.hosted_base(self.pick((GPT, GPT, NOVA)) if identifier.startswith("azure") else GPT)
-        data = self.some_inputs()[1:] if ":ft:" in identifier else []
+        data = self.some_inputs()[1:] if is_tuned(identifier) else []
         name = self.fresh(self.pick(MODELS[:2] * 2 + MODELS) + "/version/v")
         return self.add_version(name, "full", hosted(identifier, self.pick(("", *FOLDERS))), (base.name, *data))
 

@@ -2,19 +2,16 @@
 "Registrations" in docs/reference/hosted-models.md.
 
 A name stands for a hash. FOLDER@WEIGHTS is the manifest root of prompts for the weights with that root, and
-FOLDER@PROVIDER:ID that of a hosted model. The folder p1+2 has the contents of p1, and another README.
+FOLDER@PROVIDER:ID that of a hosted model. CONTENTS&WEIGHTS is the primary digest of prompts. The folder p1+2 has the
+contents of p1, and another README.
 """
 
 from __future__ import annotations
 
 import hashlib
 from functools import cache
-from typing import TYPE_CHECKING
 
 from history import Artifact
-
-if TYPE_CHECKING:
-    from lineage import Subject
 
 ANY = "*"  # the folder in a question about any prompt
 
@@ -38,6 +35,14 @@ IDENTIFIERS = {
 }
 
 
+def is_tuned(identifier: str) -> bool:
+    return ":ft:" in identifier
+
+
+def is_movable(identifier: str) -> bool:
+    return identifier.startswith("azure:") or identifier == "openai:gpt-4o"
+
+
 def tagged(tag: str, *parts: bytes) -> str:
     return hashlib.sha256(b"".join((f"tally/{tag}/v1\0".encode(), *parts))).hexdigest()
 
@@ -49,6 +54,9 @@ def digest_of_folder(folder: str) -> str:
 @cache
 def digest(name: str) -> str:
     """Return the hash that a name stands for; the empty name stands for no hash."""
+    contents, pairs, weights = name.partition("&")
+    if pairs:
+        return tagged("prompts", bytes.fromhex(digest(weights) + digest(contents)))
     folder, at, weights = name.partition("@")
     if at:
         tag = "hosted-root" if weights in IDENTIFIERS else "prompts-root"
@@ -61,7 +69,9 @@ def folder_of(root: str) -> str:
 
 
 def contents_of(folder: str) -> str:
-    return folder.partition("+")[0]
+    """Return the digest that a folder has as a data set, which omits its README."""
+    name = folder.partition("+")[0]
+    return name and name + "-contents"
 
 
 def carrier_of(root: str) -> str:
@@ -75,14 +85,15 @@ def hosted(identifier: str, folder: str = "") -> Artifact:
     return Artifact(root, frozenset([weights]), frozenset([wider]) - {""}, root, hosted=identifier, prompts=folder)
 
 
-def prompts(folder: str, weights: Subject) -> Artifact:
-    primary = frozenset([f"{contents_of(folder)}-for-{weights.root.replace('@', '-')}"])
-    return Artifact(f"{folder}@{weights.root}", primary, prompts=folder)
+def prompts(folder: str, weights: str) -> Artifact:
+    """Return the artifact of prompts for the weights with this manifest root."""
+    contents = contents_of(folder)
+    return Artifact(f"{folder}@{weights}", frozenset([f"{contents}&{weights}"]), frozenset([contents]), prompts=folder)
 
 
 def repackaged(artifact: Artifact, readme: str) -> Artifact:
     """Return the same content with another README."""
-    folder = f"{contents_of(artifact.prompts)}+{readme}"
+    folder = artifact.prompts and f"{artifact.prompts.partition('+')[0]}+{readme}"
     if artifact.hosted:
         return hosted(artifact.hosted, folder)
     if artifact.prompts:

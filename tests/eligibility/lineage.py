@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from history import Artifact, model_of
-from identities import carrier_of
+from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned
 
 
 @dataclass(eq=False)
@@ -39,6 +39,7 @@ class Subject:
     is_old: bool = False  # it was registered below level 5
     level: int = 0  # at which it was registered
     hosted: str = ""  # its identifier
+    is_application: bool = False  # only from level 6 on
     runs_on: Subject | None = None  # the weights that its prompts are for
 
     def __post_init__(self) -> None:
@@ -79,6 +80,8 @@ class Lineage:
     def __init__(self) -> None:
         self.subjects: dict[str, Subject] = {}
         self.first: dict[str, Subject] = {}  # the first subject with each manifest root
+        self.level = 0  # in force
+        self.relocated: dict[Subject, list[Subject]] = {}  # the further bases of an application during its answer
         self._inputs: dict[Subject, list[Input]] = {}
 
     def weigh(self, subject: Subject, artifact: Artifact) -> None:
@@ -99,6 +102,8 @@ class Lineage:
             subject.own |= first.own
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
+        if subject.is_version and subject.level > 5 and (subject.runs_on or self.is_hosted_application(subject)):
+            self.pair(subject, artifact)
         if subject.kind == "dataset":
             subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
             subject.files = subject.own - {subject.root} | subject.listed
@@ -106,6 +111,30 @@ class Lineage:
             known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
+
+    def base_with(self, identifier: str) -> Subject | None:
+        """Return the first base with this identifier, in any spelling."""
+        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
+        return next((each for each in bases if IDENTIFIERS[identifier][0] in each.primary), None)
+
+    def is_hosted_application(self, version: Subject) -> bool:
+        return bool(version.hosted) and (not is_tuned(version.hosted) or self.base_with(version.hosted) is not None)
+
+    def pair(self, application: Subject, artifact: Artifact) -> None:
+        """Let an application own the pairs of its files with what it runs on."""
+
+        def pairs(weights: Iterable[str]) -> frozenset[str]:
+            return frozenset(f"{contents_of(artifact.prompts)} on {each}" for each in weights)
+
+        application.is_application, application.behaviour = True, None
+        if application.runs_on:
+            application.own |= pairs(application.runs_on.own)
+            application.contains |= application.own
+            return
+        application.own, (base, *others) = pairs(artifact.primary), application.named
+        if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
+            application.own |= pairs(base.own)
+        application.contains = application.own | pairs(artifact.secondary)
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
@@ -184,8 +213,32 @@ class Lineage:
         if subject.is_version:
             for claim in self.claims(subject.contains):
                 if claim.model == subject.model:
-                    parents += claim.named
+                    parents += self.stated_for(subject, claim)
+            parents += self.bases_by_identifier(subject)
         return parents
+
+    def stated_for(self, version: Subject, claim: Subject) -> Iterable[Subject]:
+        """Return the inputs that a claim names for a version. A movable identifier is only a location."""
+        is_located = version.is_application and is_movable(version.hosted)
+        return (each for each in claim.named if not (is_located and each.kind == "base"))
+
+    def bases_by_identifier(self, version: Subject) -> list[Subject]:
+        base = self.base_with(version.hosted) if version.hosted and self.level > 5 else None
+        if base is None or (version.named[0].hosted and version.named[0].primary == base.primary):
+            return self.relocated.get(version, [])
+        is_late = base.level < 6 and self.origin(min(base.primary)).is_version
+        return [base] * (not is_late) + self.relocated.get(version, [])
+
+    def carriers(self, version: Subject) -> list[Subject]:
+        """Return what an application runs on."""
+        if not version.is_application:
+            return []
+        direct = [version.runs_on] if version.runs_on else [each for each in self.parents(version) if each.kind == "base"]
+        weights = frozenset().union(*(each.own for each in direct))
+        return [each.subject for each in self.inputs(version) if each.declared and each.subject.own & weights]
+
+    def forget_inputs(self) -> None:
+        self._inputs = {}
 
     def built_from(self, inputs: Iterable[Subject], without: Container[str] = ()) -> list[Subject]:
         """Return these inputs and all their declared inputs, except through the subjects `without`."""
@@ -220,14 +273,14 @@ class Lineage:
     def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version), without)]
 
-        def attribute(claim: Subject, by_maker: bool) -> None:
-            for each in self.built_from(claim.named, without):
+        def attribute(claim: Subject, by_maker: bool, is_own: bool = False) -> None:
+            for each in self.built_from(self.stated_for(version, claim) if is_own else claim.named, without):
                 new = Input(each, False, by_maker and claim.index < version.index)
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)
 
         for claim in self.claims(version.contains):
-            attribute(claim, self.made(claim, version.contains))
+            attribute(claim, self.made(claim, version.contains), is_own=True)
         for each in found:
             if each.subject.kind != "dataset":
                 for claim in self.claims(each.subject.contains):

@@ -60,7 +60,7 @@ def content_of(step: Step) -> set[str]:
     """Return what a registration or a run can have in common with a copy."""
     if step.command == "register" and step.artifact and is_application(step.artifact):
         content = {step.artifact.root, "prompts " + contents_of(step.artifact.prompts)}
-        return content if step.artifact.hosted else content | digests_of(step)
+        return content if step.artifact.hosted else content | step.artifact.primary
     return digests_of(step)
 
 
@@ -134,7 +134,7 @@ def inheritance(trial: Trial) -> bool | None:
     """Approve new weights and new prompts for them, and compare their answers through the rest of the history."""
     weights, like = trial.at.step, following(trial.at)
     name = Random(weights.id).choice(MODELS) + "/version/prompts"
-    artifact = prompts("added", trial.subjects[weights.subject])
+    artifact = prompts("added", trial.subjects[weights.subject].root)
     trial.open([*trial.before, trial.at])
     names = (weights.names[0], weights.subject)
     steps = [trial.new_step("register", ("gail",), name, word=weights.word, names=names, artifact=artifact)]
@@ -190,6 +190,7 @@ def hosting(trial: Trial) -> bool | None:
     forms = {each.step.id: form for each in trace if (form := hosted_form(each.step, base))}
     replaced = [each for each in trace if each.step.id in forms]
     content = set[str]().union(*(digests_of(each.step) for each in replaced))
+    content -= {contents_of(each.artifact.prompts) for each in applications(trace) if each.artifact}
     if any(each.level < LEVEL for each in replaced) or any(
         content & (digests_of(each.step) | {each.step.test.digest if each.step.test else ""})
         for each in trace

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from applications import Applications
 from delegations import Delegations, matches
 from history import DAY, SERVICE, Clause, Recipe, Step
 from hosting import Hosting
@@ -15,7 +16,7 @@ def clause_of(recipe: Recipe) -> Clause:
     return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest)
 
 
-class Recipes(Hosting, Delegations):
+class Recipes(Applications, Delegations):
     def proposal(self, name: str) -> Record | None:
         return next((each for each in self.all("recipe propose") if each.step.subject == name), None)
 
@@ -79,6 +80,8 @@ class Recipes(Hosting, Delegations):
         lineage, making = self.lineage, self.making_of(recipe, version)
         run = lineage.subjects.get(self.records[version.index].step.other)
         if run is None or version.kind != "adapter" or not making[0].step.code:
+            return False
+        if version.hosted and self.level > 5:  # its identifier cannot show the local base of a generated recipe
             return False
         code = self.records[making[0].step.code].step.artifact
         frozen = frozenset[str]().union(*(each.contains for each in run.named))

@@ -289,7 +289,8 @@ class Session:
         model = self.model
         if preview:
             model = copy(model)
-            model.level = NEWEST_LEVEL
+            model.lineage = copy(model.lineage)
+            model.set_level(NEWEST_LEVEL)
         expected = {}
         for each, question in model.status():
             item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)} {each.replica}"

@@ -99,6 +99,7 @@ class State:
         self.code: dict[int, Subject] = {}  # by the step of its registration
         self.compromised: dict[str, int] = {}  # the first step that each key may not have signed
         self.lineage = Lineage()
+        self.set_level(level)
         self.records: dict[int, Record] = {}
         self.findings: list[Record] = []
         self.tiers: dict[str, int] = {}  # of the models
@@ -109,6 +110,10 @@ class State:
         self.service: list[Served] = []  # all that was ever serving, except failed rollouts
         self._by_command: dict[str, list[Record]] = {}
         self.reached: Counter[str] = Counter()
+
+    def set_level(self, level: int) -> None:
+        self.level = self.lineage.level = level
+        self.lineage.forget_inputs()
 
     def reach(self, condition: str, outcome: bool) -> bool:
         """Count an outcome of a condition for the run's coverage, and return it."""
@@ -233,7 +238,7 @@ class State:
         elif command == "key revoke":
             self.compromised[step.subject.removeprefix("principal/")] = step.target
         elif command == "cluster upgrade":
-            self.level = step.level
+            self.set_level(step.level)
         elif step.policy:
             self.pending = step
             self.advance(self.now)
