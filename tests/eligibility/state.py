@@ -72,6 +72,7 @@ class Served(NamedTuple):
     root: str
     version: str
     since: Record
+    replica: str = ""  # of an observation
 
 
 FINDINGS = {
@@ -98,6 +99,7 @@ class State:
         self.code: dict[int, Subject] = {}  # by the step of its registration
         self.compromised: dict[str, int] = {}  # the first step that each key may not have signed
         self.lineage = Lineage()
+        self.set_level(level)
         self.records: dict[int, Record] = {}
         self.findings: list[Record] = []
         self.tiers: dict[str, int] = {}  # of the models
@@ -109,6 +111,10 @@ class State:
         self._by_command: dict[str, list[Record]] = {}
         self.reached: Counter[str] = Counter()
 
+    def set_level(self, level: int) -> None:
+        self.level = self.lineage.level = level
+        self.lineage.forget_inputs()
+
     def reach(self, condition: str, outcome: bool) -> bool:
         """Count an outcome of a condition for the run's coverage, and return it."""
         self.reached[f"{'true' if outcome else 'false'} {condition}"] += 1
@@ -119,6 +125,9 @@ class State:
 
     def at(self, place: str, how: str, root: str = "") -> list[Served]:
         return [each for each in self.serving if each.place == place and each.how == how and root in ("", each.root)]
+
+    def observations(self, endpoint: str, replica: str) -> list[Served]:
+        return [each for each in self.at(endpoint, "observed") if each.replica == replica]
 
     def advance(self, time: int) -> None:
         """Let time pass, so that roles expire and a pending policy comes into force."""
@@ -197,7 +206,7 @@ class State:
         subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
         subject.givers = frozenset(givers).union(run.givers if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
-        subject.run, subject.is_old = run, self.level < 5
+        subject.run, subject.level, subject.is_old = run, self.level, self.level < 5
         code = self.code[step.code] if step.code and not subject.is_old else None
         named_code = [code, self.names_of(code)[0]] if code else []
         subject.code = (*named_code, *(run.code if run else ()))
@@ -229,7 +238,7 @@ class State:
         elif command == "key revoke":
             self.compromised[step.subject.removeprefix("principal/")] = step.target
         elif command == "cluster upgrade":
-            self.level = step.level
+            self.set_level(step.level)
         elif step.policy:
             self.pending = step
             self.advance(self.now)
@@ -253,14 +262,15 @@ class State:
             self.records[step.target].endings.append(record)
         return record
 
-    def serve(self, record: Record, how: str, root: str, version: str = "") -> None:
-        place = record.step.subject
-        served = Served(place, ENDPOINTS.get(place, record.step.environment), how, root, version, record)
+    def serve(self, record: Record, how: str, root: str, version: str = "", is_service: bool = True) -> None:
+        place, replica = record.step.subject, record.step.replica
+        served = Served(place, ENDPOINTS.get(place, record.step.environment), how, root, version, record, replica)
         if how != "alias":  # it takes the place of an equal item
-            self.serving = [each for each in self.serving if each[:5] != served[:5]]
+            self.serving = [each for each in self.serving if each._replace(since=record) != served]
         self.serving.append(served)
-        self.service.append(served)
+        self.service += [served] * is_service
 
-    def remove(self, place: str, how: str, root: str = "") -> None:
+    def remove(self, place: str, how: str, root: str = "", replica: str = "") -> None:
         for each in self.at(place, how, root):
-            self.serving.remove(each)
+            if each.replica == replica:
+                self.serving.remove(each)
