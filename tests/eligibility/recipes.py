@@ -80,6 +80,8 @@ class Recipes(Adverse, Delegations):
         run = lineage.subjects.get(self.records[version.index].step.other)
         if run is None or version.kind != "adapter" or not making[0].step.code:
             return False
+        if version.hosted and self.level > 5:  # its identifier cannot show the local base of a generated recipe
+            return False
         code = self.records[making[0].step.code].step.artifact
         frozen = frozenset[str]().union(*(each.contains for each in run.named))
         weights = version.own | (version.contains - frozen)
