@@ -5,7 +5,7 @@ This follows "Which findings concern a version" in docs/reference/eligibility.md
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Set
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -131,10 +131,12 @@ class Lineage:
             application.own |= pairs(application.runs_on.own)
             application.contains |= application.own
             return
-        application.own, (base, *others) = pairs(artifact.primary), application.named
+        application.own, (base, *others) = pairs(artifact.primary) | {artifact.root}, application.named
         if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
             application.own |= pairs(base.own)
         application.contains = application.own | pairs(artifact.secondary)
+        if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
+            application.contains |= {each for each in artifact.primary | artifact.secondary if any(self.claims({each}))}
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
@@ -177,7 +179,7 @@ class Lineage:
     def produced(self, claim: Subject) -> frozenset[str]:
         return self.weights_of(claim.root) if claim.kind == "run" else claim.own
 
-    def claims(self, weights: frozenset[str]) -> Iterator[Subject]:
+    def claims(self, weights: Set[str]) -> Iterator[Subject]:
         """Yield the versions and completed runs that name inputs for some of these weights."""
         for each in self.subjects.values():
             if each.named and each.root and each.kind != "dataset" and self.produced(each) & weights:
@@ -219,6 +221,10 @@ class Lineage:
 
     def stated_for(self, version: Subject, claim: Subject) -> Iterable[Subject]:
         """Return the inputs that a claim names for a version. A movable identifier is only a location."""
+        if version.is_application and version.hosted and not self.produced(claim) & version.own:
+            twins = (each for each in self.subjects.values() if each.is_version and each.root == version.root)
+            if claim.model != next(twins, version).model:  # it shares only the identifier, or a wider name
+                return ()
         is_located = version.is_application and is_movable(version.hosted)
         return (each for each in claim.named if not (is_located and each.kind == "base"))
 
