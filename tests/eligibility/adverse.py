@@ -14,7 +14,7 @@ from state import Record
 class Adverse(Applications):
     def bearers(self, version: Subject) -> list[Subject]:
         """Return the version and, for an application, the weights that it runs on."""
-        return [version, *self.lineage.weights_under(version)]
+        return [version, *self.lineage.carriers(version)]
 
     def about(self, record: Record, version: Subject) -> list[Subject]:
         return [each for each in self.bearers(version) if record.weights & each.contains]
@@ -90,8 +90,8 @@ class Adverse(Applications):
 
     def running(self, root: str) -> frozenset[str]:
         """Return the own weights of an artifact, and those that it runs on."""
-        versions = (each for each in self.lineage.subjects.values() if each.is_version and each.root == root)
-        under = (weights.own for each in versions for weights in self.lineage.weights_under(each)[:1])
+        applications = (each for each in self.lineage.subjects.values() if each.is_application and each.root == root)
+        under = (each.contains | (each.runs_on or each.named[0]).own for each in applications)
         return self.lineage.weights_of(root).union(*under)
 
     def can_end(self, report: Record, breach: Breach) -> bool:

@@ -241,7 +241,7 @@ class Lineage:
             return []
         direct = [version.runs_on] if version.runs_on else [each for each in self.parents(version) if each.kind == "base"]
         weights = frozenset().union(*(each.own for each in direct))
-        return [each.subject for each in self.inputs(version) if each.declared and each.subject.own & weights]
+        return [each for each in self.built_from(self.parents(version)) if each.own & weights and each is not version]
 
     def forget_inputs(self) -> None:
         self._inputs = {}
@@ -259,14 +259,6 @@ class Lineage:
         if version not in self._inputs:
             self._inputs[version] = self.inputs_without(version, ())
         return self._inputs[version]
-
-    def weights_under(self, version: Subject) -> list[Subject]:
-        """Return what an application runs on, and then the declared inputs with the same own weights."""
-        weights = version.runs_on
-        if not weights or version.level < 6:
-            return []
-        twins = (each for each in self.built_from(self.parents(version)) if each.own & weights.own)
-        return list(dict.fromkeys([weights, *twins]))
 
     def attested_inputs(self, version: Subject) -> list[Subject]:
         """Return the declared inputs, and those that a maker named before the version was registered."""
@@ -293,7 +285,7 @@ class Lineage:
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)
 
-        for bearer in (version, *self.weights_under(version)):
+        for bearer in (version, *(each for each in self.carriers(version) if each.is_version)):
             for claim in self.claims(bearer.contains):
                 attribute(claim, self.made(claim, bearer.contains), is_own=bearer is version)
         for each in found:

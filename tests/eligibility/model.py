@@ -157,7 +157,7 @@ class Model(Evidence, Monitoring):
                     continue
                 if kind == "failure":
                     passes = self.clearing_passes(finding, target, version, binding)
-                    is_reached = target.is_version or target in self.lineage.weights_under(version)
+                    is_reached = target.is_version or target in self.lineage.carriers(version)
                     if not is_reached or self.is_cleared(finding, passes, target, version, approval):
                         continue
                     assert finding.subject

@@ -148,8 +148,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
 {
     /* A copy, because the list moves when it grows. */
     const struct provenance_item item = walk->provenance->items[position];
-    const bool itself = position == 0 || provenance_runs_on(walk->provenance,
-                                                            &walk->provenance->items[position]);
+    const bool itself = position == 0 || (item.what == ITEM_VERSION && item.carries_subject);
     bool is_location = false; /* the bases that others state for it are former ones */
     enum tally_err err = TALLY_OK;
 

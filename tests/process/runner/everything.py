@@ -85,6 +85,7 @@ CASES = {
     "on-withdrawn": Case("data_withdrawn"),
     "failed": Case("evaluation_failed", serving="alias"),
     "retired": Case("retired"),
+    "orphan": Case("", "approval_withdrawn weights_retired", question="--base=retired orphan"),
     "expired": Case("approval_expired", model="brief"),
     "doubted": Case("key_compromised", serving="alias"),
     "retracted": Case("evidence_retracted", model="tested", serving="alias"),
@@ -98,6 +99,7 @@ ON_SOUND = "--base=sound --trained-on=sound"
 INPUTS = {
     "whole": "--base=large --trained-on=manuals --kind=full",
     "prompts": "--prompts-for=zoo/whole",
+    "orphan": "--prompts-for=zoo/retired",
     "chat": f"--base=mini --hosted={CHAT}",
     "mail": f"--base=mini --hosted={MAIL}",
     "help": f"--base=mini --hosted={AZURE}",
@@ -363,7 +365,8 @@ def record_findings() -> None:
     by("bob+carol", "revoke --version=zoo/revoked --cause=safety --comment='It leaks data.'")
     by("bob", "quarantine --version=zoo/quarantined --cause=security")
     by("evaluator", "evaluate --version=zoo/failed --category=safety --suite=refusal --tests=holdout --result=failed")
-    by("author", "retire --version=zoo/retired --cause=replaced")
+    by("bob", f"withdraw --version=zoo/retired {PRODUCTION} --approval")
+    by("author", "retire --version=zoo/retired --cause=safety")
     by("admin+admin2", "key revoke --principal=mallory --public-key=keys/mallory.pub --compromised-since=1")
     by("evaluator", "evaluate retract --version=tested/retracted --suite=holdout --cause=mistake")
     write_policy("policy.yaml", "1s")

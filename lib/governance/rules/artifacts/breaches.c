@@ -23,9 +23,26 @@ static enum tally_err running_keys(const struct entries *entries, const struct t
         err = registration_get(entries, artifact.versions.items[i], &version);
         if (err != TALLY_OK || !version.is_application || version.inputs.count == 0) continue;
         err = registration_get(entries, version.inputs.items[0], &weights);
+        if (err == TALLY_OK) err = hashes_add_all(entries->arena, ret_keys, version.keys);
         if (err == TALLY_OK)
             err = hashes_add_all(entries->arena, ret_keys, registration_own(&weights));
     }
+    return err;
+}
+
+enum tally_err breaches_keys(const struct entries *entries, const struct finding *breach,
+                             struct hashes *ret_keys)
+{
+    struct registration first;
+    struct content content;
+    enum tally_err err = registrations_keys_of(entries, &breach->root, ret_keys);
+
+    if (err != TALLY_OK || ret_keys->count == 0) return err;
+    err = content_get(entries, &ret_keys->items[0], &content);
+    if (err != TALLY_OK || findings_at(&content.findings, breach->index) != NULL) return err;
+    /* A hosted version of feature level 5 was registered again as an application. */
+    err = content_registration(entries, breach->subject, &breach->root, &first);
+    *ret_keys = registration_own(&first);
     return err;
 }
 
@@ -37,7 +54,7 @@ static enum tally_err serves(const struct entries *entries, const char *path,
 {
     struct endpoint endpoint = {.count = 0};
     struct hashes breached, keys;
-    enum tally_err err = registrations_keys_of(entries, &breach->root, &breached);
+    enum tally_err err = breaches_keys(entries, breach, &breached);
 
     *ret_serves = false;
     if (err == TALLY_OK) err = endpoint_get(entries, path, &endpoint);

@@ -11,5 +11,9 @@
 TALLY_NODISCARD enum tally_err breaches_of_report(const struct entries *entries, uint32_t level,
                                                   const struct event *report,
                                                   struct findings *ret_breaches);
+/* The content keys under which a breach is stored. */
+TALLY_NODISCARD enum tally_err breaches_keys(const struct entries *entries,
+                                             const struct finding *breach,
+                                             struct hashes *ret_keys);
 
 #endif

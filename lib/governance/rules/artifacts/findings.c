@@ -518,7 +518,7 @@ static enum tally_err end_breaches(const struct govern *govern, const struct eve
         if (err != TALLY_OK || own.start_ms < standing.start_ms ||
             own.end_ms <= standing.end_ms)
             continue;
-        err = registrations_keys_of(entries, &breaches.items[i].root, &keys);
+        err = breaches_keys(entries, &breaches.items[i], &keys);
         if (err == TALLY_OK) err = attach_finding(entries, &keys, &breaches.items[i], false);
     }
     return err;
