@@ -81,7 +81,8 @@ class Adverse(Applications):
                 continue
             for weights in self.about(each, version):
                 if weights is not version and has_same_behaviour(each.subject, weights):
-                    if not (self.is_approved(weights, environment) or after(each, weights) or after(each, each.subject)):
+                    is_renewed = after(each, weights) or after(each, each.subject)
+                    if not (is_renewed or self.is_approved(weights, environment)):
                         yield "approval_withdrawn"
         if not for_recipe and any(each.is_version and each.model in self.ended for each in self.bearers(version)):
             yield "model_archived"

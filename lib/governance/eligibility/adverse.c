@@ -112,7 +112,7 @@ enum tally_err adverse_answered(struct inquiry *inquiry, const struct concerns *
         err = read_stage(inquiry, concern->item->subject, environment, &weights);
     if (err == TALLY_OK && either)
         err = read_stage(inquiry, finding->subject, environment, &named);
-    /* While its weights are approved, an application has the warning exactly if they have it. */
+    /* While its weights are approved, an application has the warning exactly if they do. */
     *ret_answered = weights.index > finding->index || named.index > finding->index ||
                     (weights.approved ? either : approved_index > finding->index);
     return err;

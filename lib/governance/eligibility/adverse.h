@@ -1,5 +1,5 @@
 /* adverse - The table of adverse records: the effect of each kind, what it reaches, and how it
- * ends. `tally help adverse` prints it for docs/concepts.md. Errors are those of the entries. */
+ * ends. `tally help adverse` prints it for the docs. Errors are those of the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_ADVERSE_H
 #define GOVERNANCE_ELIGIBILITY_ADVERSE_H
 

@@ -145,9 +145,9 @@ END_TEST
 START_TEST(findings_are_overridden_before_rejections)
 {
     cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1");
     AS("author", 0, REQUEST "a/1");
     AS("approver", 0, "reject --version=a/1 --cause=safety");
-    cli_fleet_approve("a/1");
     AS("evaluator", 0, "quarantine --version=a/1 --cause=safety");
     AS("everyone", 0, OVERRIDE "model/a/version/1");
     expect_check("a/1", 0);

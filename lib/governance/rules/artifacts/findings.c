@@ -584,7 +584,7 @@ static enum tally_err add_rollback(const struct entries *entries, const struct e
 
 /* ---- ending ---------------------------------------------------------------------------- */
 
-/* Add an ending to the finding of a record. If `actor` is not NULL, it must be the finding's. */
+/* Add an ending to the finding of a record. `actor` must be NULL or the finding's actor. */
 static enum tally_err add_ending(const struct entries *entries, struct hashes keys,
                                  uint64_t index, const char *actor, struct ending ending)
 {
