@@ -194,7 +194,7 @@ START_TEST(a_yes_needs_the_base_of_the_newest_approval)
     SAID("newest approval");
     team_do("ann", "request --version=m/1 --environment=staging");
     team_do("val", "approve --version=m/1");
-    team_do("ops", "promote --version=m/1 --environment=staging");
+    team_do("ann", "promote --version=m/1 --environment=staging");
     ANSWER(TALLY_E_BLOCKED, CHAT "p");
     team_approve("m/1");
     ANSWER(0, CHAT "--strict p");
