@@ -106,12 +106,13 @@ END_TEST
 START_TEST(a_tier_and_training_data_stay_with_the_prompts)
 {
     add("m/1", "gpt", GPT "--trained-on=d p");
-    add_approved("copy/1", "gpt", GPT "q");
     add_approved("copy/2", "gpt", GPT "documented");
     team_do("ann+val", "model update --model=m --risk-tier=high");
-    ANSWER(0, GPT "--json documented");
-    SAID("stricter_tier");
-    team_do("ria", "dataset quarantine --dataset=d --cause=poisoning");
+    add_approved("copy/1", "gpt", GPT "q");
+    team_do("ann", "request --version=copy/2 --environment=production");
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=copy/2"), 0);
+    SAID("high");
+    team_do("ria", "dataset quarantine --dataset=d --cause=privacy");
     ANSWER(TALLY_E_WITHDRAWN, GPT "documented");
     ANSWER(0, GPT "--strict q");
 }
