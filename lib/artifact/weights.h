@@ -12,7 +12,7 @@
 
 #include "artifact/weights/tensors.h"
 
-enum { WEIGHTS_DIGESTS_MAX = 64 };
+enum { WEIGHTS_DIGESTS_MAX = 64, WEIGHTS_FOLLOWED_MAX = 32 };
 
 struct weight_digests {
     struct tally_hash name; /* the alias "weights", see weights_name(); zeros: there is none */
@@ -20,6 +20,10 @@ struct weight_digests {
     uint32_t primary_count, count;                  /* 1 <= primary_count <= count */
     size_t omitted;                                 /* digests beyond WEIGHTS_DIGESTS_MAX */
     struct tally_hash behaviour; /* a model's behaviour digest; zeros: there is none */
+    /* What weights_follow() applies. Checks of released registrations need the values above. */
+    struct tally_hash followed[WEIGHTS_FOLLOWED_MAX]; /* the primary digests without graphs */
+    uint32_t followed_count;                          /* 0: the folder has no graph */
+    bool name_is_shared; /* models with other weights may have the same `name` */
 };
 
 /* Compute the digests of a model whose manifest was read from `directory`. This reads all
@@ -46,6 +50,10 @@ TALLY_NODISCARD enum tally_err weights_read_folder(const char *directory,
                                                    struct tally_manifest *ret_manifest,
                                                    struct weight_digests *ret_weights,
                                                    struct tally_diag *diag);
+/* Return the digests that a new registration lists. Those of a graph whose weights are in other
+ * files become secondary, and so does a shared `name`. If the primary digests change, there is
+ * no behaviour digest, because checks compare it together with the former ones. */
+struct weight_digests weights_follow(const struct weight_digests *weights);
 /* Compute the digest of a data set. No file is read. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *manifest,
                                                struct weight_digests *ret_weights);

@@ -126,6 +126,29 @@ bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *pa
            (has_sibling(manifest, path, "_data") || has_sibling(manifest, path, ".data"));
 }
 
+bool classify_is_graph(const struct tally_manifest *manifest, const char *path)
+{
+    /* The end of the graph's path, and the end that a file with the weights has instead. */
+    static const char *const ends[][2] = {
+        {"model.mlmodel", "weights/weight.bin"}, /* Core ML */
+        {"coremldata.bin", "weights/weight.bin"},
+        {"coremldata.bin", "model.espresso.weights"},
+        {"analytics/coremldata.bin", "coremldata.bin"},
+        {"openvino_detokenizer.bin", "openvino_tokenizer.bin"},
+        {".pte", ".ptd"},              /* ExecuTorch */
+        {".metadata", "__0_0.distcp"}, /* a distributed checkpoint of PyTorch */
+    };
+    char data[PATH_CAPACITY];
+
+    for (size_t i = 0; i < COUNT(ends); i++) {
+        if (!text_ends(path, ends[i][0])) continue;
+        (void)snprintf(data, sizeof data, "%.*s%s", (int)(strlen(path) - strlen(ends[i][0])),
+                       path, ends[i][1]);
+        if (manifest_find(manifest, data) != NULL) return true;
+    }
+    return false;
+}
+
 /* ---- shards -------------------------------------------------------------------------- */
 
 /* Sets count from 1 to `total`, or from 0 if there is no shard with the number `total`. A file

@@ -97,3 +97,31 @@ enum tally_err digests_finish(struct digests *digests, struct weight_digests *we
     free(digests->members);
     return digests->failed ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
+
+static void list(struct weight_digests *weights, const struct tally_hash *digest)
+{
+    for (uint32_t i = 0; i < weights->count; i++)
+        if (hash_equal(&weights->digests[i], digest)) return;
+    if (weights->count < WEIGHTS_DIGESTS_MAX)
+        weights->digests[weights->count++] = *digest;
+    else
+        weights->omitted++;
+}
+
+struct weight_digests weights_follow(const struct weight_digests *weights)
+{
+    struct weight_digests to = {.name = weights->name, .omitted = weights->omitted};
+
+    for (uint32_t i = 0; i < weights->followed_count; i++) list(&to, &weights->followed[i]);
+    to.primary_count = to.count > 0 ? to.count : weights->primary_count;
+    for (uint32_t i = 0; i < weights->primary_count; i++) list(&to, &weights->digests[i]);
+    if (to.count == to.primary_count && to.count == weights->primary_count)
+        to.behaviour = weights->behaviour;
+    if (weights->name_is_shared && !hash_is_zero(&weights->name)) {
+        list(&to, &weights->name);
+        to.name = (struct tally_hash){{0}};
+    }
+    for (uint32_t i = weights->primary_count; i < weights->count; i++)
+        list(&to, &weights->digests[i]);
+    return to;
+}

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "artifact/file_names.h"
+#include "artifact/formats/onnx.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"
@@ -343,7 +344,7 @@ static enum tally_err behaviour_finish(struct behaviour *behaviour,
 
 /* ---- weight digests: files ------------------------------------------------------------- */
 
-enum { INDEX_SIZE_MAX = 256 * 1024 * 1024 };
+enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, GRAPH_SIZE_MAX = 64 * 1024 * 1024 };
 
 /* One file of the manifest. */
 struct item {
@@ -365,6 +366,8 @@ struct folder {
     struct item *items; /* in the order of the manifest, until add_groups() sorts them */
     struct digests digests;
     struct behaviour behaviour;
+    bool follows;   /* graphs are told from their weights */
+    bool has_graph; /* one was found */
 };
 
 static int folder_size(const char *path)
@@ -475,21 +478,31 @@ static enum tally_err add_weight_map(struct folder *folder,
     return TALLY_OK;
 }
 
+/* The caller frees *ret_data, also after an error. */
+static enum tally_err read_file(const struct folder *folder,
+                                const struct tally_manifest_file *file, size_t size_max,
+                                uint8_t **ret_data, size_t *ret_size)
+{
+    char path[PATH_CAPACITY];
+    struct tally_hash digest;
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder->directory, file->path);
+    const enum tally_err err = file_read(path, size_max, ret_data, ret_size, folder->diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_IO : err;
+    hash_sha256(*ret_data, *ret_size, &digest);
+    return hash_equal(&digest, &file->digest) ? TALLY_OK : fail_changed(folder, file->path);
+}
+
 /* An index that cannot be parsed names no set. */
 static enum tally_err add_index(struct folder *folder, const struct tally_manifest_file *index)
 {
     struct object root = {0}, map = {0};
     struct arena *arena = NULL;
-    char path[PATH_CAPACITY];
-    struct tally_hash digest;
     uint8_t *data = NULL;
     size_t size = 0;
+    enum tally_err err = read_file(folder, index, INDEX_SIZE_MAX, &data, &size);
 
-    (void)snprintf(path, sizeof path, "%s/%s", folder->directory, index->path);
-    enum tally_err err = file_read(path, INDEX_SIZE_MAX, &data, &size, folder->diag);
-    if (err == TALLY_OK) hash_sha256(data, size, &digest);
-    if (err == TALLY_OK && !hash_equal(&digest, &index->digest))
-        err = fail_changed(folder, index->path);
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) err = object_read(bytes_of(data, size), arena, &root, NULL);
     if (err == TALLY_OK && object_has(&root, "weight_map", JSON_KIND_OBJECT))
@@ -498,8 +511,68 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
     if (err == TALLY_OK) err = behaviour_add_index(&folder->behaviour, index, &root, &map);
     free(data);
     arena_close(arena);
-    if (err == TALLY_E_NOT_FOUND) return TALLY_E_IO;
     return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE ? TALLY_OK : err;
+}
+
+static void set_aside(struct folder *folder, struct item *graph)
+{
+    graph->rank = RANK_AUXILIARY;
+    folder->has_graph = true;
+}
+
+/* A file that is larger than all others together, or very large, holds weights itself. */
+static bool may_name_data(const struct tally_manifest *manifest,
+                          const struct tally_manifest_file *file)
+{
+    return faults_ends(file->path, ".onnx") && file->size > 0 && file->size <= GRAPH_SIZE_MAX &&
+           file->size < manifest->size - file->size;
+}
+
+/* Add the external data of an ONNX graph as one set. They replace the graph only if they are
+ * larger, so that a token file cannot stand for weights that the graph holds. */
+static enum tally_err add_external_data(struct folder *folder, struct item *graph)
+{
+    const char *name = graph->file->path;
+    const enum digest_rank rank = classify_is_checkpoint(name) ? RANK_CONTAINED : RANK_LOADED;
+    char path[PATH_CAPACITY];
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err = read_file(folder, graph->file, GRAPH_SIZE_MAX, &data, &size);
+    struct bytes rest = bytes_of(data, size);
+
+    while (err == TALLY_OK) {
+        const struct bytes place = onnx_next_location(&rest);
+
+        if (place.size == 0) break;
+        (void)snprintf(path, sizeof path, "%.*s%.*s", folder_size(name), name, (int)place.size,
+                       (const char *)place.data);
+        const struct tally_manifest_file *file = manifest_find(folder->manifest, path);
+        struct item *item =
+            file == NULL ? NULL : &folder->items[file - folder->manifest->files];
+
+        if (item == NULL || item->index == graph->file) continue;
+        item->index = graph->file;
+        digests_add(&folder->digests, file, item->tensors, rank);
+    }
+    if (folder->digests.open.size > graph->file->size) set_aside(folder, graph);
+    digests_close_set(&folder->digests);
+    free(data);
+    return err;
+}
+
+static enum tally_err add_graphs(struct folder *folder)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; err == TALLY_OK && i < folder->manifest->files_count; i++) {
+        struct item *item = &folder->items[i];
+
+        if (classify_is_graph(folder->manifest, item->file->path))
+            set_aside(folder, item);
+        else if (may_name_data(folder->manifest, item->file))
+            err = add_external_data(folder, item);
+    }
+    return err;
 }
 
 /* Files that an index names are covered by the index's digest. Numbered sets and unnumbered
@@ -586,6 +659,7 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
         behaviour_add_file(&folder->behaviour, item->file, item->class, item->tensors);
         err = assign_group(folder, item);
     }
+    if (err == TALLY_OK && folder->follows) err = add_graphs(folder);
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
         if (faults_is_index(manifest->files[i].path))
             err = add_index(folder, &manifest->files[i]);
@@ -611,6 +685,46 @@ static enum tally_err finish_weights(struct digests *digests,
     return digests_finish(digests, ret_weights);
 }
 
+/* Is no file with weights of the model's own among those that the alias "weights" covers? */
+static bool is_name_shared(const struct folder *folder)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < folder->manifest->files_count; i++) {
+        const struct item *item = &folder->items[i];
+
+        if (item->group == NULL || item->rank == RANK_AUXILIARY) continue;
+        if (faults_are_weights(item->file->path)) return false;
+        found = true;
+    }
+    return found;
+}
+
+/* Compute the digests again if the folder may have a graph, and keep the primary ones. */
+static enum tally_err follow_graphs(struct folder *folder, struct tensors *tensors,
+                                    struct weight_digests *weights)
+{
+    const struct tally_manifest *manifest = folder->manifest;
+    struct weight_digests again;
+
+    for (size_t i = 0; i < manifest->files_count && !folder->follows; i++)
+        folder->follows = may_name_data(manifest, &manifest->files[i]) ||
+                          classify_is_graph(manifest, manifest->files[i].path);
+    weights->name_is_shared = is_name_shared(folder);
+    if (!folder->follows) return TALLY_OK;
+    folder->digests = (struct digests){0};
+    enum tally_err err = classify_all(folder);
+
+    if (err == TALLY_OK) err = add_model(folder, tensors);
+    const enum tally_err finished = finish_weights(&folder->digests, manifest, &again);
+
+    weights->name_is_shared |= folder->has_graph;
+    if (again.primary_count <= WEIGHTS_FOLLOWED_MAX)
+        weights->followed_count = again.primary_count;
+    memcpy(weights->followed, again.digests, weights->followed_count * sizeof *again.digests);
+    return err != TALLY_OK ? err : finished;
+}
+
 /* `second_pass`: how to fill `tensors`; NULL if that has been done. */
 static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
                                  const struct manifest_hash *second_pass,
@@ -628,6 +742,7 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
 
     if (err == TALLY_OK) err = finished;
     if (err == TALLY_OK) err = behaviour_finish(&folder->behaviour, ret_weights);
+    if (err == TALLY_OK) err = follow_graphs(folder, tensors, ret_weights);
     arena_close(folder->arena);
     (void)close(folder->root);
     return err;

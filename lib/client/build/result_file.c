@@ -298,7 +298,8 @@ static const struct event_artifact *artifact_of(const struct event *registration
     return event_artifact(registration, event_type_info(registration->type)->artifact);
 }
 
-static bool has_weights(const struct event *registration, const struct weight_digests *weights)
+static bool has_primaries(const struct event *registration,
+                          const struct weight_digests *weights)
 {
     const struct event_artifact *artifact = artifact_of(registration);
     uint32_t shared = 0;
@@ -307,6 +308,13 @@ static bool has_weights(const struct event *registration, const struct weight_di
         for (uint32_t k = 0; k < weights->primary_count; k++)
             if (hash_equal(&artifact->digests[i], &weights->digests[k])) shared++;
     return shared == weights->primary_count;
+}
+
+static bool has_weights(const struct event *registration, const struct weight_digests *weights)
+{
+    const struct weight_digests followed = weights_follow(weights);
+
+    return has_primaries(registration, weights) || has_primaries(registration, &followed);
 }
 
 static const char *skip_word(const char *at, const char *word)

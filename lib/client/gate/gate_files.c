@@ -60,12 +60,33 @@ static bool has_digest(const struct weight_digests *weights, const struct tally_
     return false;
 }
 
+/* A registration lists the digests either as weights_follow() gives them, or as they were read.
+ * Returns those that fit it, without the alias "weights", which the caller counts. */
+static struct weight_digests as_listed(const struct weight_digests *read,
+                                       struct tally_contents listed)
+{
+    const struct weight_digests followed = weights_follow(read);
+    struct weight_digests fitting = {.count = 0};
+
+    for (uint32_t i = 0; i < followed.count; i++) {
+        if (count_digest(listed, &followed.digests[i]) == 0) return *read;
+        if (!hash_equal(&followed.digests[i], &read->name))
+            fitting.digests[fitting.count++] = followed.digests[i];
+    }
+    for (uint32_t i = 0; i < read->count; i++)
+        if (count_digest(listed, &read->digests[i]) > 0 &&
+            !has_digest(&fitting, &read->digests[i]))
+            return *read;
+    return fitting;
+}
+
 /* `others` is the number of keys that are neither the root nor the digest of level 3. */
 static enum tally_err count_differences(struct gate_folder *folder,
                                         struct tally_contents listed, size_t others,
-                                        size_t *ret_found)
+                                        bool *ret_unlisted)
 {
-    const struct weight_digests *weights = &folder->weights;
+    const struct weight_digests fitting = as_listed(&folder->weights, listed),
+                                *weights = &fitting;
     struct weight_digests data;
     const enum tally_err err = weights_of_data(folder->files->manifest, &data);
     size_t found = 0;
@@ -73,7 +94,7 @@ static enum tally_err count_differences(struct gate_folder *folder,
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < weights->count; i++)
         found += count_digest(listed, &weights->digests[i]);
-    *ret_found = found;
+    *ret_unlisted = found < weights->count;
     /* The same files may have been registered as a data set before. */
     if (!has_digest(weights, &data.digests[0]))
         others -= count_digest(listed, &data.digests[0]);
@@ -117,7 +138,6 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     const struct tally_manifest *manifest = folder->files->manifest;
     struct weight_digests *weights = &folder->weights;
     enum tally_err err = TALLY_OK;
-    size_t found = 0;
 
     *ret_unlisted = false;
     if (manifest == NULL || folder->hosted || listed.count == 0) return TALLY_OK;
@@ -136,8 +156,8 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
         err = read_files(folder, weights, diag);
         folder->read = err == TALLY_OK;
     }
-    if (folder->read) err = count_differences(folder, listed, others, &found);
-    *ret_unlisted = found < weights->count || (has_name && names == 0);
+    if (folder->read) err = count_differences(folder, listed, others, ret_unlisted);
+    if (has_name && names == 0) *ret_unlisted = true;
     return err;
 }
 
@@ -209,16 +229,23 @@ static bool add_digest(struct checking *checking, int folder, const struct tally
 static enum tally_err add_unlisted(struct checking *checking, int folder,
                                    struct tally_contents listed, struct tally_diag *diag)
 {
-    const struct weight_digests *weights = &checking->folders[folder].weights;
     bool unlisted = false;
     const enum tally_err err = compare_folder(&checking->folders[folder], listed,
                                               checking->question.strict, &unlisted, diag);
 
-    if (err != TALLY_OK || !unlisted) return err;
-    bool fits = add_digest(checking, folder, &weights->name);
+    struct weight_digests weights = checking->folders[folder].weights;
 
-    for (uint32_t i = 0; i < weights->count && fits; i++)
-        fits = add_digest(checking, folder, &weights->digests[i]);
+    /* A proof or a cache of an earlier release does not cover the followed digests. */
+    if (checking->source.has_nodes && checking->gate.source != TALLY_CACHE_OFFLINE) {
+        weights = weights_follow(&weights);
+        unlisted =
+            unlisted || (weights.count > 0 && count_digest(listed, weights.digests) == 0);
+    }
+    if (err != TALLY_OK || !unlisted) return err;
+    bool fits = add_digest(checking, folder, &weights.name);
+
+    for (uint32_t i = 0; i < weights.count && fits; i++)
+        fits = add_digest(checking, folder, &weights.digests[i]);
     if (fits) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID,
                 "the question and the files have more than %d weight digests in all",

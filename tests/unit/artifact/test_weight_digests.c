@@ -270,6 +270,67 @@ static void put_binary(const char *name, const char *start)
     model_put(name, data, sizeof data);
 }
 
+#define AT(size, name) "\x0a\x08location\x12" size name
+
+/* A graph, and the files with its weights. Retraining changes the first of these. */
+static const struct {
+    const char *graph, *content, *data[2];
+} graphs[] = {
+    {"model.onnx", AT("\x0f", "model.onnx_data"), {"model.onnx_data"}},
+    {"model.onnx", AT("\x09", "./weights"), {"weights"}},
+    {"a/model.onnx",
+     AT("\x02", "w0") AT("\x05", "w.bin") AT("\x02", "w0"),
+     {"a/w0", "a/w.bin"}},
+    {"m.mlpackage/model.mlmodel", "graph", {"m.mlpackage/weights/weight.bin"}},
+    {"m.mlmodelc/coremldata.bin", "graph", {"m.mlmodelc/model.espresso.weights"}},
+    {"model.pte", "graph", {"model.ptd"}},
+    {"openvino_model.xml", "graph", {"openvino_model.bin"}},
+    {"saved_model.pb", "graph", {"variables/variables.data-00000-of-00001"}},
+    {".metadata", "\x80\x04index", {"__0_0.distcp"}},
+};
+
+static struct weight_digests exported(int row, const char *exporter, const char *values)
+{
+    char text[256];
+
+    (void)snprintf(text, sizeof text, "%s %s", graphs[row].content, exporter);
+    model_put_text(graphs[row].graph, text);
+    put_binary(graphs[row].data[0], values);
+    if (graphs[row].data[1] != NULL) put_binary(graphs[row].data[1], "frozen");
+    return digests();
+}
+
+START_TEST(a_graph_is_not_its_weights)
+{
+    const struct weight_digests read[] = {
+        exported(_i, "1.0", "one"), exported(_i, "1.0", "two"), exported(_i, "2.0", "one")};
+    const struct weight_digests first = weights_follow(&read[0]),
+                                retrained = weights_follow(&read[1]),
+                                again = weights_follow(&read[2]);
+
+    ck_assert(!reaches(&first, &retrained));
+    ck_assert(hash_is_zero(&first.name) || !hash_equal(&first.name, &retrained.name));
+    ck_assert(reaches(&first, &again));
+    ck_assert(reaches(&read[0], &first)); /* a finding against the released digests */
+}
+END_TEST
+
+START_TEST(a_token_file_does_not_replace_a_graph)
+{
+    struct weight_digests both[2];
+
+    for (int i = 0; i < 2; i++) {
+        model_put_text("model.onnx", "weights" AT("\x01", "t") AT("\x7f", "cut"));
+        model_put_text("t", i == 0 ? "one" : "other");
+        put_binary("logo.png", "\x89PNG");
+        const struct weight_digests read = digests();
+
+        both[i] = weights_follow(&read);
+    }
+    ck_assert(reaches(&both[0], &both[1]));
+}
+END_TEST
+
 START_TEST(unrecognised_binary)
 {
     put_binary("model.onnx", "weights");
@@ -383,6 +444,8 @@ static Suite *make_suite(void)
     tcase_add_test(tc, added_files_hide_nothing);
     tcase_add_loop_test(tc, model_file, 0, sizeof model_files / sizeof model_files[0]);
     tcase_add_test(tc, shared_files_do_not_match);
+    tcase_add_loop_test(tc, a_graph_is_not_its_weights, 0, sizeof graphs / sizeof graphs[0]);
+    tcase_add_test(tc, a_token_file_does_not_replace_a_graph);
     tcase_add_test(tc, unrecognised_binary);
     tcase_add_test(tc, promotion);
     tcase_add_test(tc, limit);

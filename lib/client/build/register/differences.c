@@ -276,6 +276,7 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
     enum tally_err err = weights_read(directory, manifest, NULL, NULL, &weights, diag);
 
     if (err != TALLY_OK) return err;
+    weights = weights_follow(&weights);
     /* A version that was registered below feature level 4 has only the alias "weights". */
     question.weights_count = weights.primary_count;
     memcpy(digests, weights.digests, weights.primary_count * sizeof *digests);

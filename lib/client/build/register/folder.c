@@ -4,6 +4,8 @@
  * and a run's output must get the root that was recorded before, so those keep the leftovers
  * and the aliases that an earlier release included. */
 #include "client/build/register/folder.h"
+#include "client/build/defaults/defaults.h"
+#include "formats/event/level.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -226,6 +228,20 @@ static enum tally_err read_manifest(struct workflow_run *run, struct tensors *te
     return err;
 }
 
+/* Below feature level 4, findings follow only the alias "weights", so it must stay. */
+static enum tally_err follow_weights(struct workflow_run *run, struct weight_digests *weights)
+{
+    uint32_t level = 0;
+
+    if (weights->followed_count == 0 &&
+        (!weights->name_is_shared || hash_is_zero(&weights->name)))
+        return TALLY_OK;
+    const enum tally_err err = find_level(run, &level);
+
+    if (level >= LEVEL_ELIGIBILITY) *weights = weights_follow(weights);
+    return err;
+}
+
 static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
                                     struct tensors *tensors)
 {
@@ -241,6 +257,8 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
     else
         (void)weights_name(&run->manifest, &weights.name); /* code has no weight digests */
     if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = follow_weights(run, &weights);
+    if (err != TALLY_OK) return err;
     if (weights.omitted > 0)
         context_note(
             run->context,
@@ -298,6 +316,11 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
         err = weights_of_data(&run->manifest, &weights);
     else if (listed)
         (void)weights_name(&run->manifest, &weights.name);
+    for (uint32_t i = weights.primary_count; i < weights.count; i++) /* as weights_follow() */
+        if (hash_equal(&weights.digests[i], &weights.name)) weights.name_is_shared = true;
+    if (err != TALLY_OK) return context_fail(run->context, err, NULL);
+    err = follow_weights(run, &weights);
+    if (err != TALLY_OK) return err;
     if (model && weights.count == 0)
         context_note(run->context,
                      "warning: the artifact has no weight digests, so findings do not follow "
@@ -306,8 +329,8 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
         context_note(run->context,
                      "the artifact has no behaviour digest, so at feature level 5 a failure "
                      "of any artifact with the same weights counts against it");
-    if (err != TALLY_OK || json_object_set_new(run->event, "artifacts",
-                                               workflow_artifacts(run, role, &weights)) != 0)
+    if (json_object_set_new(run->event, "artifacts", workflow_artifacts(run, role, &weights)) !=
+        0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     return model ? contents_take(run, NULL) : TALLY_OK;
 }

@@ -3,6 +3,7 @@
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
 #include "cli/cli.h"
+#include "crypto/hash.h"
 #include "output/out.h"
 
 static json_t *json_files(const struct tally_manifest *manifest)
@@ -32,12 +33,14 @@ static enum tally_err print_json(struct cli *cli, const struct tally_manifest *m
                                  const struct weight_digests *weights)
 {
     json_t *ignored = json_array();
-    json_t *object =
-        json_pack("{s:o, s:o, s:o, s:o, s:o}", "manifest_root",
-                  out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
-                  out_json_number(manifest->size), "file_count",
-                  out_json_number(manifest->files_count), "weights", json_weights(weights),
-                  "behaviour", out_json_hex(weights->behaviour.bytes, TALLY_HASH_BYTES));
+    json_t *object = json_pack("{s:o, s:o, s:o, s:o, s:o*}", "manifest_root",
+                               out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
+                               out_json_number(manifest->size), "file_count",
+                               out_json_number(manifest->files_count), "weights",
+                               json_weights(weights), "behaviour",
+                               hash_is_zero(&weights->behaviour)
+                                   ? NULL
+                                   : out_json_hex(weights->behaviour.bytes, TALLY_HASH_BYTES));
 
     for (size_t i = 0; i < manifest->ignored_count; i++)
         (void)json_array_append_new(ignored, json_string(manifest->ignored[i]));
@@ -64,7 +67,8 @@ static void print_text(struct cli *cli, const struct tally_manifest *manifest,
     for (uint32_t i = 0; i < weights->count; i++)
         out_line(cli->output, "weights", "%s %s", out_hex(weights->digests[i].bytes, hex),
                  i < weights->primary_count ? "primary" : "secondary");
-    out_line(cli->output, "behaviour", "%s", out_hex(weights->behaviour.bytes, hex));
+    if (!hash_is_zero(&weights->behaviour))
+        out_line(cli->output, "behaviour", "%s", out_hex(weights->behaviour.bytes, hex));
 }
 
 /* Read the files and their tensors in one pass. */
@@ -102,6 +106,7 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK && cli_flag(cli, "with-leftovers"))
         err = count_leftovers(cli->arguments[0], &manifest, &weights, &diag);
+    weights = weights_follow(&weights);
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))
