@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { HOSTED_TEXT_SIZE = 512, HOSTED_PROVIDER_SIZE = 33 }; /* with the NUL */
@@ -543,6 +544,48 @@ static void weights_of(const char *provider, const char *name, struct tally_hash
     hosted_digest(text, ret_digest);
 }
 
+/* What providers and their clients add to a name without selecting other weights. The rows are
+ * applied in their order. */
+static void common_weights(const struct hosted_form *form, struct tally_hash *ret_digest)
+{
+    static const struct {
+        const char *provider, *same_as, *prefix, *suffix;
+    } rows[] = {
+        {"anthropic_text", .same_as = "anthropic"},
+        {"cohere_chat", .same_as = "cohere"},
+        {"ollama_chat", .same_as = "ollama"},
+        {"sagemaker_chat", .same_as = "sagemaker"},
+        {"text-completion-codestral", .same_as = "codestral"},
+        {"watsonx_text", .same_as = "watsonx"},
+        {"fireworks", .same_as = "fireworks_ai"},
+        {"google_genai", .same_as = "gemini"},
+        {"mistralai", .same_as = "mistral"},
+        {"together", .same_as = "together_ai"},
+        {"fireworks_ai", .prefix = "accounts/fireworks/models/"},
+        {"gemini", .prefix = "models/"},
+        {"ollama", .prefix = "registry.ollama.ai/"},
+        {"ollama", .prefix = "library/", .suffix = ":latest"},
+        {"openrouter", .suffix = ":online"},
+        {"openrouter", .suffix = ":nitro"},
+        {"openrouter", .suffix = ":floor"},
+        {"openrouter", .suffix = ":exacto"},
+        {"openrouter", .suffix = ":free"},
+    };
+    const char *provider = form->provider;
+    char name[HOSTED_TEXT_SIZE];
+
+    copy_text(name, form->model[0] != '\0' ? form->model : form->id);
+    lower(name, strlen(name));
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        if (!is(provider, rows[i].provider)) continue;
+        if (rows[i].same_as != NULL) provider = rows[i].same_as;
+        if (rows[i].prefix != NULL) (void)drop_prefix(name, rows[i].prefix);
+        if (rows[i].suffix != NULL && text_ends(name, rows[i].suffix))
+            name[strlen(name) - strlen(rows[i].suffix)] = '\0';
+    }
+    weights_of(provider, name, ret_digest);
+}
+
 /* Reading the result again must not change it, or nodes would refuse it. */
 static const char *spell(const char *text, struct hosted_form *form, struct hosted *hosted)
 {
@@ -574,6 +617,7 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                     trimmed[0] == '\0' ? "" : " '", trimmed,
                     trimmed[0] == '\0' ? "'s identifier" : "'", why);
     weights_of(form.provider, form.model[0] != '\0' ? form.model : form.id, &hosted.weights);
+    common_weights(&form, &hosted.common);
     if (form.wider[0] != '\0') weights_of(form.provider, form.wider, &hosted.wider);
     hosted.movable = form.movable;
     hosted.is_tuned = form.is_tuned;
@@ -612,12 +656,12 @@ bool hosted_shows_base(const char *identifier, const char *base)
     if (hosted_parse(identifier, &shown, NULL) != TALLY_OK ||
         hosted_parse(base, &stated, NULL) != TALLY_OK)
         return false;
-    if (hash_equal(&shown.weights, &stated.weights)) return true;
+    if (hash_equal(&shown.common, &stated.common)) return true;
     copy_text(text, shown.identifier);
     if (!shown.is_tuned || !reduce_to_base(strchr(text, ':') + 1) ||
         hosted_parse(text, &shown, NULL) != TALLY_OK)
         return false;
-    return hash_equal(&shown.weights, &stated.weights) ||
+    return hash_equal(&shown.common, &stated.common) ||
            adds_date(shown.identifier, stated.identifier) ||
            adds_date(stated.identifier, shown.identifier);
 }

@@ -12,7 +12,9 @@ struct identifier identifier_of(const struct registration *registration)
     if (registration->hosted == NULL ||
         hosted_parse(registration->hosted, &found.hosted, NULL) != TALLY_OK)
         return found;
-    content_key(&found.hosted.weights, &found.keys[found.count++]);
+    content_key(&found.hosted.common, &found.keys[found.count++]);
+    if (!hash_equal(&found.hosted.weights, &found.hosted.common))
+        content_key(&found.hosted.weights, &found.keys[found.count++]);
     if (!hash_is_zero(&found.hosted.wider))
         content_key(&found.hosted.wider, &found.keys[found.count++]);
     return found;

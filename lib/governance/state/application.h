@@ -10,11 +10,12 @@
 #include "formats/event/hosted.h"
 #include "governance/state/registration.h"
 
-/* A hosted subject's identifier, with its content key followed by those of wider names. */
+/* A hosted subject's identifier, with the content key that all of its spellings share. The keys
+ * of its own spelling, if that differs, and of a wider name follow. */
 struct identifier {
     struct hosted hosted;
     uint32_t count; /* 0: the subject is not hosted */
-    struct tally_hash keys[2];
+    struct tally_hash keys[3];
 };
 struct identifier identifier_of(const struct registration *registration);
 

@@ -149,6 +149,32 @@ START_TEST(findings_reach_further_than_a_yes)
 }
 END_TEST
 
+static const struct {
+    const char *longer, *shortest;
+    bool same;
+} common[] = {
+    {"ollama:support:latest", "ollama:support", true},
+    {"ollama_chat:registry.ollama.ai/library/Support:LATEST", "ollama:support", true},
+    {"gemini/models/gemini-2.0-flash-001", "gemini:gemini-2.0-flash-001", true},
+    {"fireworks:accounts/fireworks/models/glm", "fireworks_ai:glm", true},
+    {"openrouter:acme/large:free:online", "openrouter:acme/large", true},
+    {"sagemaker_chat/support", "sagemaker:support", true},
+    {"bedrock:eu." NOVA, "bedrock:" NOVA, true},
+    {"ollama:support:3b", "ollama:support", false},
+    {"ollama:acme/support", "ollama:support", false},
+    {"fireworks_ai:accounts/acme/models/glm", "fireworks_ai:glm", false},
+    {"other:support:latest", "other:support", false},
+};
+
+START_TEST(spellings_have_a_common_digest)
+{
+    const struct hosted a = parse(common[_i].longer), b = parse(common[_i].shortest);
+
+    ck_assert(hash_equal(&b.common, &b.weights));
+    ck_assert_int_eq(hash_equal(&a.common, &b.common), common[_i].same);
+}
+END_TEST
+
 static size_t draw(uint64_t *seed, size_t limit)
 {
     *seed = *seed * UINT64_C(6364136223846793005) + 1;
@@ -232,6 +258,7 @@ int main(void)
     tcase_add_loop_test(all, findings_reach_further_than_a_yes, 0, COUNT(pairs));
     tcase_add_loop_test(all, a_fine_tune_is_recognised_and_can_show_its_base, 0,
                         COUNT(tunings));
+    tcase_add_loop_test(all, spellings_have_a_common_digest, 0, COUNT(common));
     tcase_add_test(all, a_canonical_form_is_stable);
     tcase_add_test(all, a_long_identifier_is_refused);
     suite_add_tcase(suite, all);

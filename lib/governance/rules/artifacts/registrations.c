@@ -223,6 +223,12 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
     if (err != TALLY_OK) return err;
     if (registration->hosted != NULL && registration->is_application)
         return hashes_add_all(entries->arena, &registration->keys, first.keys);
+    if (registration->hosted != NULL && level >= LEVEL_APPLICATIONS) {
+        const struct identifier id = identifier_of(registration);
+
+        err = hashes_add(entries->arena, &registration->keys, &id.keys[0]);
+        if (err != TALLY_OK) return err;
+    }
     return add_listed(entries, event_artifact(event, event_type_info(event->type)->artifact),
                       &known, &first, registration);
 }
@@ -392,10 +398,13 @@ static enum tally_err put_application(const struct entries *entries, const char 
 {
     const struct identifier id = identifier_of(application);
     struct content content;
-    enum tally_err err = content_get(entries, &id.keys[0], &content);
+    struct tally_hash key;
+
+    content_key(&id.hosted.weights, &key);
+    enum tally_err err = content_get(entries, &key, &content);
 
     if (err == TALLY_OK) err = add_version(entries->arena, &content.versions, subject);
-    return err == TALLY_OK ? content_put(entries, &id.keys[0], &content) : err;
+    return err == TALLY_OK ? content_put(entries, &key, &content) : err;
 }
 
 static enum tally_err put_contents(const struct entries *entries, const struct event *event,
