@@ -26,6 +26,11 @@
 #define LIVE_VERSION                                                                           \
     TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
 
+#define SERVED_HOSTED                                                                          \
+    TEXT_OPTION("hosted", "PROVIDER:ID",                                                       \
+                "the hosted model that is served; --root is then its prompts and settings, "   \
+                "if it has any")
+
 /* The options of `evaluate` and `monitor` that decide what is read from the report. */
 #define RESULT_FILE_OPTIONS                                                                    \
     TEXT_OPTION("select", "SELECTOR[,...]",                                                    \
@@ -528,7 +533,9 @@ static const struct workflow rows[] = {
      .example = "--endpoint=scoring-eu --version=credit-scorer/7"},
     {.name = "deploy activate",
      .type = EVENT_DEPLOYMENT_ACTIVATED,
-     .filled = "deployment",
+     .filled = "deployment manifest_root",
+     .more = OPTIONS(SERVED_HOSTED),
+     .take = take_served,
      .find = find_under_way,
      .summary = "record that the version being deployed is live",
      .text =
@@ -562,7 +569,7 @@ static const struct workflow rows[] = {
     {.name = "deploy retire",
      .type = EVENT_DEPLOYMENT_RETIRED,
      .filled = "deployment manifest_root",
-     .more = OPTIONS(LIVE_VERSION, WORKFLOW_EMERGENCY),
+     .more = OPTIONS(LIVE_VERSION, SERVED_HOSTED, WORKFLOW_EMERGENCY),
      .take = take_version,
      .find = find_retired,
      .summary = "record that a version is no longer live",
@@ -573,6 +580,7 @@ static const struct workflow rows[] = {
     {.name = "observe",
      .type = EVENT_DEPLOYMENT_OBSERVED,
      .filled = "observed_ms",
+     .more = OPTIONS(SERVED_HOSTED),
      .take = take_observed,
      .find = find_observed,
      .summary = "record which artifact an endpoint serves",
@@ -590,7 +598,7 @@ static const struct workflow rows[] = {
      .type = EVENT_MONITORING_REPORTED,
      .filled = "manifest_root to_ms outcome",
      .more =
-         OPTIONS(LIVE_VERSION,
+         OPTIONS(LIVE_VERSION, SERVED_HOSTED,
                  TEXT_OPTION("suite", "NAME", "the task to read, if the report has several"),
                  RESULT_FILE_OPTIONS),
      .take = take_monitoring,

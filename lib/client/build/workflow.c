@@ -30,7 +30,6 @@
 #include "client/build/notes.h"
 #include "client/build/once.h"
 #include "client/build/register/folder.h"
-#include "client/build/register/prompts.h"
 #include "client/build/register/register.h"
 #include "client/build/remote.h"
 #include "client/build/result_file.h"
@@ -390,8 +389,6 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
         folder_with_leftovers(path, &manifest, &whole) && !is_known(run, &manifest.root) &&
         is_known(run, &whole.root))
         *ret_hash = whole.root;
-    if (run->row->type == EVENT_DEPLOYMENT_ACTIVATED)
-        prompts_find_rollout(run, &manifest, ret_hash);
     tally_manifest_free(&whole);
     tally_manifest_free(&manifest);
     return TALLY_OK;

@@ -90,7 +90,10 @@ enum tally_err find_alias(struct workflow_run *run);
 /* The previous segment of the same kind of log. The period ends at the current time. */
 enum tally_err find_previous_segment(struct workflow_run *run);
 
-/* The manifest root of the version of --version. */
+/* Turn --root and --hosted into the manifest root of the application that they name, if they
+ * name one (served.c). */
+enum tally_err take_served(struct workflow_run *run);
+/* The same, or the manifest root of the version of --version. */
 enum tally_err take_version(struct workflow_run *run);
 /* The live deployment that the options name, or the only one; else an observed artifact. */
 enum tally_err find_retired(struct workflow_run *run);

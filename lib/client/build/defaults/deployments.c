@@ -314,11 +314,11 @@ enum tally_err take_version(struct workflow_run *run)
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct tally_hash root;
 
-    if (text == NULL) return TALLY_OK;
-    if (workflow_has(run, "manifest_root"))
-        return context_failf(
-            run->context, TALLY_E_INVALID,
-            "--version and --root both name the artifact: give only one of them");
+    if (text == NULL) return take_served(run);
+    if (workflow_has(run, "manifest_root") || context_text(run->context, "hosted") != NULL)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--version and --%s both name the artifact: give only one of them",
+                             workflow_has(run, "manifest_root") ? "root" : "hosted");
     enum tally_err err =
         workflow_subject(run->context, "version", SUBJECT_VERSION, text, subject);
     if (err == TALLY_OK) err = find_root(run, subject, &root);
@@ -412,7 +412,9 @@ enum tally_err find_monitored(struct workflow_run *run)
 enum tally_err take_observed(struct workflow_run *run)
 {
     const bool stopped = workflow_has(run, "stopped"), named = workflow_has(run, "replica");
+    const enum tally_err err = take_served(run);
 
+    if (err != TALLY_OK) return err;
     if (!workflow_has(run, "manifest_root") && !(stopped && named))
         return context_failf(
             run->context, TALLY_E_INVALID, "--root is missing%s",

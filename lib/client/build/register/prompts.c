@@ -108,6 +108,7 @@ enum tally_err prompts_bind(const struct tally_manifest *manifest,
             (digests->count - 1) * sizeof *digests->digests);
     prompts_digest(root, &contents.digests[0], &digests->digests[0]);
     digests->primary_count = 1;
+    digests->followed_count = 0;
     digests->behaviour = (struct tally_hash){{0}};
     return TALLY_OK;
 }
@@ -155,33 +156,4 @@ enum tally_err prompts_set_artifact(struct workflow_run *run,
                             out_json_hex(root.bytes, TALLY_HASH_BYTES)) != 0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     return workflow_set_hash(run, "files_root", manifest->root.bytes);
-}
-
-/* ---- deployments ------------------------------------------------------------------------- */
-
-void prompts_find_rollout(struct workflow_run *run, const struct tally_manifest *manifest,
-                          struct tally_hash *root)
-{
-    const struct cluster cluster = run->cluster;
-    const struct tally_live_query query = {.endpoint = run->subject};
-    const struct tally_live_result *live = NULL;
-    const struct tally_answer *answer = NULL;
-    struct tally_hash next, weights, bound;
-
-    if (prompts_weights_file(manifest) != NULL ||
-        cluster.calls->live(cluster.client, &query, &live, NULL) != TALLY_OK)
-        return;
-    if (live->endpoints_count == 1)
-        memcpy(next.bytes, live->endpoints[0].next_root, sizeof next.bytes);
-    const bool found = live->endpoints_count == 1 && !hash_is_zero(&next);
-    const struct tally_question question = {
-        .check = {.manifest_root = next.bytes, .endpoint = run->subject}};
-
-    cluster.calls->free_result(live);
-    if (!found || cluster.calls->answer(cluster.client, &question, &answer, NULL) != TALLY_OK)
-        return;
-    memcpy(weights.bytes, answer->base.manifest_root, sizeof weights.bytes);
-    cluster.calls->free_result(answer);
-    prompts_root(&weights, &manifest->root, &bound);
-    if (hash_equal(&bound, &next)) *root = bound;
 }

@@ -24,10 +24,6 @@ TALLY_NODISCARD enum tally_err prompts_find(struct workflow_run *run,
 /* Turns the event's artifact, which is that of run->manifest, into that of the version. */
 TALLY_NODISCARD enum tally_err prompts_set_artifact(struct workflow_run *run,
                                                     const struct prompts_weights *weights);
-/* If `manifest` has the prompts of the version that is being deployed to the run's endpoint,
- * sets *root to the manifest root of that version. A failed query changes nothing. */
-void prompts_find_rollout(struct workflow_run *run, const struct tally_manifest *manifest,
-                          struct tally_hash *root);
 
 /* The path of a file whose name shows that it holds weights, or NULL. */
 const char *prompts_weights_file(const struct tally_manifest *manifest);

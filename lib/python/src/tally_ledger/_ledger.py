@@ -579,22 +579,32 @@ class Ledger:
 
     @records
     def add_version(
-        self, version: str, /, *, endpoint: str, root: str | os.PathLike[str], **more: Option
+        self,
+        version: str,
+        /,
+        *,
+        endpoint: str,
+        root: str | os.PathLike[str] | None = None,
+        hosted: str | None = None,
+        **more: Option,
     ) -> Receipt | DryRun:
         """Record that a version is live at an endpoint, in addition to those already there.
 
         The method records two events: `tally deploy start`, which receives `more`, and then `tally
         deploy activate --add`. `root` is the folder or the manifest root of the artifact that the
-        endpoint has loaded. If the activation is denied, the rollout stays in progress.
+        endpoint has loaded, and `hosted` the identifier of a hosted model. If the activation is
+        denied, the rollout stays in progress.
 
         A dry run can evaluate only the first event, so its effects are incomplete.
         """
+        if root is None and hosted is None:
+            raise InvalidError("no artifact was given", "pass root, or hosted=PROVIDER:ID")
         started = self._command("deploy start", endpoint=endpoint, version=version, **more)
         if isinstance(started, DryRun):
             return replace(started, effects=replace(started.effects, complete=False))
         skip = more.get("skip_effects")
         return self._command(
-            "deploy activate", endpoint=endpoint, root=root, add=True, skip_effects=skip
+            "deploy activate", endpoint=endpoint, root=root, hosted=hosted, add=True, skip_effects=skip
         )
 
     @records
