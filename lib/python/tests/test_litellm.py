@@ -227,6 +227,19 @@ def test_model_id_counts_only_where_litellm_uses_it(proxy, people):  # noqa: F81
     assert "the call itself identifies one" in proxy.refusal("bedrock/amazon.stale-v1:0")
 
 
+def test_a_deployment_can_name_its_model(proxy, people):  # noqa: F811
+    name = "openai/ft:gpt-4o-mini:acme::shared"
+    approve_hosted(people, "granted", name)
+    for model in ("granted", "lacking"):
+        proxy.deploy(name, {"model": model})["model_info"]["id"] = model
+    eventually(lambda: not proxy.refusal(name, model_info={"id": "granted"}))
+    for routed in ({"id": "lacking"}, {"id": "unknown"}, "granted", None):
+        assert proxy.refusal(name, model_info=routed)
+    other = f"{name}2"
+    proxy.deploy(other, {"endpoint": "nowhere"})
+    assert "endpoint/nowhere" in proxy.refusal(other)
+
+
 def test_what_cannot_be_judged_is_refused(proxy, monkeypatch):
     monkeypatch.setenv("TALLY_UNGATED_CALLS", "acreate_file")
     gate = proxy.module.gate

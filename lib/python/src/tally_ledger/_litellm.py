@@ -2,13 +2,14 @@
 
 A statement in `model_info.tally` counts only for a call with the provider, the name, the address
 and the selectors of its deployment in the proxy's configuration. Nothing that a client sends can
-select one.
+select one. Only `model` and `endpoint` apply to the one deployment that LiteLLM's router has chosen.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
@@ -30,7 +31,11 @@ REDIRECTS = (
     "use_litellm_proxy",
 )
 STATEMENTS = ({"hosted"}, {"version"}, {"folder"}, {"folder", "version"})
-HOW_TO_STATE = "give it `hosted`, `version` or `folder` as a string, or only `governed: false`"
+SCOPES = {"model", "endpoint"}  # they can accompany each statement, or stand alone
+HOW_TO_STATE = (
+    "give it `hosted`, `version`, `folder`, `model` or `endpoint` as a string, or only "
+    "`governed: false`"
+)
 AZURE = re.compile(
     r"https://([a-z0-9-]+)\.(?:openai|cognitiveservices|services\.ai)\.azure\.(?:com|us|cn)"
     r"(?:/openai(?:/v1|/deployments/([^/?]+)[^?]*)?)?/?(?:\?.*)?",
@@ -107,23 +112,26 @@ def models_of(call: Params, call_type: str, deployments: Iterable[Params]) -> li
     """
     _refuse_redirects(call)
     target = target_of(call)
-    statements = [
-        (one.get("model_info") or {}).get("tally")
+    infos = [
+        one.get("model_info") or {}
         for one in deployments
         if target.name in one["litellm_params"]["model"]  # saves resolving the others
         and target_of(one["litellm_params"]) == target
     ]
-    if target.selectors and not statements:
+    if target.selectors and not infos:
         raise InvalidError(
             f"{call['model']}: {target.selectors[0][0]} can select another model",
             "remove it from the request; only a deployment may set it",
         )
+    routed = call.get("model_info")
+    routed_id = routed.get("id") if isinstance(routed, Mapping) else None
+    is_known = routed_id is not None and any(one.get("id") == routed_id for one in infos)
     models: list[Model] = []
-    for statement in statements or [None]:
-        if statement is None:
-            models += [Model(hosted=one) for one in _identifiers(target, call_type)]
-        elif (model := _stated(target, statement)) is not None:
-            models.append(model)
+    for info in infos or [{}]:
+        stated = _stated(target, info.get("tally"), call_type)
+        if is_known and info.get("id") != routed_id:
+            stated = [replace(one, model=None, endpoint=None) for one in stated]
+        models += stated
     return list(dict.fromkeys(models))
 
 
@@ -139,17 +147,23 @@ def _refuse_redirects(call: Params) -> None:
         raise InvalidError(f"{model}: {found[0]} can select another model", "remove it")
 
 
-def _stated(target: Target, statement: object) -> Model | None:
-    """Return the model that a deployment's `model_info.tally` names, or None if ungoverned."""
+def _stated(target: Target, statement: object, call_type: str) -> list[Model]:
+    """Return the models that a deployment's `model_info.tally` names; none if it is ungoverned."""
     title = f"model_info.tally of {target.provider}/{target.name}"
+    if statement is None:
+        return [Model(hosted=one) for one in _identifiers(target, call_type)]
     if not isinstance(statement, Mapping):
         raise InvalidError(f"{title} is not a mapping", HOW_TO_STATE)
     if len(statement) == 1 and statement.get("governed") is False:
-        return None
-    if set(statement) not in STATEMENTS or not all(
+        return []
+    names = set(statement) - SCOPES
+    if (names not in STATEMENTS and (names or not statement)) or not all(
         value and isinstance(value, str) for value in statement.values()
     ):
         raise InvalidError(f"{title} is not valid", HOW_TO_STATE)
+    scope = Model(model=statement.get("model"), endpoint=statement.get("endpoint"))
+    if not names:
+        return [replace(scope, hosted=one) for one in _identifiers(target, call_type)]
     # A statement that outlives a change of `model` must not lend its approval to the new model.
     if "hosted" not in statement:
         if not _is_self_hosted(target):
@@ -158,7 +172,7 @@ def _stated(target: Target, statement: object) -> Model | None:
                 "remove it and register the hosted model, or call your own server as hosted_vllm/ "
                 "or openai/, with its api_base and a model name of your own",
             )
-        return Model(folder=statement.get("folder"), version=statement.get("version"))
+        return [replace(scope, folder=statement.get("folder"), version=statement.get("version"))]
     hosted = hosted_identifier(statement["hosted"])
     at_openai = not target.api_base or "api.openai.com" in target.api_base.lower()
     identifies = target.provider == "bedrock" or (
@@ -168,7 +182,7 @@ def _stated(target: Target, statement: object) -> Model | None:
         raise InvalidError(
             f"{title} names a model, but the call itself identifies one", "remove it"
         )
-    return Model(hosted=hosted)
+    return [replace(scope, hosted=hosted)]
 
 
 def _host(address: str) -> str:

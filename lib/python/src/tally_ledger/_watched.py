@@ -43,6 +43,8 @@ class Model:
     hosted: str | None = None
     folder: str | None = None
     version: str | None = None
+    model: str | None = None  # only its versions count
+    endpoint: str | None = None  # asked about in place of the environment
 
     def __str__(self) -> str:
         return self.hosted or self.version or self.folder or ""
@@ -141,6 +143,11 @@ class Answers:
                 f"the version is the hosted model {answer.hosted}, and not a self-hosted one",
                 "call that model, and remove `version` from model_info.tally",
             )
+        if model.endpoint and answer.environment != self._environment.removeprefix("environment/"):
+            raise InvalidError(
+                f"the endpoint {model.endpoint} is in {answer.environment}",
+                f"name an endpoint of {self._environment} in model_info.tally",
+            )
         for warning in answer.warnings:
             log.warning("%s: %s", model, warning.text)
         return Watch(ledger, decision, str(model), timedelta(0, self._stop_within))
@@ -151,7 +158,13 @@ class Answers:
         gate = Gate(None)
         candidates: Sequence[Files | None] = entry.files or [None]
         for files in candidates:
-            question = Question(environment=self._environment, version=model.version, strict=False)
+            question = Question(
+                environment=None if model.endpoint else self._environment,
+                endpoint=model.endpoint,
+                model=model.model,
+                version=model.version,
+                strict=False,
+            )
             question.at_provider(model.hosted, any_prompt=model.hosted is not None)
             decision = ledger._answer(gate, question.about(files))
             if decision.answer.code != AbsentError.code:

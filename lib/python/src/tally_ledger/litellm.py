@@ -83,7 +83,12 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         if not isinstance(healthy_deployments, list) or len(healthy_deployments) < 2:
             return healthy_deployments
         refusals = await asyncio.gather(  # LiteLLM does not tell this hook the call type
-            *(self._refusal(one["litellm_params"], "acompletion") for one in healthy_deployments)
+            *(
+                self._refusal(
+                    {**one["litellm_params"], "model_info": one.get("model_info")}, "acompletion"
+                )
+                for one in healthy_deployments
+            )
         )
         allowed = [one for one, no in zip(healthy_deployments, refusals, strict=True) if no is None]
         return allowed or healthy_deployments
