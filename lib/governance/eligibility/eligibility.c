@@ -315,7 +315,7 @@ static enum tally_err judge_version(struct inquiry *inquiry,
 
 /* ---- the choice among versions --------------------------------------------------------- */
 
-static bool fits(const struct eligibility_question *question, const char *version)
+bool eligibility_accepts(const struct eligibility_question *question, const char *version)
 {
     if (question->version != NULL && strcmp(question->version, version) != 0) return false;
     return question->model == NULL || subject_same_top(question->model, version);
@@ -345,7 +345,8 @@ static enum tally_err judge_unapproved(struct inquiry *inquiry,
             version = question->version;
     }
     return judge_version(inquiry, question, version,
-                         fits(question, version) ? question->environment : text_bytes(""),
+                         eligibility_accepts(question, version) ? question->environment
+                                                                : text_bytes(""),
                          ret_candidate);
 }
 
@@ -379,19 +380,22 @@ static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
 }
 
 /* Every version is judged, also after a yes, so that the entries that are read do not depend on
- * the caller's conditions. */
+ * the caller's conditions. `relatives` may be NULL. */
 static enum tally_err judge_each(struct inquiry *inquiry,
                                  const struct eligibility_question *question,
-                                 const struct names *versions, struct candidate *best)
+                                 const struct names *versions,
+                                 struct hosted_relatives *relatives, struct candidate *best)
 {
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < versions->count && err == TALLY_OK; i++) {
         struct candidate next;
 
-        if (!fits(question, versions->items[i])) continue;
+        if (!eligibility_accepts(question, versions->items[i])) continue;
         err =
             judge_version(inquiry, question, versions->items[i], question->environment, &next);
+        if (err == TALLY_OK && relatives != NULL)
+            hosted_note_stopped(inquiry, &next.verdict, relatives);
         if (best->verdict.version == NULL || rank(&next) > rank(best)) *best = next;
     }
     return err;
@@ -404,8 +408,18 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
     struct hosted_relatives relatives;
     enum tally_err err = hosted_relatives(inquiry, question, &relatives);
 
-    if (err == TALLY_OK) err = judge_each(inquiry, question, &relatives.versions, best);
-    if (err != TALLY_OK || best->verdict.version != NULL) return err;
+    if (err == TALLY_OK)
+        err = judge_each(inquiry, question, &relatives.versions, &relatives, best);
+    if (err != TALLY_OK) return err;
+    if (best->reason == REASON_NONE || best->reason == REASON_WARNING) {
+        for (uint32_t i = 0; i < relatives.stopped.count; i++) {
+            const struct tally_warning *one = &relatives.stopped.items[i];
+
+            warnings_add(inquiry, &best->warnings, one->type, one->index, one->text);
+        }
+        apply_conditions(inquiry, question, best);
+    }
+    if (best->verdict.version != NULL) return TALLY_OK;
     best->why = relatives.why;
     return relatives.first[0] == '\0' ? TALLY_OK : judge_other(inquiry, relatives.first, best);
 }
@@ -426,7 +440,7 @@ static enum tally_err choose(struct inquiry *inquiry,
     if (err != TALLY_OK || artifact.first[0] == '\0') return err;
     if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
     err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
-    if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, ret_best);
+    if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, NULL, ret_best);
     if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
     return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
 }

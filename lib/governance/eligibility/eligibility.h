@@ -18,8 +18,8 @@
 struct eligibility_question {
     struct tally_hash root;   /* of the artifact */
     struct bytes environment; /* its name */
-    /* endpoint/<name> instead of `environment`, or NULL. eligibility_answer() ignores it, so
-     * call status_resolve() first. */
+    /* endpoint/<name> instead of `environment`, or NULL. Call status_resolve() first:
+     * eligibility_answer() reads it only to find the applications that any prompt stands for. */
     const char *endpoint;
     const char *version; /* only as model/<m>/version/<v>; NULL: as any version */
     const char *model;   /* only as a version of model/<m>; NULL: of any model */
@@ -58,6 +58,9 @@ struct eligibility {
 TALLY_NODISCARD enum tally_err eligibility_answer(const struct entries *entries,
                                                   const struct eligibility_question *asked,
                                                   struct eligibility *ret_eligibility);
+
+/* Do the question's `version` and `model` allow this version to answer it? */
+bool eligibility_accepts(const struct eligibility_question *question, const char *version);
 
 /* TALLY_E_NOT_FOUND, with a diagnostic, if no environment with this name is registered. */
 TALLY_NODISCARD enum tally_err eligibility_environment(const struct entries *entries,

@@ -60,6 +60,32 @@ static const char *why_unknown(struct inquiry *inquiry,
                             : "not with these prompts and settings");
 }
 
+enum tally_err hosted_deployed(const struct entries *entries,
+                               const struct eligibility_question *question,
+                               struct names *ret_versions)
+{
+    const struct tally_hash *digest = &question->hosted[HOSTED_ASKS_DIGEST];
+    struct names known, started = {.count = 0};
+    enum tally_err err = hosted_index_get(entries, digest, question->environment, &known);
+
+    *ret_versions = (struct names){.count = 0};
+    if (err == TALLY_OK)
+        err = hosted_index_get(entries, digest, text_bytes(question->endpoint), &started);
+    for (uint32_t i = 0; i < known.count + started.count && err == TALLY_OK; i++) {
+        const char *model = NULL, *name = i < known.count ? known.items[known.count - 1 - i]
+                                                          : started.items[i - known.count];
+        struct registration version;
+
+        err = registration_get(entries, name, &version);
+        if (err == TALLY_OK)
+            err = endpoint_index_model(entries, question->endpoint, &version.root, &model);
+        if (model != NULL && eligibility_accepts(question, name) &&
+            subject_same_top(model, name))
+            err = names_add(entries->arena, ret_versions, name);
+    }
+    return err;
+}
+
 enum tally_err hosted_relatives(struct inquiry *inquiry,
                                 const struct eligibility_question *question,
                                 struct hosted_relatives *ret_relatives)
@@ -78,6 +104,10 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     *ret_relatives = (struct hosted_relatives){
         .first = weights.first, .why = why_unknown(inquiry, question, named, &weights)};
     if (!question->any_prompt || !inquiry_at_level_5(inquiry)) return TALLY_OK;
+    if (question->endpoint != NULL && inquiry_at_level_6(inquiry))
+        err = hosted_deployed(entries, question, versions);
+    ret_relatives->deployed = versions->count > 0;
+    if (err != TALLY_OK || ret_relatives->deployed) return err;
     err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
                            question->environment, &approved);
     for (uint32_t i = approved.count; i > 0 && err == TALLY_OK; i--)
@@ -85,6 +115,24 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     /* It explains the no if nothing is approved. */
     if (err == TALLY_OK && named != NULL) err = names_add(entries->arena, versions, named);
     return err;
+}
+
+void hosted_note_stopped(struct inquiry *inquiry, const struct verdict *verdict,
+                         struct hosted_relatives *relatives)
+{
+    uint32_t reasons = verdict->reasons;
+
+    /* What is deployed is still in use, even if its use was meant to have ended. */
+    if (!relatives->deployed) {
+        if ((reasons & REASON(RETIRED)) != 0) reasons &= ~REASON(NOT_APPROVED);
+        reasons &= ~(REASON(RETIRED) | REASON(APPROVAL_EXPIRED) | REASON(MODEL_ARCHIVED));
+    }
+    if (reasons == 0 || verdict->stage.index == 0 || !inquiry_at_level_6(inquiry)) return;
+    WARNINGS_PRINTF(inquiry, &relatives->stopped, "stopped_application",
+                    verdict->registration.index,
+                    "the prompts were not compared, so the caller may be %s, which may not "
+                    "run: %s",
+                    verdict->version, verdict_text(inquiry, verdict, reason_first(reasons)));
 }
 
 void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,

@@ -14,13 +14,25 @@ struct eligibility_question hosted_question(const struct eligibility_question *q
 
 /* What is known about the identifier if no version has the question's root. */
 struct hosted_relatives {
-    struct names versions; /* those that can answer, the preferred one first */
-    const char *first;     /* the first subject with its weight digest, or "" */
-    const char *why;       /* the text of the reason `unknown` */
+    struct names versions;   /* those that can answer, the preferred one first */
+    const char *first;       /* the first subject with its weight digest, or "" */
+    const char *why;         /* the text of the reason `unknown` */
+    bool deployed;           /* `versions` are those at the question's endpoint */
+    struct warnings stopped; /* of hosted_note_stopped() */
 };
 TALLY_NODISCARD enum tally_err hosted_relatives(struct inquiry *inquiry,
                                                 const struct eligibility_question *question,
                                                 struct hosted_relatives *ret_relatives);
+
+/* The accepted versions with the question's identifier that are live or being rolled out at its
+ * endpoint, the preferred one first. From feature level 6 on. */
+TALLY_NODISCARD enum tally_err hosted_deployed(const struct entries *entries,
+                                               const struct eligibility_question *question,
+                                               struct names *ret_versions);
+/* A question about any prompt cannot tell applications apart. Adds the warning that its yes gets
+ * if the verdict is of one that was approved and is stopped. */
+void hosted_note_stopped(struct inquiry *inquiry, const struct verdict *verdict,
+                         struct hosted_relatives *relatives);
 
 /* Tells the approvers of a hosted version what its identity rests on. */
 void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,

@@ -17,7 +17,7 @@ bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const stru
            endpoint_find(endpoint, SERVED_ROLLOUT, &item->manifest_root) == NULL;
 }
 
-/* Any prompt stands for the approved versions of its hosted model. */
+/* At level 5, any prompt stands for all approved versions of its hosted model. */
 static enum tally_err find_deployed_prompt(const struct entries *entries,
                                            const struct eligibility_question *question,
                                            const char **ret_model)
@@ -54,6 +54,13 @@ enum tally_err mismatch_would_be(const struct entries *entries,
     if (governance.level < LEVEL_ENDPOINTS) {
         err = endpoint_get(entries, read.endpoint, &endpoint);
         *ret_mismatch = err == TALLY_OK && mismatch_is(&endpoint, true, &item);
+        return err;
+    }
+    if (read.any_prompt && governance.level >= LEVEL_APPLICATIONS) {
+        struct names deployed;
+
+        err = hosted_deployed(entries, &read, &deployed);
+        *ret_mismatch = err == TALLY_OK && deployed.count == 0;
         return err;
     }
     /* The index has a model exactly for the artifacts that are live or being rolled out. */

@@ -366,11 +366,11 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     if (err == TALLY_OK)
         err = warn_of_mismatch(proving->store, stored, &noted, &question,
                                &proving->found.eligibility.answer);
-    /* A verifier that asks about the environment does not know the model that is deployed at
+    /* A verifier that asks about the environment does not know what is deployed at
      * the endpoint, so the proof must also answer the question without it. */
-    if (err == TALLY_OK && question.model != NULL &&
-        text_or_null(proving->asked->check.model) == NULL) {
-        question.model = NULL;
+    if (text_or_null(proving->asked->check.model) == NULL) question.model = NULL;
+    if (err == TALLY_OK && question.endpoint != NULL) {
+        question.endpoint = NULL;
         err = status_find(&noted, &question, &unlimited);
     }
     proving->notes.from = NULL;

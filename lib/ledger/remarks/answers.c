@@ -2,6 +2,7 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/verdict.h"
@@ -156,6 +157,53 @@ enum tally_err remarks_of_start(struct remarks *remarks)
                                                      : TALLY_OK;
 }
 
+/* ---- stopping a hosted application ---- */
+
+/* Tell if the event stops the version, but not the question that a proxy asks about it. */
+static enum tally_err tell_any_prompt(struct remarks *remarks, const char *version,
+                                      struct bytes environment)
+{
+    struct tally_hash digests[HOSTED_ASKS_COUNT];
+    struct eligibility_question any = {.environment = environment,
+                                       .time_ms = remarks->govern->time_ms,
+                                       .weights = digests,
+                                       .weights_count = HOSTED_ASKS_COUNT};
+    struct tally_check_result before, after;
+    struct registration own;
+    struct eligibility found;
+    struct hosted hosted;
+    enum tally_err err = registration_get(&remarks->before, version, &own);
+
+    if (err != TALLY_OK || own.hosted == NULL) return err;
+    err = hosted_parse(own.hosted, &hosted, NULL);
+    if (err != TALLY_OK) return err;
+    hosted_digest(own.hosted, &digests[HOSTED_ASKS_DIGEST]);
+    hosted_any_files(&digests[HOSTED_ASKS_FILES]);
+    digests[HOSTED_ASKS_WEIGHTS] = hosted.weights;
+    hosted_root(&digests[HOSTED_ASKS_DIGEST], &digests[HOSTED_ASKS_FILES], &any.root);
+    err = find_answer(remarks, &remarks->before, &own.root, NULL, environment, &before);
+    if (err == TALLY_OK)
+        err = find_answer(remarks, &remarks->after, &own.root, NULL, environment, &after);
+    if (err != TALLY_OK || before.answer != TALLY_OK || after.answer == TALLY_OK) return err;
+    err = eligibility_answer(&remarks->after, &any, &found);
+    if (err == TALLY_OK && found.answer.check.answer == TALLY_OK)
+        remarks_add(remarks,
+                    "a proxy that asks about %s with any prompt still gets a yes in %s, from "
+                    "%s; to stop %s there too, let the proxy name its model or its endpoint",
+                    own.hosted, after.environment, found.answer.check.version, version);
+    return err;
+}
+
+static enum tally_err tell_proxies(struct remarks *remarks)
+{
+    struct stages stages;
+    enum tally_err err = stages_of(remarks, remarks->event->subject, &stages);
+
+    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
+        err = tell_any_prompt(remarks, stages.items[i].version, stages.items[i].environment);
+    return err;
+}
+
 /* ---- ending a finding ---- */
 
 /* Why the event's result cannot be a pass, whoever records it; or NULL. */
@@ -290,9 +338,9 @@ enum tally_err remarks_of_clearing(struct remarks *remarks)
     enum tally_err err = TALLY_OK;
 
     if (evidence_adds(event)) {
-        if (event_subject_kind(subject, NULL) != SUBJECT_VERSION ||
-            evidence_verdict(event, remarks->facts) == POLICY_VERDICT_FAILED)
-            return TALLY_OK;
+        if (event_subject_kind(subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+        if (evidence_verdict(event, remarks->facts) == POLICY_VERDICT_FAILED)
+            return tell_proxies(remarks);
         err = find_failure(remarks, &hint);
     } else if (event->type == EVENT_CORRECTION_RECORDED && only_for != NULL) {
         err = registered_path_get(&remarks->before, &only_for->event_hash, &subject);
@@ -325,7 +373,7 @@ static enum tally_err tell_running(struct remarks *remarks, const char *version,
             "the artifact still may run in %s, because %s is approved there; to end that "
             "approval, run 'tally withdraw --approval --version=%s --environment=%s'",
             check.environment, check.version, check.version, check.environment);
-    return err;
+    return err == TALLY_OK ? tell_any_prompt(remarks, version, environment) : err;
 }
 
 enum tally_err remarks_of_stop(struct remarks *remarks)

@@ -535,9 +535,9 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     err = status_resolve(&entries, &now);
     if (err == TALLY_OK) err = status_find(&entries, &now, &answer);
     if (err == TALLY_OK) err = mark_mismatch(replay->store, &entries, &now);
-    /* The model may be that of an endpoint, which a verifier may not know. */
-    if (err == TALLY_OK && now.model != NULL && now.version == NULL) {
-        now.model = NULL;
+    /* A verifier may not know the endpoint, or the model that is deployed there. */
+    if (err == TALLY_OK && (now.model != NULL || now.endpoint != NULL) && now.version == NULL) {
+        now.model = now.endpoint = NULL;
         err = status_find(&entries, &now, &answer);
     }
     return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;

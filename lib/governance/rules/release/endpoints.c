@@ -13,6 +13,7 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/state/content.h"
+#include "governance/state/hosted_index.h"
 #include "governance/state/in_use.h"
 #include "governance/state/serving.h"
 
@@ -354,6 +355,17 @@ static enum tally_err change_indexed(const struct change *change, const struct e
     enum tally_err err = change_endpoint(change, event, facts);
 
     if (err == TALLY_OK) err = endpoint_index_update(entries, event->subject, change->endpoint);
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS &&
+        facts->version != NULL &&
+        (event->type == EVENT_DEPLOYMENT_STARTED ||
+         event->type == EVENT_DEPLOYMENT_ROLLED_BACK)) {
+        struct registration version;
+
+        err = registration_get(entries, facts->version, &version);
+        if (err == TALLY_OK)
+            err = hosted_index_add(entries, version.hosted, text_bytes(event->subject),
+                                   facts->version);
+    }
     if (err != TALLY_OK) return err;
     return update_versions_in_use(entries, event->subject, change->environment, &before,
                                   change->endpoint);

@@ -36,6 +36,7 @@ static const char *const reasons[][2] = {
 
 static const char *const warnings[][2] = {
     {"unacknowledged_recovery", "The ledger was recovered, and later records may be lost"},
+    {"stopped_application", "Another application on the hosted model is stopped"},
     {"outside_finding", "A finding concerns the version but is not binding"},
     {"data_withdrawal", "Consent for its training data is being withdrawn"},
     {"incident", "An incident is open"},
