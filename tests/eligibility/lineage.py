@@ -26,6 +26,7 @@ class Subject:
     primary: frozenset[str] = frozenset()
     contains: frozenset[str] = frozenset()
     own: frozenset[str] = frozenset()
+    output: frozenset[str] = frozenset()  # of a run: the weights, if they were registered before it completed
     licence: str = ""
     givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
@@ -96,14 +97,17 @@ class Lineage:
         subject.own = artifact.primary - frozen or artifact.primary
         if artifact.behaviour and not subject.is_old:
             subject.behaviour = artifact.behaviour, artifact.primary
-        if first := self.first.get(artifact.root):
+        is_application = subject.is_version and subject.level > 5 and self.is_application(subject)
+        if (first := self.first.get(artifact.root)) and not self.differ_in_kind(subject, first, is_application):
             subject.behaviour = subject.behaviour or first.behaviour
             subject.contains |= first.contains
             subject.own |= first.own
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
-        if subject.is_version and subject.level > 5 and (subject.runs_on or self.is_hosted_application(subject)):
+        if is_application:
             self.pair(subject, artifact)
+        if subject.is_version and subject.hosted:  # an application with the same root owns that
+            subject.contains |= {subject.root}
         if subject.kind == "dataset":
             subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
             subject.files = subject.own - {subject.root} | subject.listed
@@ -112,13 +116,20 @@ class Lineage:
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
 
-    def base_with(self, identifier: str) -> Subject | None:
-        """Return the first base with this identifier, in any spelling."""
+    def base_with(self, name: str) -> Subject | None:
+        """Return the first base whose identifier has its findings under this name."""
         bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
-        return next((each for each in bases if IDENTIFIERS[identifier][0] in each.primary), None)
+        return next((each for each in bases if name in each.primary), None)
 
-    def is_hosted_application(self, version: Subject) -> bool:
-        return bool(version.hosted) and (not is_tuned(version.hosted) or self.base_with(version.hosted) is not None)
+    def is_application(self, version: Subject) -> bool:
+        if not version.hosted:
+            return version.runs_on is not None
+        return not is_tuned(version.hosted) or self.base_with(IDENTIFIERS[version.hosted][0]) is not None
+
+    @staticmethod
+    def differ_in_kind(subject: Subject, first: Subject, is_application: bool) -> bool:
+        """Is one of two hosted subjects with the same root an application, while the other owns the identifier?"""
+        return bool(subject.hosted and first.hosted) and is_application != first.is_application
 
     def pair(self, application: Subject, artifact: Artifact) -> None:
         """Let an application own the pairs of its files with what it runs on."""
@@ -135,6 +146,8 @@ class Lineage:
         if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
             application.own |= pairs(base.own)
         application.contains = application.own | pairs(artifact.secondary)
+        if (first := self.first.get(artifact.root)) and not self.differ_in_kind(application, first, True):
+            application.contains |= first.contains
         if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
             application.contains |= {each for each in artifact.primary | artifact.secondary if any(self.claims({each}))}
 
@@ -170,14 +183,21 @@ class Lineage:
 
     def complete(self, run: Subject, root: str, index: int) -> None:
         run.root, run.index = root, index
+        run.output = self.weights_of(root) if root in self.first else frozenset()
         self._inputs.clear()
 
     def weights_of(self, root: str) -> frozenset[str]:
         """Return the own weights of an artifact that is named only by its manifest root."""
-        return self.first[root].own if root in self.first else frozenset([root])
+        first = self.first.get(root)
+        if first and first.hosted and not first.is_application:
+            newest = [each for each in self.subjects.values() if each.is_version and each.root == root][-1:]
+            first = next((each for each in newest if each.is_application), first)
+        return first.own if first else frozenset([root])
 
     def produced(self, claim: Subject) -> frozenset[str]:
-        return self.weights_of(claim.root) if claim.kind == "run" else claim.own
+        if claim.kind != "run":
+            return claim.own
+        return claim.output or (self.first[claim.root].own if claim.root in self.first else frozenset([claim.root]))
 
     def claims(self, weights: Set[str]) -> Iterator[Subject]:
         """Yield the versions and completed runs that name inputs for some of these weights."""
@@ -229,11 +249,11 @@ class Lineage:
         return (each for each in claim.named if not (is_located and each.kind == "base"))
 
     def bases_by_identifier(self, version: Subject) -> list[Subject]:
-        base = self.base_with(version.hosted) if version.hosted and self.level > 5 else None
-        if base is None or (version.named[0].hosted and version.named[0].primary == base.primary):
-            return self.relocated.get(version, [])
-        is_late = base.level < 6 and self.origin(min(base.primary)).is_version
-        return [base] * (not is_late) + self.relocated.get(version, [])
+        names = IDENTIFIERS[version.hosted] if version.hosted and self.level > 5 else ()
+        bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
+        # Level 5 stored only the first subject with an identifier.
+        known = [each for each in bases if each and (each.level > 5 or self.origin(min(each.primary)) is each)]
+        return known + self.relocated.get(version, [])
 
     def carriers(self, version: Subject) -> list[Subject]:
         """Return what an application runs on."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from history import PEOPLE, REASONS, Answer, History, Question, Step, in_scope
+from identities import contents_of, is_movable
 from state import Roles, finding_of
 
 FINDING_REASONS = REASONS[REASONS.index("revoked") : REASONS.index("retired")]
@@ -42,6 +43,8 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     """
     artifacts = {each.subject: each.artifact for each in history.steps if each.artifact}
     copy, first = artifacts[step.subject], artifacts[original]
+    if copy.hosted and (is_movable(copy.hosted) or contents_of(copy.prompts) != contents_of(first.prompts)):
+        return None  # it can be another application, or state another base
     repackaged = copy.primary and copy.primary == first.primary and copy.secondary >= first.secondary
     # If registrations of the original disagree about its digests, one of them makes a false claim.
     claims = {each.artifact for each in history.steps if each.artifact and each.artifact.root == first.root}
