@@ -65,13 +65,32 @@ class Applications(Model):
         versions = self.approved_with(identifier, question.environment)
         return [each for each in versions if question.model in ("", each.model) and question.version in ("", each.name)]
 
-    def answer(self, question: Question) -> Answer:
-        """The documentation does not say which of several versions explains a no about any prompt."""
-        answer = super().answer(question)
-        if answer.reason and is_about_any_prompt(question):
-            if sum(each.is_version and each.hosted == carrier_of(question.root) for each in self.lineage.subjects.values()) > 1:
-                return Answer(UNSPECIFIED, "")
-        return answer
+    def is_stopped(self, version: Subject, environment: str) -> bool:
+        """Is a version refused for more than the ordinary end of its use?"""
+        ordinary = {"retired", "approval_expired", "model_archived"}
+        ordinary |= {"not_approved"} if version.name in self.ended else set()
+        return bool(self.judge(version, environment)[0] - ordinary)
+
+    def answer_for_any(self, question: Question, deployed: list[Subject]) -> Answer:
+        """Answer a question about any prompt for the versions that are `deployed`, or else for all approved ones."""
+        versions, environment = deployed or self.candidates(question), question.environment
+        answers = [self.answer_for(each, question) for each in versions]
+        answer = next((each for each in answers if not each.reason), None)
+        if answer is None:  # the documentation does not say which of several versions explains the no
+            named = (each for each in self.lineage.subjects.values() if each.hosted == carrier_of(question.root))
+            return answers[0] if answers and sum(each.is_version for each in named) == 1 else Answer(UNSPECIFIED, "")
+        stopped = (self.judge(each, environment)[0] if deployed else self.is_stopped(each, environment) for each in versions)
+        if self.level < 6 or not self.reach("any prompt includes a stopped version", any(stopped)):
+            return answer
+        if question.strict:
+            return Answer("warning", answer.version)
+        return answer._replace(warnings=answer.warnings | {"stopped_application"})
+
+    def answer(self, question: Question, endpoint: str = "") -> Answer:
+        if not is_about_any_prompt(question):
+            return super().answer(question)
+        versions = self.candidates(question) if endpoint and self.level > 5 else []
+        return self.answer_for_any(question, [each for each in versions if self.deployed_model(endpoint, each.root) == each.model])
 
     def answer_without_candidates(self, question: Question) -> Answer:
         """The documentation says only that this is a no."""

@@ -35,7 +35,7 @@ WARNINGS = (
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
     "reused_report", "missed_other_tests", "not_deployed",
-    "weights_retired", "approval_withdrawn",
+    "weights_retired", "approval_withdrawn", "stopped_application",
 )  # fmt: skip
 
 

@@ -344,7 +344,7 @@ class Model(Evidence, Monitoring):
         ]
         return min(reasons, key=REASONS.index, default="unknown")
 
-    def answer(self, question: Question) -> Answer:
+    def answer(self, question: Question, endpoint: str = "") -> Answer:
         answers = [self.answer_for(each, question) for each in self.candidates(question)]
         if answers:  # the first yes, or else the first version that is not retired
             return min(answers, key=lambda each: (each.reason != "", each.version in self.ended))
@@ -371,7 +371,8 @@ class Model(Evidence, Monitoring):
     def answer_at(self, endpoint: str, question: Question) -> Answer:
         """Return the answer to a question that names an endpoint of its environment."""
         deployed = self.deployed_model(endpoint, question.root)
-        answer = self.answer(question if question.model or question.version else question._replace(model=deployed))
+        limited = question if question.model or question.version else question._replace(model=deployed)
+        answer = self.answer(limited, endpoint)
         if answer.reason or self.is_deployed(endpoint, question) or endpoint not in self.ever_deployed:
             return answer
         if question.strict:
