@@ -88,6 +88,8 @@ def relatives(trial: Trial, steps: list[Step], application: Step) -> set[str]:
 def isolation(trial: Trial) -> bool | None:
     """Record everything against one application, and compare the answers for all that is unrelated to it."""
     history = [*trial.before, trial.at]
+    if not applications(history):  # its registration was denied
+        return None
     application = Random(trial.at.step.id).choice(applications(history))
     steps = [each.step for each in history if each.step.artifact or each.step.command.startswith("run")]
     related, weights = relatives(trial, steps, application), weights_under(trial, application)
