@@ -65,11 +65,12 @@ class Applications(Model):
         versions = self.approved_with(identifier, question.environment)
         return [each for each in versions if question.model in ("", each.model) and question.version in ("", each.name)]
 
-    def is_stopped(self, version: Subject, environment: str) -> bool:
-        """Is a version refused for more than the ordinary end of its use?"""
+    def is_stopped(self, version: Subject, environment: str, is_deployed: bool) -> bool:
+        """Is a version refused, and either still deployed or refused for more than the ordinary end of its use?"""
         ordinary = {"retired", "approval_expired", "model_archived"}
         ordinary |= {"not_approved"} if version.name in self.ended else set()
-        return bool(self.judge(version, environment)[0] - ordinary)
+        reasons = self.judge(version, environment)[0]
+        return bool(reasons if is_deployed else reasons - ordinary)
 
     def answer_for_any(self, question: Question, deployed: list[Subject]) -> Answer:
         """Answer a question about any prompt for the versions that are `deployed`, or else for all approved ones."""
@@ -79,7 +80,7 @@ class Applications(Model):
         if answer is None:  # the documentation does not say which of several versions explains the no
             named = (each for each in self.lineage.subjects.values() if each.hosted == carrier_of(question.root))
             return answers[0] if answers and sum(each.is_version for each in named) == 1 else Answer(UNSPECIFIED, "")
-        stopped = (self.judge(each, environment)[0] if deployed else self.is_stopped(each, environment) for each in versions)
+        stopped = (self.is_stopped(each, environment, bool(deployed)) for each in versions)
         if self.level < 6 or not self.reach("any prompt includes a stopped version", any(stopped)):
             return answer
         if question.strict:
@@ -90,7 +91,8 @@ class Applications(Model):
         if not is_about_any_prompt(question):
             return super().answer(question)
         versions = self.candidates(question) if endpoint and self.level > 5 else []
-        return self.answer_for_any(question, [each for each in versions if self.deployed_model(endpoint, each.root) == each.model])
+        deployed = [each for each in versions if self.deployed_model(endpoint, each.root) == each.model]
+        return self.answer_for_any(question, deployed)
 
     def answer_without_candidates(self, question: Question) -> Answer:
         """The documentation says only that this is a no."""

@@ -124,6 +124,16 @@ class Generator(ApplicationRegistrations):
         if self.chance(0.5):
             self.use_old_request()
 
+    def release_neighbour(self) -> None:
+        """Approve another application beside an approved one, and record something against one of the two."""
+        version, environment = self.approved()
+        if not (version.hosted or version.runs_on):
+            return
+        other = self.register_prompts(version.runs_on) if version.runs_on else self.register_hosted(version.hosted)
+        if self.approve(other, environment) and self.chance(0.5):
+            self.deploy(other, environment)
+        self.pick((self.block_version, self.fail_test))(self.pick((version, other)).name)
+
     def quantise(self) -> None:
         source, name = self.subject("version"), self.fresh(self.pick(MODELS) + "/version/v")
         copy = self.add_version(name, "quantised", self.new_artifact(), (source.named[0].name, source.name))
@@ -391,7 +401,7 @@ class Generator(ApplicationRegistrations):
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
-            self.incident_about_origin: 0.7, self.observe_replica: 3,
+            self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -7,7 +7,20 @@ from typing import Any
 
 from generator_registrations import MODELS, NothingToChoose, Registrations
 from history import ENDPOINTS, Artifact
-from identities import DEPLOYMENT, GPT, IDENTIFIERS, NOVA, PUBLISHED, TUNED, UNUSED, carrier_of, hosted, is_tuned, prompts, repackaged
+from identities import (
+    DEPLOYMENT,
+    GPT,
+    IDENTIFIERS,
+    NOVA,
+    PUBLISHED,
+    TUNED,
+    UNUSED,
+    carrier_of,
+    hosted,
+    is_tuned,
+    prompts,
+    repackaged,
+)
 from lineage import Subject
 from session import Session
 
@@ -91,10 +104,10 @@ class ApplicationRegistrations(Registrations):
             raise NothingToChoose
         return self.model.lineage.subjects[name]
 
-    def register_hosted(self) -> Subject:
+    def register_hosted(self, identifier: str = "") -> Subject:
         used = [each.hosted for each in self.subjects("version") if each.hosted]
         new = (GPT, GPT, GPT, NOVA, TUNED, DEPLOYMENT, DEPLOYMENT, self.pick(USED), self.pick(USED))
-        identifier = self.recent(used) if used and self.chance(0.6) else self.pick(new)
+        identifier = identifier or (self.recent(used) if used and self.chance(0.6) else self.pick(new))
         if self.chance(0.1):  # the author states another base
             base = self.subject("base")
         elif identifier in PUBLISHED or self.chance(0.1):
@@ -124,4 +137,5 @@ class ApplicationRegistrations(Registrations):
             place, root, replica = self.pick(list(ENDPOINTS)), self.subject("version").root, "r1"
         stops = any(each.root == root for each in self.model.observations(place, replica))
         word = "stopped" if stops else self.pick(("", "add"))
-        self.do("observe", place, root="" if stops and replica and self.chance(0.4) else root, word=word, replica=replica)
+        root = "" if stops and replica and self.chance(0.4) else root
+        self.do("observe", place, root=root, word=word, replica=replica)

@@ -27,6 +27,7 @@ from history import (
     Question,
     Recipe,
 )
+from identities import ANY, GPT, hosted
 from properties_ledger import Trial
 from properties_results import packaging
 from properties_surfaces import agreement
@@ -77,7 +78,7 @@ class Script:
 
     def expect(self, question: Question, reason: str, *warnings: str) -> None:
         session = self.session
-        answer = session.model.answer(question)
+        answer = session.count(session.model.answer(question))
         if (answer.reason, answer.warnings) != (reason, frozenset(warnings)):
             raise Failure("pinned", f"the model answers {answer}", question)
         for surface in ("check", "proof"):
@@ -395,9 +396,37 @@ def votes_for_the_version_of_a_service(script: Script) -> None:
     trial.open([*trial.before, trial.at])  # the history continues on its own ledger
 
 
+def two_listed_passes(script: Script) -> None:
+    """An approval of level 3 depends on each pass that its request listed, and not only on the newest."""
+    script.set_up()
+    passes = [script.do("evaluate", A1, (person,), word="passed", test=TESTS[0]) for person in ("gus", "gail")]
+    script.approve(A1, *passes)
+    for level in (4, 5):
+        script.generator.upgrade(level)
+    script.do("evaluate retract", A1, ("gus",), target=passes[0])
+    script.expect(Question("files", "production"), "evidence_retracted")
+
+
+def application_without_files(script: Script) -> None:
+    """It has the manifest root of its base, but what is recorded about that root does not reach other prompts."""
+    script.set_up()
+    script.do("base register", "base/b2", artifact=hosted(GPT))
+    for version, folder in ((A2, ""), (B1, "p1")):
+        script.do("register", version, word="full", artifact=hosted(GPT, folder), names=("base/b2",))
+        script.approve(version)
+    bare, other, either = (Question(f"{each}@{GPT}", "production", hosted=True) for each in ("", "p1", ANY))
+    script.do("monitor", "endpoint/web", ("ops",), root=bare.root, other="safety", word="breach")
+    script.expect(bare, "", "monitoring_breach")
+    script.expect(either, "")
+    script.do("quarantine", A2)
+    script.expect(other, "")
+    script.expect(either, "", "stopped_application")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
+    (3, Policy(), two_listed_passes),
     (4, Policy(), retraction_by_a_compromised_key),
     (4, Policy(), renamed_after_an_override),
     (4, Policy(), one_finding_through_two_inputs),
@@ -422,4 +451,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(services=True, recipe_votes=1), recipe_for_a_checkpoint),
     (5, Policy(quality=(Clause("holdout", exclude_author=True),)), second_pass_of_a_copy),
     (5, Policy(services=True, recipe_votes=1), votes_for_the_version_of_a_service),
+    (6, Policy(), application_without_files),
 ]

@@ -58,26 +58,35 @@ def adverse_records(trial: Trial, version: str, environment: str) -> Iterator[St
 
 def content_of(step: Step) -> set[str]:
     """Return what a registration or a run can have in common with a copy."""
+    if step.command == "register" and step.artifact and step.artifact.hosted not in ("", *PUBLISHED):
+        return {"prompts " + contents_of(step.artifact.prompts), *digests_of(step)}  # a deployment can be a copy
     if step.command == "register" and step.artifact and is_application(step.artifact):
         content = {step.artifact.root, "prompts " + contents_of(step.artifact.prompts)}
         return content if step.artifact.hosted else content | step.artifact.primary
+    if step.command == "base register" and step.artifact and step.artifact.hosted in PUBLISHED:
+        return set()  # it is no copy of the application without files, whose root it has
     return digests_of(step)
 
 
-def weights_under(trial: Trial, application: Step) -> set[str]:
-    assert application.artifact
-    carrier = carrier_of(application.artifact.root)
-    return {IDENTIFIERS[carrier][0]} if carrier in IDENTIFIERS else set(trial.session.model.lineage.first[carrier].contains)
+def weights_of(trial: Trial, registration: Step) -> set[str]:
+    """Return the digests of the weights that a registration has, or that it runs on."""
+    if not (registration.artifact and is_application(registration.artifact)):
+        return digests_of(registration)
+    carrier = carrier_of(registration.artifact.root)
+    if carrier in IDENTIFIERS:
+        return {IDENTIFIERS[carrier][0]}
+    subjects = (each for each in trial.subjects.values() if each.root == carrier)
+    return set[str]().union(*(each.contains for each in subjects))
 
 
 def relatives(trial: Trial, steps: list[Step], application: Step) -> set[str]:
     """Return everything that might be a copy of an application, or be built from one."""
-    weights, found, content, size = weights_under(trial, application), {application.subject}, set[str](), 0
+    weights, found, content, size = weights_of(trial, application), {application.subject}, set[str](), 0
     while size < len(found) + len(content):
         size = len(found) + len(content)
         for each in steps:
             shared = content & content_of(each)
-            if each.command == "register" and is_application(each.artifact) and not weights & weights_under(trial, each):
+            if is_application(each.artifact) and not weights & weights_of(trial, each):
                 shared = {name for name in shared if not name.startswith("prompts ")}
             if shared or found & {each.subject, each.other, *each.names}:
                 found.add(each.subject)
@@ -92,7 +101,7 @@ def isolation(trial: Trial) -> bool | None:
         return None
     application = Random(trial.at.step.id).choice(applications(history))
     steps = [each.step for each in history if each.step.artifact or each.step.command.startswith("run")]
-    related, weights = relatives(trial, steps, application), weights_under(trial, application)
+    related, weights = relatives(trial, steps, application), weights_of(trial, application)
     others = [each for each in steps if each.command in ("register", "base register") and each.subject not in related]
     questions = [
         Question(trial.subjects[each.subject].root, where, version=each.subject * (each.command == "register"))
@@ -109,8 +118,7 @@ def isolation(trial: Trial) -> bool | None:
                 text = f"{commands.check(question)}\n  before: {old}\n  after: {new}"
                 raise trial.violation(f"{step.command} changes another answer", text)
     running = {each.version for each in questions if not parse_answer(first[each]).reason}
-    neighbours = (each for each in others if each.subject in running)
-    return any(weights & (weights_under(trial, each) if is_application(each.artifact) else digests_of(each)) for each in neighbours)
+    return any(weights & weights_of(trial, each) for each in others if each.subject in running)
 
 
 # ---- Inheritance ----

@@ -293,7 +293,8 @@ class Session:
             model.set_level(NEWEST_LEVEL)
         expected = {}
         for each, question in model.status():
-            item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)} {each.replica}"
+            root = events.digest(each.root)
+            item = " ".join((each.place, each.how, each.environment, each.version, root, each.replica))
             expected[item] = self.expect_answer("status", step, question, model.answer(question))
 
         def compare(reply: str) -> None:
