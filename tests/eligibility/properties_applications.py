@@ -102,7 +102,9 @@ def isolation(trial: Trial) -> bool | None:
     application = Random(trial.at.step.id).choice(applications(history))
     steps = [each.step for each in history if each.step.artifact or each.step.command.startswith("run")]
     related, weights = relatives(trial, steps, application), weights_of(trial, application)
-    others = [each for each in steps if each.command in ("register", "base register") and each.subject not in related]
+    roots = {trial.subjects[each].root for each in related}  # a base can have the root of an application
+    others = [each for each in steps if each.command in ("register", "base register")]
+    others = [each for each in others if trial.subjects[each.subject].root not in roots]
     questions = [
         Question(trial.subjects[each.subject].root, where, version=each.subject * (each.command == "register"))
         for each in others
