@@ -134,8 +134,10 @@ class AllLevels(Level5):
             for met in ways:
                 newest |= {(suite_of(each), by): each for by in met or [None] * (each.step.word == "passed")}
         relied = [(each, by) for (_, by), each in newest.items()]
-        if self.level < 4:  # a newer pass in the request does not take the place of an older one
-            relied += [(each, None) for each in approval.listed if each in own and each.step.word == "passed"]
+        plain = [each for each in approval.kept if not each.limits and not each.digest]
+        for each in approval.listed:  # a newer pass does not take the place of a listed one that met such a clause
+            if each in own and any(self.is_pass_for(clause, each, approval) for clause in plain):
+                relied.append((each, None))
         return approval._replace(relied=tuple(dict.fromkeys(relied)))
 
     def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:

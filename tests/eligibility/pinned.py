@@ -397,11 +397,11 @@ def votes_for_the_version_of_a_service(script: Script) -> None:
 
 
 def two_listed_passes(script: Script) -> None:
-    """An approval of level 3 depends on each pass that its request listed, and not only on the newest."""
+    """An old approval depends on each listed pass that met a clause, and not only on the newest."""
     script.set_up()
     passes = [script.do("evaluate", A1, (person,), word="passed", test=TESTS[0]) for person in ("gus", "gail")]
     script.approve(A1, *passes)
-    for level in (4, 5):
+    for level in range(script.session.model.level + 1, 6):
         script.generator.upgrade(level)
     script.do("evaluate retract", A1, ("gus",), target=passes[0])
     script.expect(Question("files", "production"), "evidence_retracted")
@@ -426,7 +426,8 @@ def application_without_files(script: Script) -> None:
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
-    (3, Policy(), two_listed_passes),
+    (3, Policy(max_age=(DAY, 0, 0)), two_listed_passes),
+    (4, Policy(max_age=(DAY, 0, 0)), two_listed_passes),
     (4, Policy(), retraction_by_a_compromised_key),
     (4, Policy(), renamed_after_an_override),
     (4, Policy(), one_finding_through_two_inputs),
