@@ -10,7 +10,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from generator_registrations import MODELS, TEAMS, NothingToChoose, Registrations
+from generator_applications import ApplicationRegistrations
+from generator_registrations import MODELS, TEAMS, NothingToChoose
 from history import DAY, ENDPOINTS, Policy, Step, Test
 from lineage import Subject
 from state import Record, finding_of
@@ -40,7 +41,7 @@ def random_policy(random: Random, level: int) -> Policy:
     return policy._replace(valid_for=valid_for, traced_merges=random.random() < 0.5)
 
 
-class Generator(Registrations):
+class Generator(ApplicationRegistrations):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         return random_policy(random, level)
@@ -123,6 +124,16 @@ class Generator(Registrations):
         if self.chance(0.5):
             self.use_old_request()
 
+    def release_neighbour(self) -> None:
+        """Approve another application beside an approved one, and record something against one of the two."""
+        version, environment = self.approved()
+        if not (version.hosted or version.runs_on):
+            return
+        other = self.register_prompts(version.runs_on) if version.runs_on else self.register_hosted(version.hosted)
+        if self.approve(other, environment) and self.chance(0.5):
+            self.deploy(other, environment)
+        self.pick((self.block_version, self.fail_test))(self.pick((version, other)).name)
+
     def quantise(self) -> None:
         source, name = self.subject("version"), self.fresh(self.pick(MODELS) + "/version/v")
         copy = self.add_version(name, "quantised", self.new_artifact(), (source.named[0].name, source.name))
@@ -152,7 +163,11 @@ class Generator(Registrations):
             self.do("withdraw", version.name, by=by, environment=environment, target=approval.record.step.id)
 
     def withdraw_any_approval(self) -> None:
-        self.withdraw_approval(*self.approved())
+        version, environment = self.approved()
+        if version.runs_on and version.runs_on.is_version and self.chance(0.7):
+            version = version.runs_on
+            self.approve(version, environment)
+        self.withdraw_approval(version, environment)
 
     def endpoint(self, environment: str) -> str:
         return self.pick([name for name, where in ENDPOINTS.items() if where == environment])
@@ -253,7 +268,7 @@ class Generator(Registrations):
         model = self.model
         records: list[Record] = model.all("base status").copy()
         if model.level > 3:
-            records += model.all("reject") + model.all("deprecate")
+            records += model.all("reject") + model.all("deprecate") + model.retirements()
         step = self.recent(records + model.findings).step
         mode = self.pick(("plain", "plain", "for", "entirely")) if model.level > 3 else "plain"
         version = self.approved()[0].name if mode == "for" else ""
@@ -292,7 +307,8 @@ class Generator(Registrations):
             self.pick((self.block_data, self.register_export, self.incident))()
 
     def end_version(self) -> None:
-        self.do(self.pick(("retire", "deprecate")), self.subject("version").name)
+        command, cause = self.pick((("retire", ""), ("retire", ""), ("retire", "replaced"), *[("deprecate", "")] * 2))
+        self.do(command, self.subject("version").name, word=cause)
 
     def change_role(self) -> None:
         person = self.pick((*TEAMS, "sam", "sue"))
@@ -385,7 +401,7 @@ class Generator(Registrations):
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
-            self.incident_about_origin: 0.7,
+            self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -11,20 +11,20 @@ from typing import Any
 
 from evidence import is_about, is_under, suite_of, thresholds_for, was_counted
 from history import Clause, Policy, Step, model_of
+from level5 import Level5
 from lineage import Subject
 from monitoring import Breach
-from rules import Rules
 from state import Approval, Record
 from thresholds import has_absolute, lacks, misses_absolute
 
 
 def below_level_5(old: Callable[..., Any]) -> Callable[..., Any]:
-    """Let a method replace that of `Rules` only until the upgrade."""
-    new = getattr(Rules, old.__name__)
+    """Let a method replace that of `Level5` only until the upgrade."""
+    new = getattr(Level5, old.__name__)
     return lambda self, *arguments: (old if self.level < 5 else new)(self, *arguments)
 
 
-class AllLevels(Rules):
+class AllLevels(Level5):
     """No registration below level 5 has a behaviour digest, so the rules about behaviour need no replacement."""
 
     @below_level_5
@@ -133,7 +133,12 @@ class AllLevels(Rules):
                 ways.append([clause for clause in clauses if not clause.digest])
             for met in ways:
                 newest |= {(suite_of(each), by): each for by in met or [None] * (each.step.word == "passed")}
-        return approval._replace(relied=tuple((each, by) for (_, by), each in newest.items()))
+        relied = [(each, by) for (_, by), each in newest.items()]
+        plain = [each for each in approval.kept if not each.limits and not each.digest]
+        for each in approval.listed:  # a newer pass does not take the place of a listed one that met such a clause
+            if each in own and any(self.is_pass_for(clause, each, approval) for clause in plain):
+                relied.append((each, None))
+        return approval._replace(relied=tuple(dict.fromkeys(relied)))
 
     def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
         lacks_baseline = (
@@ -216,5 +221,5 @@ class AllLevels(Rules):
     @below_level_5
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
         return (
-            each for each in Rules.evaluation_warnings(self, version, approval) if each == "tested_on_training_data"
+            each for each in Level5.evaluation_warnings(self, version, approval) if each == "tested_on_training_data"
         )

@@ -5,11 +5,12 @@ This follows "Which findings concern a version" in docs/reference/eligibility.md
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Set
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from history import Artifact, model_of
+from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned
 
 
 @dataclass(eq=False)
@@ -25,6 +26,7 @@ class Subject:
     primary: frozenset[str] = frozenset()
     contains: frozenset[str] = frozenset()
     own: frozenset[str] = frozenset()
+    output: frozenset[str] = frozenset()  # of a run: the weights, if they were registered before it completed
     licence: str = ""
     givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
@@ -36,6 +38,10 @@ class Subject:
     named_by: tuple[Subject, ...] = ()  # those that name it in that way
     namers: tuple[Subject, ...] = ()  # itself if it names any, and those whose overlaps it has as a copy
     is_old: bool = False  # it was registered below level 5
+    level: int = 0  # at which it was registered
+    hosted: str = ""  # its identifier
+    is_application: bool = False  # only from level 6 on
+    runs_on: Subject | None = None  # the weights that its prompts are for
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)
@@ -75,22 +81,33 @@ class Lineage:
     def __init__(self) -> None:
         self.subjects: dict[str, Subject] = {}
         self.first: dict[str, Subject] = {}  # the first subject with each manifest root
+        self.level = 0  # in force
+        self.relocated: dict[Subject, list[Subject]] = {}  # the further bases of an application during its answer
         self._inputs: dict[Subject, list[Input]] = {}
 
     def weigh(self, subject: Subject, artifact: Artifact) -> None:
         """Work out the weights of a subject that is about to be registered."""
         subject.root, subject.primary = artifact.root, artifact.primary
         subject.contains = artifact.primary | artifact.secondary
+        subject.hosted = artifact.hosted
+        if artifact.prompts and not artifact.hosted:
+            weights = (each for each in reversed(subject.named) if each.kind != "dataset")
+            subject.runs_on = next((each for each in weights if each.root == carrier_of(artifact.root)), None)
         frozen = frozenset().union(*(each.contains for each in subject.named if subject.kind != "dataset"))
         subject.own = artifact.primary - frozen or artifact.primary
         if artifact.behaviour and not subject.is_old:
             subject.behaviour = artifact.behaviour, artifact.primary
-        if first := self.first.get(artifact.root):
+        is_application = subject.is_version and subject.level > 5 and self.is_application(subject)
+        if (first := self.first.get(artifact.root)) and not self.differ_in_kind(subject, first, is_application):
             subject.behaviour = subject.behaviour or first.behaviour
             subject.contains |= first.contains
             subject.own |= first.own
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
+        if is_application:
+            self.pair(subject, artifact)
+        if subject.is_version and subject.hosted:  # an application with the same root owns that
+            subject.contains |= {subject.root}
         if subject.kind == "dataset":
             subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
             subject.files = subject.own - {subject.root} | subject.listed
@@ -98,6 +115,41 @@ class Lineage:
             known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
+
+    def base_with(self, name: str) -> Subject | None:
+        """Return the first base whose identifier has its findings under this name."""
+        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
+        return next((each for each in bases if name in each.primary), None)
+
+    def is_application(self, version: Subject) -> bool:
+        if not version.hosted:
+            return version.runs_on is not None
+        return not is_tuned(version.hosted) or self.base_with(IDENTIFIERS[version.hosted][0]) is not None
+
+    @staticmethod
+    def differ_in_kind(subject: Subject, first: Subject, is_application: bool) -> bool:
+        """Is one of two hosted subjects with the same root an application, while the other owns the identifier?"""
+        return bool(subject.hosted and first.hosted) and is_application != first.is_application
+
+    def pair(self, application: Subject, artifact: Artifact) -> None:
+        """Let an application own the pairs of its files with what it runs on."""
+
+        def pairs(weights: Iterable[str]) -> frozenset[str]:
+            return frozenset(f"{contents_of(artifact.prompts)} on {each}" for each in weights)
+
+        application.is_application, application.behaviour = True, None
+        if application.runs_on:
+            application.own |= pairs(application.runs_on.own)
+            application.contains |= application.own
+            return
+        application.own, (base, *others) = pairs(artifact.primary) | {artifact.root}, application.named
+        if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
+            application.own |= pairs(base.own)
+        application.contains = application.own | pairs(artifact.secondary)
+        if (first := self.first.get(artifact.root)) and not self.differ_in_kind(application, first, True):
+            application.contains |= first.contains
+        if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
+            application.contains |= {each for each in artifact.primary | artifact.secondary if any(self.claims({each}))}
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
@@ -131,16 +183,23 @@ class Lineage:
 
     def complete(self, run: Subject, root: str, index: int) -> None:
         run.root, run.index = root, index
+        run.output = self.weights_of(root) if root in self.first else frozenset()
         self._inputs.clear()
 
     def weights_of(self, root: str) -> frozenset[str]:
         """Return the own weights of an artifact that is named only by its manifest root."""
-        return self.first[root].own if root in self.first else frozenset([root])
+        first = self.first.get(root)
+        if first and first.hosted and not first.is_application:
+            newest = [each for each in self.subjects.values() if each.is_version and each.root == root][-1:]
+            first = next((each for each in newest if each.is_application), first)
+        return first.own if first else frozenset([root])
 
     def produced(self, claim: Subject) -> frozenset[str]:
-        return self.weights_of(claim.root) if claim.kind == "run" else claim.own
+        if claim.kind != "run":
+            return claim.own
+        return claim.output or (self.first[claim.root].own if claim.root in self.first else frozenset([claim.root]))
 
-    def claims(self, weights: frozenset[str]) -> Iterator[Subject]:
+    def claims(self, weights: Set[str]) -> Iterator[Subject]:
         """Yield the versions and completed runs that name inputs for some of these weights."""
         for each in self.subjects.values():
             if each.named and each.root and each.kind != "dataset" and self.produced(each) & weights:
@@ -176,8 +235,37 @@ class Lineage:
         if subject.is_version:
             for claim in self.claims(subject.contains):
                 if claim.model == subject.model:
-                    parents += claim.named
+                    parents += self.stated_for(subject, claim)
+            parents += self.bases_by_identifier(subject)
         return parents
+
+    def stated_for(self, version: Subject, claim: Subject) -> Iterable[Subject]:
+        """Return the inputs that a claim names for a version. A movable identifier is only a location."""
+        if version.is_application and version.hosted and not self.produced(claim) & version.own:
+            twins = (each for each in self.subjects.values() if each.is_version and each.root == version.root)
+            if claim.model != next(twins, version).model:  # it shares only the identifier, or a wider name
+                return ()
+        is_located = version.is_application and is_movable(version.hosted)
+        return (each for each in claim.named if not (is_located and each.kind == "base"))
+
+    def bases_by_identifier(self, version: Subject) -> list[Subject]:
+        names = IDENTIFIERS[version.hosted] if version.hosted and self.level > 5 else ()
+        bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
+        # Level 5 stored only the first subject with an identifier.
+        known = [each for each in bases if each and (each.level > 5 or self.origin(min(each.primary)) is each)]
+        return known + self.relocated.get(version, [])
+
+    def carriers(self, version: Subject) -> list[Subject]:
+        """Return what an application runs on."""
+        if not version.is_application:
+            return []
+        bases = (each for each in self.parents(version) if each.kind == "base")
+        direct = [version.runs_on] if version.runs_on else bases
+        weights = frozenset().union(*(each.own for each in direct))
+        return [each for each in self.built_from(self.parents(version)) if each.own & weights and each is not version]
+
+    def forget_inputs(self) -> None:
+        self._inputs = {}
 
     def built_from(self, inputs: Iterable[Subject], without: Container[str] = ()) -> list[Subject]:
         """Return these inputs and all their declared inputs, except through the subjects `without`."""
@@ -212,14 +300,15 @@ class Lineage:
     def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version), without)]
 
-        def attribute(claim: Subject, by_maker: bool) -> None:
-            for each in self.built_from(claim.named, without):
+        def attribute(claim: Subject, by_maker: bool, is_own: bool = False) -> None:
+            for each in self.built_from(self.stated_for(version, claim) if is_own else claim.named, without):
                 new = Input(each, False, by_maker and claim.index < version.index)
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)
 
-        for claim in self.claims(version.contains):
-            attribute(claim, self.made(claim, version.contains))
+        for bearer in (version, *(each for each in self.carriers(version) if each.is_version)):
+            for claim in self.claims(bearer.contains):
+                attribute(claim, self.made(claim, bearer.contains), is_own=bearer is version)
         for each in found:
             if each.subject.kind != "dataset":
                 for claim in self.claims(each.subject.contains):

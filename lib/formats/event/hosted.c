@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { HOSTED_TEXT_SIZE = 512, HOSTED_PROVIDER_SIZE = 33 }; /* with the NUL */
@@ -27,6 +28,7 @@ struct hosted_form {
     char model[HOSTED_TEXT_SIZE]; /* gives the weight digest, in lower case; "": `id` does */
     char wider[HOSTED_TEXT_SIZE]; /* or "" */
     const char *movable;
+    bool is_tuned;
 };
 
 #define DIGITS  "0123456789"
@@ -130,6 +132,7 @@ static const char *read_openai(struct hosted_form *form)
     if (!begins(id, "ft:")) {
         const bool tuned = find_pattern(id, ":ft-") != NULL;
 
+        form->is_tuned = tuned;
         if (!tuned) lower(id, strlen(id));
         if (!tuned && find_pattern(id, "-####") == NULL) form->movable = alias;
         return NULL;
@@ -139,6 +142,7 @@ static const char *read_openai(struct hosted_form *form)
     if (id[base_end] == '\0' || strchr(id + base_end + 1, ':') == NULL ||
         id[strlen(id) - 1] == ':')
         return "give the whole name of the fine-tuned model, as openai:ft:BASE:ORG:SUFFIX:ID";
+    form->is_tuned = true;
     lower(id, base_end);
     copy_text(form->model, id);
     char *date = find_pattern(form->model, "-####");
@@ -189,6 +193,7 @@ static const char *read_azure(struct hosted_form *form)
         form->movable = "it names a deployment, which its owner or an automatic update can "
                         "point to another model";
     } else if (strstr(id, ".ft-") != NULL) {
+        form->is_tuned = true;
         note_checkpoint(form, id);
     } else {
         form->movable = "it names a deployment, which can be pointed to another model, and "
@@ -263,7 +268,9 @@ static const char *read_bedrock(struct hosted_form *form)
         if (resource[kind] == '\0' || id[strlen(id) - 1] == '/') return usage;
         lower(id, (size_t)(resource - id) + kind);
         if (!begins(resource, "foundation-model/") && !begins(resource, "inference-profile/")) {
-            if (!begins(resource, "custom-model/") && !begins(resource, "imported-model/"))
+            form->is_tuned =
+                begins(resource, "custom-model/") || begins(resource, "imported-model/");
+            if (!form->is_tuned)
                 form->movable = "it names a resource that serves a model, and its owner may be "
                                 "able to point it to another one";
             return NULL;
@@ -303,6 +310,7 @@ static const char *read_vertex_resource(struct hosted_form *form, const struct p
     else if (!consists_of(part[1], DIGITS))
         return "give the project's number instead of its name, because the resource's id is "
                "not unique without it";
+    form->is_tuned = is_model;
     if (!is_model)
         form->movable = "it names an endpoint, to which its owner can deploy another model";
     return NULL;
@@ -352,6 +360,9 @@ static const char *read_vertex(struct hosted_form *form)
 
 static const char *read_other(struct hosted_form *form)
 {
+    static const char *const publishers[] = {"anthropic",  "cerebras",   "deepseek",
+                                             "gemini",     "groq",       "mistral",
+                                             "openrouter", "perplexity", "xai"};
     const size_t size = strlen(form->provider);
 
     if (begins(form->id, form->provider) && form->id[size] == '/')
@@ -359,6 +370,11 @@ static const char *read_other(struct hosted_form *form)
     if (find_pattern(form->id, "20##") == NULL)
         form->movable = "it has no date, and Tally does not know whether this provider can "
                         "point it to another model";
+    /* A fixed name is taken for a fine-tune, unless the provider marks its fine-tunes. */
+    form->is_tuned = form->movable == NULL;
+    for (size_t i = 0; i < COUNT(publishers); i++)
+        if (is(form->provider, publishers[i])) form->is_tuned = false;
+    if (begins(form->id, "ft:") || begins(form->id, "tunedmodels/")) form->is_tuned = true;
     return NULL;
 }
 
@@ -528,6 +544,48 @@ static void weights_of(const char *provider, const char *name, struct tally_hash
     hosted_digest(text, ret_digest);
 }
 
+/* What providers and their clients add to a name without selecting other weights. The rows are
+ * applied in their order. */
+static void common_weights(const struct hosted_form *form, struct tally_hash *ret_digest)
+{
+    static const struct {
+        const char *provider, *same_as, *prefix, *suffix;
+    } rows[] = {
+        {"anthropic_text", .same_as = "anthropic"},
+        {"cohere_chat", .same_as = "cohere"},
+        {"ollama_chat", .same_as = "ollama"},
+        {"sagemaker_chat", .same_as = "sagemaker"},
+        {"text-completion-codestral", .same_as = "codestral"},
+        {"watsonx_text", .same_as = "watsonx"},
+        {"fireworks", .same_as = "fireworks_ai"},
+        {"google_genai", .same_as = "gemini"},
+        {"mistralai", .same_as = "mistral"},
+        {"together", .same_as = "together_ai"},
+        {"fireworks_ai", .prefix = "accounts/fireworks/models/"},
+        {"gemini", .prefix = "models/"},
+        {"ollama", .prefix = "registry.ollama.ai/"},
+        {"ollama", .prefix = "library/", .suffix = ":latest"},
+        {"openrouter", .suffix = ":online"},
+        {"openrouter", .suffix = ":nitro"},
+        {"openrouter", .suffix = ":floor"},
+        {"openrouter", .suffix = ":exacto"},
+        {"openrouter", .suffix = ":free"},
+    };
+    const char *provider = form->provider;
+    char name[HOSTED_TEXT_SIZE];
+
+    copy_text(name, form->model[0] != '\0' ? form->model : form->id);
+    lower(name, strlen(name));
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        if (!is(provider, rows[i].provider)) continue;
+        if (rows[i].same_as != NULL) provider = rows[i].same_as;
+        if (rows[i].prefix != NULL) (void)drop_prefix(name, rows[i].prefix);
+        if (rows[i].suffix != NULL && text_ends(name, rows[i].suffix))
+            name[strlen(name) - strlen(rows[i].suffix)] = '\0';
+    }
+    weights_of(provider, name, ret_digest);
+}
+
 /* Reading the result again must not change it, or nodes would refuse it. */
 static const char *spell(const char *text, struct hosted_form *form, struct hosted *hosted)
 {
@@ -559,8 +617,51 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                     trimmed[0] == '\0' ? "" : " '", trimmed,
                     trimmed[0] == '\0' ? "'s identifier" : "'", why);
     weights_of(form.provider, form.model[0] != '\0' ? form.model : form.id, &hosted.weights);
+    common_weights(&form, &hosted.common);
     if (form.wider[0] != '\0') weights_of(form.provider, form.wider, &hosted.wider);
     hosted.movable = form.movable;
+    hosted.is_tuned = form.is_tuned;
     *ret_hosted = hosted;
     return TALLY_OK;
+}
+
+/* ---- the base of a fine-tune ----------------------------------------------------------- */
+
+/* Reduces ft:BASE:..., BASE.ft-ID and ...:custom-model/BASE/ID to BASE; false for others. */
+static bool reduce_to_base(char *id)
+{
+    const char *custom = find_pattern(id, ":custom-model/");
+    char *end = find_pattern(id, ".ft-");
+
+    if (custom != NULL) {
+        copy_text(id, strchr(custom, '/') + 1);
+        end = strchr(id, '/');
+    } else if (drop_prefix(id, "ft:")) {
+        end = strchr(id, ':');
+    }
+    if (end != NULL) *end = '\0';
+    return end != NULL;
+}
+
+static bool adds_date(const char *dated, const char *name)
+{
+    return strncmp(dated, name, strlen(name)) == 0 && begins(dated + strlen(name), "-20##");
+}
+
+bool hosted_shows_base(const char *identifier, const char *base)
+{
+    char text[HOSTED_TEXT_SIZE];
+    struct hosted shown, stated;
+
+    if (hosted_parse(identifier, &shown, NULL) != TALLY_OK ||
+        hosted_parse(base, &stated, NULL) != TALLY_OK)
+        return false;
+    if (hash_equal(&shown.common, &stated.common)) return true;
+    copy_text(text, shown.identifier);
+    if (!shown.is_tuned || !reduce_to_base(strchr(text, ':') + 1) ||
+        hosted_parse(text, &shown, NULL) != TALLY_OK)
+        return false;
+    return hash_equal(&shown.common, &stated.common) ||
+           adds_date(shown.identifier, stated.identifier) ||
+           adds_date(stated.identifier, shown.identifier);
 }
