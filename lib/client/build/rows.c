@@ -686,8 +686,9 @@ static const struct workflow rows[] = {
          "withdrawal only lets the artifacts that had already served keep running: nothing "
          "new is trained, approved or deployed on the data. --entirely ends a withdrawal "
          "that was a mistake. --for exempts one version or data set from a finding, which "
-         "still applies to everything else.\n\nA rejection, a risk assessment or a deprecation "
-         "can be overridden as well. If a finding is open under the same subject, select "
+         "still applies to everything else.\n\nA rejection, a risk assessment, a deprecation "
+         "or the warning about a retirement can be overridden as well. If a finding is open "
+         "under the same subject, select "
          "the event to override with --event."},
     {.name = "set aside",
      .alias_of = "override",

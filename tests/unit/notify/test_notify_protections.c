@@ -63,8 +63,6 @@ static const struct step {
     REVERSAL("ops", "deploy activate --endpoint=e --root=b", FINDING),
     STEP("ops", MONITOR "--outcome=breach --from=-4d --to=-3d", BREACH),
     STEP("ops", "deploy retire --endpoint=e", RECORD),
-    STEP("admin", "endpoint register --endpoint=f --environment=production --kind=online",
-         RECORD),
     STEP("ops", "deploy start --endpoint=f --version=m/2", RECORD),
     STEP("ops", "deploy activate --endpoint=f --root=b", RECORD),
     REVERSAL("ops",

@@ -11,6 +11,7 @@
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "formats/event/retirement.h"
 #include "governance/policy/licence.h"
 
 enum tally_err find_now(struct workflow_run *run)
@@ -167,7 +168,7 @@ static void list_candidates(const struct workflow_run *run, const struct history
         const struct event *event = &item->event;
 
         if (strcmp(event->subject, run->subject) != 0 ||
-            !(is_finding(event) ||
+            !(is_finding(event) || (level >= LEVEL_APPLICATIONS && event_retires(event)) ||
               (level >= LEVEL_ELIGIBILITY &&
                (is_warning(event) || (wanted != NULL && may_miss(event))))))
             continue;
@@ -177,7 +178,9 @@ static void list_candidates(const struct workflow_run *run, const struct history
         }
         const enum remainder left = left_of(history, event, level);
         if (left == NOTHING_LEFT) continue;
-        find_add(is_warning(event) || (plain && left == PARTLY_LEFT) ? &others : ret_choice,
+        find_add(is_warning(event) || event_retires(event) || (plain && left == PARTLY_LEFT)
+                     ? &others
+                     : ret_choice,
                  item);
     }
     if (ret_choice->count == 0) *ret_choice = others;

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "crypto/hash.h"
+#include "formats/event/retirement.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/policy/policy_monitor.h"
@@ -293,7 +294,7 @@ static struct finding finding_of(const struct govern *govern, const struct event
     if (event->type == EVENT_APPROVAL_WITHDRAWN && facts->withdraws == WITHDRAWS_APPROVAL &&
         facts->governance.level >= LEVEL_EVIDENCE)
         finding.kind = FINDING_APPROVAL_WITHDRAWN;
-    if (findings_retires(event) && facts->governance.level >= LEVEL_APPLICATIONS) {
+    if (event_retires(event) && facts->governance.level >= LEVEL_APPLICATIONS) {
         finding.kind = FINDING_RETIREMENT;
         finding.detail = (uint8_t)event->bytes_changed.cause;
     }

@@ -7,14 +7,6 @@
 
 #include "governance/rules/govern.h"
 
-/* Does the event retire a version for a cause, which is any but `replaced` and `age`? */
-static inline bool findings_retires(const struct event *event)
-{
-    enum { END_CAUSE_AGE = 2 };
-
-    return event->type == EVENT_VERSION_RETIRED && event->bytes_changed.cause > END_CAUSE_AGE;
-}
-
 /* The findings that are attached to the weights of the event's subject, under any name. */
 TALLY_NODISCARD enum tally_err findings_of_subject(const struct entries *entries,
                                                    const struct event *event,

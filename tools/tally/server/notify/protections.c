@@ -6,10 +6,10 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/retirement.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
-#include "governance/rules/artifacts/findings.h"
 #include "governance/state/content.h"
 
 enum { RESULT_FAILED = 2, ATTESTATION_FAILED = 3, OUTCOME_BREACH = 3 }; /* proto/event.proto */
@@ -268,7 +268,7 @@ static bool holds(enum condition condition, const struct protections *protection
     case IF_UNRESTRICTED:
         return event->reading.authorities.size == 0;
     case IF_FOR_A_CAUSE:
-        return findings_retires(event);
+        return event_retires(event);
     case IF_WEAKER:
         return weaker;
     case IF_REVERSES:
