@@ -13,7 +13,7 @@ TRAINED = Question("trained", "production")
 
 
 def application(script: Script, name: str = APP, folder: str = "p1", approved: bool = True) -> Question:
-    artifact = prompts(folder, script.session.model.lineage.subjects[A1])
+    artifact = prompts(folder, FILES.root)
     script.do("register", name, word="adapter", artifact=artifact, names=("base/b1", A1))
     if approved:
         script.approve(name)
