@@ -22,8 +22,8 @@ struct hosted {
     /* Spellings that probably name the same model have the same weight digest, and so share
      * their findings. */
     struct tally_hash weights;
-    /* Equals `weights`, unless feature level 6 knows a shorter spelling of the model. It is then
-     * the weight digest of that spelling. No event lists it; the rules derive it. */
+    /* The weight digest of the shortest spelling that feature level 6 knows; usually it equals
+     * `weights`. No event lists it, because the rules derive it. */
     struct tally_hash common;
     /* The weight digest of a wider name whose findings also apply, or zeros. */
     struct tally_hash wider;

@@ -29,8 +29,8 @@ TALLY_NODISCARD enum tally_err hosted_relatives(struct inquiry *inquiry,
 TALLY_NODISCARD enum tally_err hosted_deployed(const struct entries *entries,
                                                const struct eligibility_question *question,
                                                struct names *ret_versions);
-/* A question about any prompt cannot tell applications apart. Adds the warning that its yes gets
- * if the verdict is of one that was approved and is stopped. */
+/* A question about any prompt cannot tell applications apart. Adds the warning that its yes
+ * gets if the verdict is of one that was approved and is stopped. */
 void hosted_note_stopped(struct inquiry *inquiry, const struct verdict *verdict,
                          struct hosted_relatives *relatives);
 

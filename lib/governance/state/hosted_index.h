@@ -4,8 +4,8 @@
  *   key                                                  value
  *   'E' "hosted/", hosted_digest() in hex, 0, environment   names, the newest approval last
  *
- * From feature level 6 on, the path of an endpoint in place of the environment lists the versions
- * that were deployed there, which approvals of other teams therefore cannot displace.
+ * From feature level 6 on, the path of an endpoint in place of the environment lists the
+ * versions that were deployed there, which approvals of other teams therefore cannot displace.
  *
  * Only versions of feature level 5 are hosted, so the entries do not exist below it. */
 #ifndef GOVERNANCE_STATE_HOSTED_INDEX_H

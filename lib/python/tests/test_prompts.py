@@ -23,11 +23,8 @@ def test_prompts_are_checked_with_their_weights(people, ledger, tmp_path):  # no
         prompts, model="instructed", version="1", prompts_for="base/instructed"
     )
     tally_ledger.verify(receipt, folder=prompts)
-    requested = people.author.request("instructed/1", **PRODUCTION)
+    people.author.request("instructed/1", **PRODUCTION)
     promote(people, "instructed/1")
-    tally_ledger.verify(requested, prompts, base=weights)
-    with pytest.raises(tally_ledger.MismatchError):
-        tally_ledger.verify(requested, prompts, base=prompts)
 
     answer = ledger.check(prompts, base=weights, proof=True, **PRODUCTION)
     assert (answer.approved, answer.verified) == (True, True)

@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 import re
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._calls import call, digest, setting, text, waits
 from ._effects import Effects
 from ._files import read, replace_file, save_receipt
 from ._folder import data_manifests
-from ._hosted import hosted_root
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, MismatchError, StaleError, TallyError
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @dataclass(frozen=True)
@@ -217,8 +212,6 @@ def verify(
     folder: str | os.PathLike[str] | None = None,
     *,
     trust: str | os.PathLike[str] | None = None,
-    hosted: str | None = None,
-    base: str | os.PathLike[str] | None = None,
 ) -> Receipt:
     """Verify a receipt offline, check that its event was allowed, and return its details.
 
@@ -229,9 +222,6 @@ def verify(
         receipt: A `Receipt`, the contents of a .tlog-proof file, or the path of such a file.
         folder: If given, the folder must contain the artifact that the event is about.
         trust: The trust file. The default is the environment variable TALLY_TRUST.
-        hosted: The identifier of the hosted model that the event must be about. `folder` then has
-            its prompts, if any.
-        base: The folder of the weights for which `folder` must have the prompts.
 
     Raises:
         DeniedError: The receipt is valid, but the event was denied or the record is void.
@@ -243,11 +233,11 @@ def verify(
         receipt = receipt.data
     data = receipt if isinstance(receipt, bytes) else read(receipt)
     proven = prove(data, trusted(trust))
-    compares = any(one is not None for one in (folder, hosted, base))
-    if compares and _recorded(proven).isdisjoint(_roots(folder, hosted, base)):
+    if folder is not None and not any(
+        one.root in _recorded(proven) for one in data_manifests(folder)
+    ):
         about = proven.subject or f"record {proven.index}"
-        name = hosted or os.fspath(folder or "")
-        raise MismatchError(f"{name} is not the artifact recorded for {about}")
+        raise MismatchError(f"{os.fspath(folder)} is not the artifact recorded for {about}")
     if "void" in proven.record:
         raise DeniedError(
             "the receipt is valid, but the record is void and had no effect", receipt=proven
@@ -261,28 +251,13 @@ def verify(
     return proven
 
 
-def _roots(
-    folder: str | os.PathLike[str] | None, hosted: str | None, base: str | os.PathLike[str] | None
-) -> Iterator[str]:
-    """Yield the manifest roots that the artifact may have been registered with."""
-    if base is not None and (folder is None or hosted is not None):
-        raise InvalidError("base requires a folder of prompts, and excludes hosted")
-    for files in [None] if folder is None else (one.root for one in data_manifests(folder)):
-        if hosted is not None:
-            yield hosted_root(hosted, files)
-        elif base is not None:
-            for weights in data_manifests(base):
-                pair = bytes.fromhex(f"{weights.root}{files}")
-                yield hashlib.sha256(b"tally/prompts-root/v1\0" + pair).hexdigest()
-        elif files is not None:
-            yield files
-
-
-def _recorded(receipt: Receipt) -> set[str]:
+def _recorded(receipt: Receipt) -> list[str]:
     """Return the manifest roots of the artifacts that a record is about."""
     event = receipt.record.get("event", {}).get("event", {})
     registered = event.get("version_registered") or event.get("base_model_registered") or {}
-    roots = {artifact["manifest_root"] for artifact in event.get("artifacts", [])}
     if files_root := registered.get("files_root"):
-        return {files_root, *roots}
-    return {receipt.manifest_root} if receipt.manifest_root else roots
+        return [files_root]
+    if receipt.manifest_root:
+        return [receipt.manifest_root]
+    artifacts = event.get("artifacts", [])
+    return [artifact["manifest_root"] for artifact in artifacts]
