@@ -604,7 +604,12 @@ class Ledger:
             return replace(started, effects=replace(started.effects, complete=False))
         skip = more.get("skip_effects")
         return self._command(
-            "deploy activate", endpoint=endpoint, root=root, hosted=hosted, add=True, skip_effects=skip
+            "deploy activate",
+            endpoint=endpoint,
+            root=root,
+            hosted=hosted,
+            add=True,
+            skip_effects=skip,
         )
 
     @records

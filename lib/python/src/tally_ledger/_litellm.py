@@ -2,7 +2,7 @@
 
 A statement in `model_info.tally` counts only for a call with the provider, the name, the address
 and the selectors of its deployment in the proxy's configuration. Nothing that a client sends can
-select one. Only `model` and `endpoint` apply to the one deployment that LiteLLM's router has chosen.
+select one. Only `model` and `endpoint` apply just to the deployment that the router has chosen.
 """
 
 from __future__ import annotations
