@@ -18,11 +18,21 @@ static bool is_among(const char *words, const char *word, size_t size)
     return false;
 }
 
+/* Tables such as labels.csv usually have a row for each sample, so they are data. */
+static bool is_label_list(const char *name, const char *dot)
+{
+    static const char stems[] = "class_names classes id2label label2id label_list label_map "
+                                "label_names labelmap labels ";
+
+    return is_among(".json .names .pbtxt .txt .yaml .yml ", dot, strlen(dot)) &&
+           is_among(stems, name, (size_t)(dot - name));
+}
+
 static bool is_metadata(const char *path)
 {
     static const char names[] =
-        "_success _metadata _common_metadata version classes.txt vocab.txt vocab.json "
-        "merges.txt requirements.txt ";
+        "_success _metadata _common_metadata version vocab.txt vocab.json merges.txt "
+        "requirements.txt ";
     static const char stems[] =
         "config croissant datapackage dataset_dict dataset_info dataset_infos features info "
         "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
@@ -30,6 +40,7 @@ static bool is_metadata(const char *path)
 
     if (name[0] == '.' || is_among(names, name, strlen(name))) return true;
     if (dot == NULL) return false;
+    if (is_label_list(name, dot)) return true;
     if (is_among(".avsc .proto .xsd ", dot, strlen(dot)) || faults_ends(name, ".schema.json"))
         return true;
     return is_among(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
