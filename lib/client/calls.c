@@ -163,7 +163,7 @@ enum tally_err tally_client_serving(struct tally_client *client,
 
 const char *tally_serving_how_name(enum tally_serving_how how)
 {
-    static const char *const names[] = {"live", "rollout", "observed", "alias"};
+    static const char *const names[] = {"live", "rollout", "observed", "alias", "approved"};
 
     return (size_t)how < COUNT(names) ? names[how] : "unknown";
 }

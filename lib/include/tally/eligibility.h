@@ -107,6 +107,11 @@ struct tally_answer {
     const char *hosted;
 };
 
+/* As the `after` of a first page, it lists the approvals instead of what is serving: each
+ * version with each environment for which it was ever approved. A node whose release does not
+ * support feature level 6 answers with TALLY_E_INVALID. */
+#define TALLY_SERVING_APPROVALS "approvals "
+
 /* Selects one page of the artifacts that are serving. A zeroed structure selects the first page
  * of all of them. */
 struct tally_serving_query {
@@ -133,6 +138,7 @@ enum tally_serving_how {
     TALLY_SERVING_ROLLOUT = 1,  /* It is being rolled out to an endpoint. */
     TALLY_SERVING_OBSERVED = 2, /* It was observed at an endpoint. */
     TALLY_SERVING_ALIAS = 3,    /* It is the target of an alias. */
+    TALLY_SERVING_APPROVED = 4, /* Only in the list of approvals: it need not be serving. */
 };
 
 /* One artifact at an endpoint or behind an alias. */

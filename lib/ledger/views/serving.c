@@ -9,6 +9,7 @@
  *   endpoint/<name>                       after this endpoint
  *   endpoint/<name> <index>               after its items up to this record
  *   model/<name> <environment> <alias>    after this alias
+ *   approvals <version> <environment>     after this approval, in the list of approvals
  *
  * An item that changes between two pages gets a newer record, so it is never skipped. */
 #include "ledger/views/serving.h"
@@ -21,7 +22,9 @@
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 #include "governance/state/entry.h"
+#include "governance/state/registration.h"
 #include "governance/state/serving.h"
+#include "governance/state/stage.h"
 #include "ledger/answers/check.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
@@ -113,17 +116,16 @@ struct listing {
 
 /* ---- one item ---- */
 
-static enum tally_err add_answers(struct listing *listing, const struct served *served,
-                                  const char *model, struct tally_serving *item)
+static enum tally_err add_answers(struct listing *listing, struct eligibility_question question,
+                                  struct tally_serving *item)
 {
-    struct eligibility_question question = {.root = served->manifest_root,
-                                            .environment = text_bytes(item->environment),
-                                            .model = model,
-                                            .strict = listing->query->strict,
-                                            .time_ms = listing->now_ms};
     const struct entries *scratch = &listing->item;
     const size_t used = arena_used(listing->result.arena);
     struct tally_answer answer;
+
+    question.environment = text_bytes(item->environment);
+    question.strict = listing->query->strict;
+    question.time_ms = listing->now_ms;
     enum tally_err err =
         check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
 
@@ -137,36 +139,45 @@ static enum tally_err add_answers(struct listing *listing, const struct served *
     return err;
 }
 
-/* Add an item of the place if its weights match the query. */
-static enum tally_err add_item(struct listing *listing, const struct place *place,
-                               const struct served *served)
+/* Add the item if its weights match the query. `question` has its root, and its model or its
+ * version. */
+static enum tally_err add_item(struct listing *listing, struct tally_serving item,
+                               const struct eligibility_question *question)
 {
-    struct tally_serving item = place_item(place, served);
-    const char *model = NULL;
+    enum tally_err err = TALLY_OK;
     bool wanted = true;
 
-    arena_reset(listing->item.arena, 0);
     listing->examined++;
-    enum tally_err err = check_model_of(&listing->item, &place->served, served, &model);
-
-    if (err == TALLY_OK && listing->query->weights != NULL) {
+    if (listing->query->weights != NULL) {
         struct tally_hash digest;
 
         memcpy(digest.bytes, listing->query->weights, sizeof digest.bytes);
-        err = eligibility_contains(&listing->item, &served->manifest_root, &digest, &wanted);
+        err = eligibility_contains(&listing->item, &question->root, &digest, &wanted);
     }
     if (err != TALLY_OK || !wanted) return err;
     item.subject = answer_copy_text(&listing->result, item.subject);
     item.name = answer_copy_text(&listing->result, item.name);
     item.environment = answer_copy_text(&listing->result, item.environment);
     item.version = answer_copy_text(&listing->result, item.version);
-    if (!listing->query->without_answers) err = add_answers(listing, served, model, &item);
+    if (!listing->query->without_answers) err = add_answers(listing, *question, &item);
     if (err != TALLY_OK) return err;
     listing->items =
         arena_grow(listing->result.arena, listing->items, listing->count, sizeof item);
     if (listing->items == NULL || listing->result.no_memory) return TALLY_E_NO_MEMORY;
     listing->items[listing->count++] = item;
     return TALLY_OK;
+}
+
+static enum tally_err add_served(struct listing *listing, const struct place *place,
+                                 const struct served *served)
+{
+    struct eligibility_question question = {.root = served->manifest_root};
+
+    arena_reset(listing->item.arena, 0);
+    const enum tally_err err =
+        check_model_of(&listing->item, &place->served, served, &question.model);
+
+    return err == TALLY_OK ? add_item(listing, place_item(place, served), &question) : err;
 }
 
 /* Return true if another item fits. Otherwise the page ends at the current position. */
@@ -272,7 +283,7 @@ static enum tally_err add_endpoint_from(struct listing *listing, const char *nam
         /* A position cannot separate two items of one record. */
         if ((i == 0 || served->index != served[-1].index) && !has_space(listing))
             return TALLY_OK;
-        err = add_item(listing, &place, served);
+        err = add_served(listing, &place, served);
         (void)snprintf(listing->position, sizeof listing->position, "%s %llu", name,
                        (unsigned long long)served->index);
     }
@@ -322,7 +333,40 @@ static enum tally_err add_alias(struct listing *listing, const char *text)
     if (err != TALLY_OK || place.served.count == 0 ||
         !wants_environment(listing, place.environment))
         return err;
-    return add_item(listing, &place, place.served.items);
+    return add_served(listing, &place, place.served.items);
+}
+
+/* ---- approvals ---- */
+
+/* `text` is a version, a space and an environment. */
+static enum tally_err add_approval(struct listing *listing, const char *text)
+{
+    const size_t size = strcspn(text, " ");
+    const char *environment = text + size + (text[size] != '\0');
+    char version[LIMIT_SUBJECT_SIZE + 1];
+    struct registration registration;
+    struct stage stage;
+
+    (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_APPROVALS "%s",
+                   text);
+    (void)snprintf(version, sizeof version, "%.*s", (int)size, text);
+    arena_reset(listing->item.arena, 0);
+    enum tally_err err = stage_get(&listing->item, version, text_bytes(environment), &stage);
+
+    if (err != TALLY_OK || stage.index == 0 || !wants_environment(listing, environment))
+        return err;
+    err = registration_get(&listing->item, version, &registration);
+    if (err != TALLY_OK) return err;
+    const struct eligibility_question question = {.root = registration.root,
+                                                  .version = version};
+    struct tally_serving item = {.how = TALLY_SERVING_APPROVED,
+                                 .environment = environment,
+                                 .version = version,
+                                 .index = stage.index,
+                                 .time_ms = stage.time_ms};
+
+    memcpy(item.manifest_root, registration.root.bytes, sizeof item.manifest_root);
+    return add_item(listing, item, &question);
 }
 
 /* ---- the page ---- */
@@ -333,6 +377,10 @@ static enum tally_err fill_page(struct listing *listing)
     const char *after = text_or_null(listing->query->after);
     const bool one_endpoint = text_or_null(listing->query->endpoint) != NULL;
     const bool in_aliases = after != NULL && text_begins(after, models);
+
+    if (after != NULL && text_begins(after, TALLY_SERVING_APPROVALS))
+        return visit_keys(listing, 'x', models,
+                          text_or_null(after + strlen(TALLY_SERVING_APPROVALS)), add_approval);
     const enum tally_err err = in_aliases ? TALLY_OK : add_endpoints(listing, after);
 
     if (err != TALLY_OK || listing->full || one_endpoint) return err;

@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/serving.h"
+#include "governance/state/stage.h"
 #include "ledger/storage/entries.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -232,6 +233,64 @@ START_TEST(an_upgrade_lists_what_will_change)
 }
 END_TEST
 
+/* Write stages without an approval to the state, each for another environment. */
+static void add_requests(const char *version, unsigned count)
+{
+    const struct stage requested = {.request = {{1}}};
+    struct ledger_state *state = NULL;
+    char environment[16];
+
+    ck_assert_int_eq(state_open(run->store, &state), TALLY_OK);
+    const struct entries entries = entries_pending(state, run->fixture.arena);
+
+    for (unsigned i = 0; i < count; i++) {
+        (void)snprintf(environment, sizeof environment, "e%u", i);
+        ck_assert_int_eq(stage_put(&entries, version, text_bytes(environment), &requested),
+                         TALLY_OK);
+    }
+    ck_assert_int_eq(state_flush(state, NULL), TALLY_OK);
+    state_close(state);
+}
+
+/* Requests that were never carried out fill the first page of the approvals. */
+START_TEST(an_upgrade_lists_approvals_that_do_not_serve)
+{
+    char line[128];
+
+    cli_serving_open(LEVEL_STATUS_PROOFS);
+    cli_as("author", 0, "model create --model=copy --owner=author --risk-tier=low");
+    cli_serving_approve("copy", "1", "adapter");
+    if (_i == 1) cli_serving_deploy("e", "m/1", "adapter", "");
+    cli_as("approver", 0, "revoke --version=copy/1 --cause=safety --with=author");
+    add_requests("model/copy/version/1", 300);
+    cli_serving_ask(0, "cluster upgrade --dry-run");
+    (void)snprintf(line, sizeof line,
+                   "changes    %smodel/m/version/1  environment/production%s\n"
+                   "           before: yes: ",
+                   _i == 1 ? "endpoint/e  " : "", _i == 1 ? "" : "  approved");
+    cli_must_print(line);
+    ck_assert(_i == 0 ||
+              strstr(cli_run_out, "m/version/1  environment/production  approved") == NULL);
+    cli_must_print("release 03c9530 and older");
+}
+END_TEST
+
+START_TEST(the_upgrade_to_level_6_names_what_needs_a_new_registration)
+{
+    cli_serving_open(LEVEL_EVIDENCE);
+    cli_as("author", 0, "base register --base=p --hosted=openai/gpt-4o-2024-08-06");
+    cli_as("author", 0,
+           "register --model=m --version=2 --base=p --hosted=openai/gpt-4o-2024-08-06");
+    cli_as("author", 0,
+           "register --model=m --version=3 --base=p --hosted=openai/ft:gpt-4o:acme::1");
+    cli_serving_ask(0, "cluster upgrade --dry-run");
+    cli_must_print("release d97317c and older");
+    cli_must_print("versions   1 registered at level 5");
+    cli_serving_ask(0, "cluster upgrade --dry-run --json");
+    cli_must_print("\"model/m/version/2\"");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli serving");
@@ -246,6 +305,8 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, pages_have_each_item_once, 0,
                         sizeof listings / sizeof listings[0]);
     tcase_add_test(all, an_upgrade_lists_what_will_change);
+    tcase_add_loop_test(all, an_upgrade_lists_approvals_that_do_not_serve, 0, 2);
+    tcase_add_test(all, the_upgrade_to_level_6_names_what_needs_a_new_registration);
     suite_add_tcase(suite, all);
     return suite;
 }

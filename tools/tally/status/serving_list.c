@@ -15,6 +15,7 @@ enum tally_err serving_each(struct output *output, struct tally_client *client,
     char after[LIMIT_SUBJECT_SIZE + 1] = "";
     bool partial = false, kept = true;
 
+    if (query.after != NULL) (void)snprintf(after, sizeof after, "%s", query.after);
     query.after = after;
     do {
         const struct tally_serving_result *page = NULL;
@@ -75,6 +76,8 @@ void serving_print(struct output *output, const char *label, const json_t *item)
 
     if (alias[0] != '\0')
         out_line(output, label, "alias %s  %s  environment/%s", alias, version, environment);
+    else if (strcmp(how, "approved") == 0)
+        out_line(output, label, "%s  environment/%s  approved", version, environment);
     else
         out_line(output, label, "%s  %s  environment/%s%s%s%s%s", out_text_in(item, "endpoint"),
                  version[0] != '\0' ? version : out_text_in(item, "manifest_root"), environment,

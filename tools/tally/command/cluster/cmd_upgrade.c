@@ -3,8 +3,10 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "client/read/history.h"
 #include "command/options.h"
 #include "formats/event/level.h"
+#include "formats/event/prompts.h"
 #include "governance/eligibility/verdict.h"
 #include "log/cluster.h"
 #include "output/out.h"
@@ -71,29 +73,81 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
 
 struct changes {
     json_t *items;
-    bool unknown; /* the node cannot answer by the rules of a later level */
+    json_t *listed;               /* the set of "VERSION ENVIRONMENT" of `items` */
+    json_t *applications;         /* versions that need a new registration; NULL: not known */
+    const char *outdated_release; /* the newest one without the next level, or NULL */
+    bool unknown;                 /* the node cannot answer by the rules of a later level */
+    bool only_serving;            /* the node cannot list approvals */
 };
 
-static bool add_change(void *items, const struct tally_serving *item)
+/* An approval is left out if its version is listed as serving in that environment. */
+static bool add_change(void *context, const struct tally_serving *item)
 {
+    const struct changes *changes = context;
+    char key[2 * LIMIT_SUBJECT_SIZE];
+
     if (eligibility_same(item->answer, item->next_answer)) return true;
+    (void)snprintf(key, sizeof key, "%s %s", item->answer->check.version, item->environment);
+    if (item->how == TALLY_SERVING_APPROVED && json_object_get(changes->listed, key) != NULL)
+        return true;
     json_t *change = serving_json(item);
 
-    return json_array_append_new(items, change) == 0 &&
-           json_object_set_new(change, "next", serving_answer_json(item->next_answer)) == 0;
+    return json_array_append_new(changes->items, change) == 0 &&
+           json_object_set_new(change, "next", serving_answer_json(item->next_answer)) == 0 &&
+           json_object_set(changes->listed, key, json_true()) == 0;
 }
 
-/* A node that supports no later level would answer by the current rules again. */
-static bool can_preview(struct tally_client *client, const struct tally_status_result *status)
+/* Returns whether the node answers the first page of this list with the error `refusal`. */
+static bool refuses(struct tally_client *client, const char *after, enum tally_err refusal)
 {
-    const struct tally_serving_query query = {.next_level = true, .without_answers = true};
+    const struct tally_serving_query query = {
+        .after = after, .next_level = true, .without_answers = true};
     const struct tally_serving_result *page = NULL;
-
-    if (status->level_support.size == 0) return false;
     const enum tally_err err = cluster_calls->serving(client, &query, &page, NULL);
 
     if (err == TALLY_OK) cluster_calls->free_result(page);
-    return err != TALLY_E_LEVEL;
+    return err == refusal;
+}
+
+static enum tally_err add_application(void *applications, const struct history_event *item)
+{
+    if (!event_is_prompts(&item->event) && !event_is_hosted(&item->event)) return TALLY_OK;
+    return json_array_append_new(applications, json_string(item->event.subject)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* Only the registration tells that a version is an application, and only from level 6 on. The
+ * search reads the log, which the caller may not be allowed to do. */
+static json_t *find_applications(struct tally_client *client)
+{
+    const struct cluster cluster = {.calls = cluster_calls, .client = client};
+    json_t *applications = json_array();
+
+    if (history_scan_type(cluster, EVENT_VERSION_REGISTERED, add_application, applications,
+                          NULL) == TALLY_OK)
+        return applications;
+    json_decref(applications);
+    return NULL;
+}
+
+static void print_consequences(struct output *output, uint32_t level,
+                               const struct changes *changes)
+{
+    if (changes->outdated_release != NULL)
+        out_line(output, "clients",
+                 "release %s and older ones do not support level %u: their nodes, audits and "
+                 "auditing witnesses stop, and their clients refuse every new status proof, so "
+                 "upgrade each gate that verifies or caches answers first",
+                 changes->outdated_release, (unsigned)level + 1);
+    if (level + 1 != LEVEL_APPLICATIONS) return;
+    if (changes->applications == NULL)
+        out_line(output, "versions", "unknown, because the log could not be read");
+    else
+        out_line(output, "versions",
+                 "%zu registered at level 5 as prompts or on a provider's model, which become "
+                 "independent applications only by a new registration; --json lists them",
+                 json_array_size(changes->applications));
 }
 
 static void print_changes(struct output *output, uint32_t level, const struct changes *changes)
@@ -107,16 +161,18 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
         return;
     }
     if (json_array_size(changes->items) == 0)
-        out_line(output, "changes",
-                 "none; the result stays the same for everything that is serving");
+        out_line(output, "changes", "none; the result stays the same for everything that is %s",
+                 changes->only_serving ? "serving" : "approved or serving");
     json_array_foreach(changes->items, i, change)
     {
         serving_print(output, "changes", change);
         effects_print_answer(output, "before:", change);
         effects_print_answer(output, "after: ", json_object_get(change, "next"));
     }
-    out_line(output, "unchecked",
-             "versions that are approved but not serving; their answers can change too");
+    if (changes->only_serving)
+        out_line(output, "unchecked",
+                 "versions that are approved but not serving, because the node's tallyd is too "
+                 "old to list them; their answers can change too");
     if (level + 1 < LEVEL_NEWEST)
         out_line(output, "rules",
                  "this compares level %u with the newest level of the node; one upgrade leads "
@@ -124,22 +180,34 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
                  (unsigned)level, (unsigned)level + 1);
 }
 
-/* Finds everything serving whose answer differs by the rules of the newest level, and prints
- * the list unless --json is given. */
+/* Finds everything serving or approved whose answer differs by the rules of the newest level,
+ * and prints the list unless --json is given. */
 static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
                                    const struct tally_status_result *status,
                                    struct changes *changes)
 {
-    const struct tally_serving_query query = {.next_level = true};
+    /* The releases by the highest level that each supports. */
+    static const char *const releases[LEVEL_NEWEST] = {
+        [2] = "c1f8f20", [3] = "03c9530", [4] = "8c4dfcb", [5] = "d97317c"};
+    struct tally_serving_query query = {.next_level = true};
     enum tally_err err = TALLY_OK;
 
     if (status->feature_level >= LEVEL_NEWEST) return TALLY_OK;
-    changes->unknown = !can_preview(client, status);
-    if (!changes->unknown)
-        err = serving_each(cli->output, client, query, add_change, changes->items);
-    if (err == TALLY_OK && !cli_flag(cli, "json"))
-        print_changes(cli->output, status->feature_level, changes);
-    return err;
+    changes->outdated_release = releases[status->feature_level];
+    /* A node that supports no later level would answer by the current rules again. */
+    changes->unknown = status->level_support.size == 0 || refuses(client, NULL, TALLY_E_LEVEL);
+    changes->only_serving =
+        changes->unknown || refuses(client, TALLY_SERVING_APPROVALS, TALLY_E_INVALID);
+    if (!changes->unknown) err = serving_each(cli->output, client, query, add_change, changes);
+    query.after = TALLY_SERVING_APPROVALS;
+    if (err == TALLY_OK && !changes->only_serving)
+        err = serving_each(cli->output, client, query, add_change, changes);
+    if (err == TALLY_OK && status->feature_level + 1 == LEVEL_APPLICATIONS)
+        changes->applications = find_applications(client);
+    if (err != TALLY_OK || cli_flag(cli, "json")) return err;
+    print_changes(cli->output, status->feature_level, changes);
+    print_consequences(cli->output, status->feature_level, changes);
+    return TALLY_OK;
 }
 
 /* ---- the command ---- */
@@ -147,9 +215,11 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
 static json_t *level_json(struct cli *cli, uint32_t level, bool already,
                           const struct changes *changes)
 {
-    return json_pack("{s:i, s:b, s:b, s:O?}", "feature_level", (int)level, "already", already,
-                     "dry_run", cli_flag(cli, "dry-run"), "changes",
-                     changes->unknown ? NULL : changes->items);
+    return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?}", "feature_level", (int)level,
+                     "already", already, "dry_run", cli_flag(cli, "dry-run"), "changes",
+                     changes->unknown ? NULL : changes->items, "only_serving",
+                     changes->only_serving, "outdated_release", changes->outdated_release,
+                     "to_register_again", changes->applications);
 }
 
 /* `already` is true if the ledger needed no upgrade. `effects` may be NULL. */
@@ -246,15 +316,20 @@ static enum tally_err sign_and_upgrade(struct cli *cli, struct changes *changes)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct changes changes = {.unknown = false};
     enum tally_err err;
 
     if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL)
         return cli_usage(cli, "--key=FILE is required unless --dry-run is given");
-    changes.items = json_array();
-    if (changes.items == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = cli_flag(cli, "dry-run") ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);
+    struct changes changes = {.items = json_array(), .listed = json_object()};
+
+    if (changes.items == NULL || changes.listed == NULL)
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    else
+        err =
+            cli_flag(cli, "dry-run") ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);
     json_decref(changes.items);
+    json_decref(changes.listed);
+    json_decref(changes.applications);
     return err;
 }
 
@@ -291,10 +366,12 @@ const struct cli_command command_cluster_upgrade = {
         "of support from each node in --cluster, and records a ledger.upgraded event with the "
         "statements of all voters. An upgrade cannot be undone: afterwards, an older tallyd "
         "refuses to start on this ledger.\n\n"
-        "Before upgrading, the command lists every serving artifact "
+        "Before upgrading, the command lists every serving artifact and every approved version "
         "whose 'tally check' result or warnings differ by the rules of the newest level. It "
-        "does not ask for confirmation, so run it "
-        "with --dry-run first.",
+        "also "
+        "names the releases that stop working, and counts the versions that need a new "
+        "registration. "
+        "It does not ask for confirmation, so run it with --dry-run first.",
     .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",
