@@ -62,7 +62,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         whole = OTHER[group] in ("scope", "kind", "about", "responsible")
         yield OTHER[group], step.other if whole else short(step.other)
     if group == "dataset":
-        yield "derived-from", ",".join(map(short, step.names))
+        yield "derived-from", ",".join(each if each.startswith("base/") else short(each) for each in step.names)
         yield "shares-files-with", ",".join(map(short, step.shares))
     elif step.names:
         yield "base", step.names[0]

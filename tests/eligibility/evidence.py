@@ -11,7 +11,7 @@ from dataclasses import replace
 from fractions import Fraction
 
 from history import SERVICE, Clause, Limit, Step, model_of
-from lineage import Subject, are_twins, overlap
+from lineage import Subject, are_twins, is_named_by, overlap, sources_of
 from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_as_strict, is_missed, lacks, misses_absolute, values
 
@@ -136,13 +136,40 @@ class Evidence(State):
         tested = {digest}.union(*(each.contains for each in named))
         if digest in lineage.first and lineage.first[digest].index < result.step.id:
             tested |= lineage.first[digest].own
-        for data in (each for each in lineage.attested_inputs(version) if each.kind == "dataset"):
-            listed = (each.files & data.files for each in lineage.subjects.values() if each is not data)
-            contents = data.contains.union(*listed, *(each.own for each in data.shares))
+        sources = self.test_sources(result)
+        training = [each for each in lineage.attested_inputs(version) if each.kind == "dataset"]
+        for data in training:
             overlaps = data.index < result.step.id and any(overlap(data, each) for each in named)
-            if data.root == digest or contents & tested or overlaps:
+            shares = overlaps or bool(self.contents(data) & tested)
+            derived = bool(sources & self.contents(data) - frozenset().union(*(each.own for each in data.shares)))
+            if data.root == digest or data.own & tested:
+                return True
+            if self.level < 6 or data in lineage.trained_on(version):
+                if shares or derived:
+                    return True
+            elif shares and not derived and any(self.converts(each, data) for each in training):
                 return True
         return False
+
+    def contents(self, data: Subject) -> frozenset[str]:
+        """Return what a data set contains, with what it has in common with others."""
+        listed = (each.files & data.files for each in self.lineage.subjects.values() if each is not data)
+        return data.contains.union(*listed, *(each.own for each in data.shares))
+
+    def converts(self, data: Subject, source: Subject) -> bool:
+        """Is a data set derived from this source without overlapping it?"""
+        overlaps = self.contents(data) & self.contents(source) or is_named_by(data, source) or is_named_by(source, data)
+        return source in data.named and not overlaps
+
+    def test_sources(self, result: Record) -> frozenset[str]:
+        """Return the weights of the data sets from which the test data of an evaluation are derived."""
+        assert result.step.test
+        digest, subjects = result.step.test.digest, self.lineage.subjects
+        earlier = [each for each in subjects.values() if each.kind != "run" and each.index < result.step.id]
+        same = [each for each in earlier if each.root == digest] or [each for each in earlier if digest in each.own]
+        tested = [*(subjects[name] for name in result.step.tested_on), *same[:1]]
+        sources = (source for each in tested if each.kind == "dataset" for source in sources_of(each))
+        return frozenset().union(*(each.own for each in sources if result.level > 5))
 
     def refuses_data(self, clause: Clause, result: Record, version: Subject) -> bool:
         undeclared = clause.test_data == "declared" and not result.step.tested_on

@@ -144,12 +144,24 @@ class Registrations:
         other, artifact, name = self.subject("dataset"), self.new_artifact(), self.fresh(prefix)
         artifact = artifact._replace(files=frozenset([self.fresh("file")]))
         related: dict[str, Any] = {}
-        match self.pick(("files", "files", "names", "names", "shares") if self.model.level > 4 else ("files",)):
+        ways = ("files", "files", "names", "names", "shares") if self.model.level > 4 else ("files",)
+        match self.pick(ways + (("generated", "split") if self.model.level > 5 else ())):
+            case "generated":
+                related["names"] = (self.subject(self.pick(("base", "version", "version"))).name,)
+            case "split":
+                return self.register_split(other, prefix)
             case "files":
                 artifact = artifact._replace(files=artifact.files | {self.pick(sorted(other.files))})
             case field:
                 related[field] = (other.name,)
         return name if self.do("dataset register", name, artifact=artifact, **related) else ""
+
+    def register_split(self, source: Subject, prefix: str = "dataset/d") -> str:
+        """Register a file of a data set, or converted data, mostly as derived from it."""
+        files = [self.pick(sorted(source.files))] if self.chance(0.7) else []
+        artifact, name = self.new_artifact()._replace(files=frozenset([self.fresh("file"), *files])), self.fresh(prefix)
+        names = (source.name,) if self.chance(0.8) else ()
+        return name if self.do("dataset register", name, artifact=artifact, names=names) else ""
 
     def some_inputs(self) -> list[str]:
         known = self.subjects("dataset")

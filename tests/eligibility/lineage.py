@@ -64,6 +64,14 @@ def overlap(data: Subject, tested: Subject) -> bool:
     return bool(data.files & tested.files) or names or is_named_by(data, tested)
 
 
+def sources_of(data: Subject) -> Iterator[Subject]:
+    """Yield the data sets from which a data set is derived, directly or through other data sets."""
+    for each in data.named:
+        if each.kind == "dataset":
+            yield each
+            yield from sources_of(each)
+
+
 class Input(NamedTuple):
     subject: Subject
     declared: bool
@@ -197,6 +205,14 @@ class Lineage:
     def attested_inputs(self, version: Subject) -> list[Subject]:
         """Return the declared inputs, and those that a maker named before the version was registered."""
         return [each.subject for each in self.inputs(version) if each.declared or each.by_maker]
+
+    def trained_on(self, version: Subject) -> set[Subject]:
+        """Return the attested inputs that something other than a data set names."""
+        named: set[Subject] = set()
+        for user in (each for each in (version, *self.attested_inputs(version)) if each.kind != "dataset"):
+            claims = (each for each in self.claims(user.contains) if self.made(each, user.contains))
+            named.update(self.parents(user), *(each.named for each in claims if each.index < version.index))
+        return named
 
     def ancestors(self, version: Subject) -> list[Subject]:
         return [version, *(each for each in self.attested_inputs(version) if each.is_version)]

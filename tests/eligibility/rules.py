@@ -29,6 +29,8 @@ class Rules(Approvals):
             return False
         if self.level < 5 and needs_level_5(step):
             return False
+        if self.level < 6 and command == "dataset register" and any("dataset/" not in each for each in step.names):
+            return False
         if command in ("incident close", "breakglass open"):
             return any(each.step.subject == step.subject for each in self.all("incident open"))
         if command == "deploy rollback" and self.level < 4:  # the model does not know its choice

@@ -250,7 +250,8 @@ static const struct workflow rows[] = {
              "file.\n\nFrom feature level 5 on, a data set inherits the withdrawals and "
              "quarantines of every data set that has one of its data files. The command finds "
              "these itself, and prints them. Use --derived-from for data that were filtered, "
-             "converted or otherwise changed. Separate several names with commas.",
+             "converted or otherwise changed, and for synthetic data. It takes the NAME of a "
+             "data set, base/NAME or MODEL/VERSION. Separate several names with commas.",
      .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,

@@ -191,7 +191,8 @@ static enum tally_err clause_counts(const struct evidence *evidence,
 static void put_data(const struct evidence *evidence, const struct test_data_list *list,
                      uint32_t number, struct policy_result *facts)
 {
-    facts->training_data = training_data_of(evidence->provenance, list, number);
+    facts->training_data = training_data_of(evidence->inquiry->governance.level,
+                                            evidence->provenance, list, number);
     facts->names_data = number < list->count && list->items[number].named;
 }
 
@@ -428,18 +429,16 @@ static enum tally_err add_inputs(struct arena *arena, const struct provenance_it
     return err;
 }
 
-static const struct provenance_item *data_named(const struct provenance *provenance,
+static const struct provenance_item *item_named(const struct provenance *provenance,
                                                 const char *subject)
 {
     for (uint32_t i = 0; i < provenance->count; i++)
-        if (provenance->items[i].what == ITEM_DATA &&
-            strcmp(provenance->items[i].subject, subject) == 0)
-            return &provenance->items[i];
+        if (strcmp(provenance->items[i].subject, subject) == 0) return &provenance->items[i];
     return NULL;
 }
 
-/* Is the item a data set that is exempt from the finding, or is it in the provenance only as a
- * source of exempt data sets? Errors: those of the entries.
+/* Is the item a data set that is exempt from the finding, or is it in the provenance only
+ * through exempt data sets? Errors: those of the entries.
  *
  * Follows the inputs of everything but exempt data sets, until it reaches the item. */
 static enum tally_err is_exempt_data(const struct inquiry *inquiry,
@@ -450,22 +449,24 @@ static enum tally_err is_exempt_data(const struct inquiry *inquiry,
     struct arena *arena = inquiry->entries->arena;
     struct names reached = {.count = 0};
 
-    *ret_exempt = item->what == ITEM_DATA && names_a_data_set(finding);
+    *ret_exempt =
+        (item->what == ITEM_DATA || item->is_behind_data) && names_a_data_set(finding);
     if (!*ret_exempt) return TALLY_OK;
     enum tally_err err = names_add(arena, &reached, provenance->items[0].subject);
 
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
-        if (provenance->items[i].what != ITEM_DATA)
+        if (provenance->items[i].what != ITEM_DATA && !provenance->items[i].is_behind_data)
             err = add_inputs(arena, &provenance->items[i], &reached);
     for (uint32_t i = 0; i < reached.count && err == TALLY_OK && *ret_exempt; i++) {
-        const struct provenance_item *data = data_named(provenance, reached.items[i]);
+        const struct provenance_item *next = item_named(provenance, reached.items[i]);
         bool exempt = false;
 
-        if (data == NULL) continue;
-        err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, data->subject, &exempt);
+        if (next == NULL) continue;
+        if (next->what == ITEM_DATA)
+            err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, next->subject, &exempt);
         if (err != TALLY_OK || exempt) continue;
-        *ret_exempt = data != item;
-        err = add_inputs(arena, data, &reached);
+        *ret_exempt = next != item;
+        err = add_inputs(arena, next, &reached);
     }
     return err;
 }

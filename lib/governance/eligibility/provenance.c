@@ -5,9 +5,10 @@
 struct walk {
     const struct entries *entries;
     struct provenance *provenance;
-    const struct found_keys *found; /* or NULL */
-    enum provenance_link link;      /* of the inputs that are being added */
-    uint32_t count_max;             /* no more items are added beyond this count */
+    const struct found_keys *found;     /* or NULL */
+    enum provenance_link link;          /* of the inputs that are being added */
+    uint32_t count_max;                 /* no more items are added beyond this count */
+    const struct provenance_item *user; /* whose inputs are being added; NULL at first */
 };
 
 /* The first item is the version, and the second is its base. */
@@ -38,6 +39,11 @@ static enum tally_err add_overlaps(struct arena *arena, struct registration *dat
     return err == TALLY_OK ? hashes_add_all(arena, &data->keys, data->overlaps) : err;
 }
 
+static bool is_from_data(const struct walk *walk)
+{
+    return walk->user != NULL && walk->user->what == ITEM_DATA;
+}
+
 static enum tally_err add_item(struct walk *walk, const char *subject,
                                const struct registration *registration)
 {
@@ -57,6 +63,9 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
     if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
+    item.is_source_only = is_from_data(walk);
+    item.is_behind_data =
+        walk->user != NULL && (is_from_data(walk) || walk->user->is_behind_data);
     for (uint32_t i = 0; i < keys->count && err == TALLY_OK; i++)
         err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
     items[provenance->count++] = item;
@@ -71,8 +80,12 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
     enum tally_err err;
 
     if (provenance->count >= walk->count_max) return TALLY_OK;
-    for (uint32_t i = 0; i < provenance->count; i++)
-        if (strcmp(provenance->items[i].subject, subject) == 0) return TALLY_OK;
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        if (strcmp(provenance->items[i].subject, subject) != 0) continue;
+        if (!is_from_data(walk) && walk->link != LINK_BY_OTHERS)
+            provenance->items[i].is_source_only = false;
+        return TALLY_OK;
+    }
     err = registration_get(walk->entries, subject, &registration);
     return err == TALLY_OK ? add_item(walk, subject, &registration) : err;
 }
@@ -110,6 +123,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     const struct provenance_item item = walk->provenance->items[position];
     enum tally_err err = TALLY_OK;
 
+    walk->user = &item;
     for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
         err = add_input(walk, item.registration.inputs.items[i]);
     for (uint32_t i = 0; i < item.registration.keys.count; i++) {
@@ -121,6 +135,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
             if (follows(walk, &item, position == 0, &content->claims[k]))
                 err = add_input(walk, content->claims[k].input);
     }
+    walk->user = NULL;
     return err;
 }
 

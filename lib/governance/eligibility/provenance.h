@@ -33,6 +33,8 @@ struct provenance_item {
     struct registration registration;
     struct content *contents; /* one for each of registration.keys */
     uint32_t listed_count;    /* of those keys; the others are found keys, or overlaps */
+    bool is_source_only;      /* only data sets name it; others' attributions do not count */
+    bool is_behind_data;      /* it was first reached through a data set */
 };
 
 /* The subject itself, then its declared inputs, then its attributed inputs; each once. */

@@ -2,17 +2,63 @@
 
 #include <inttypes.h>
 
-const char *training_data_of(const struct provenance *provenance,
+static bool has_one_of(const struct test_data *tested, struct hashes keys)
+{
+    for (uint32_t i = 0; i < keys.count; i++)
+        if (test_data_has(tested, &keys.items[i])) return true;
+    return false;
+}
+
+/* Are the test data derived from a data set that this one contains entirely? */
+static bool is_derived(const struct test_data *tested, const struct registration *data)
+{
+    for (uint32_t i = 0; i < data->keys.count; i++)
+        if (!hashes_have(&data->overlaps, &data->keys.items[i]) &&
+            test_data_has_source(tested, &data->keys.items[i]))
+            return true;
+    return false;
+}
+
+/* Is one of the training data sets made from the source without having a file of it? It may
+ * then have the data of any file. */
+static bool is_converted(const struct provenance *provenance,
+                         const struct provenance_item *source)
+{
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        const struct registration *data = &provenance->items[i].registration;
+        bool converted = provenance_is_training_data(&provenance->items[i]) &&
+                         names_have(&data->inputs, source->subject);
+
+        for (uint32_t k = 0; k < data->keys.count && converted; k++)
+            converted = !hashes_have(&source->registration.keys, &data->keys.items[k]);
+        if (converted) return true;
+    }
+    return false;
+}
+
+static bool is_measured_on(uint32_t level, const struct provenance *provenance,
+                           const struct provenance_item *item, const struct test_data *tested)
+{
+    const struct registration *data = &item->registration;
+
+    if (test_data_has(tested, &data->root) || has_one_of(tested, registration_own(data)))
+        return true;
+    if (level < LEVEL_APPLICATIONS || !item->is_source_only)
+        return has_one_of(tested, data->keys) || is_derived(tested, data);
+    /* Test data that are derived from a source of the training data are another split. */
+    return has_one_of(tested, data->keys) && !is_derived(tested, data) &&
+           is_converted(provenance, item);
+}
+
+const char *training_data_of(uint32_t level, const struct provenance *provenance,
                              const struct test_data_list *list, uint32_t number)
 {
     for (uint32_t i = 0; i < provenance->count && number < list->count; i++) {
         const struct provenance_item *item = &provenance->items[i];
-        const struct hashes *keys = &item->registration.keys;
 
-        if (!provenance_is_training_data(item)) continue;
-        if (test_data_has(&list->items[number], &item->registration.root)) return item->subject;
-        for (uint32_t k = 0; k < keys->count; k++)
-            if (test_data_has(&list->items[number], &keys->items[k])) return item->subject;
+        if (provenance_is_training_data(item) &&
+            is_measured_on(level, provenance, item, &list->items[number]))
+            return item->subject;
     }
     return NULL;
 }
@@ -43,7 +89,8 @@ static enum tally_err warn_of(struct inquiry *inquiry, const struct verdict *ver
                               const struct test_data_list *list, uint32_t number,
                               struct warnings *warnings)
 {
-    const char *data = training_data_of(&verdict->concerns.provenance, list, number);
+    const char *data = training_data_of(inquiry->governance.level,
+                                        &verdict->concerns.provenance, list, number);
     bool counts = false, replaced = false;
     struct result result;
     enum tally_err err;

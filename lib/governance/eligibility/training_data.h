@@ -9,7 +9,7 @@
 
 /* The subject of the first training data set of the provenance that the result with this number
  * was measured on, or NULL. */
-const char *training_data_of(const struct provenance *provenance,
+const char *training_data_of(uint32_t level, const struct provenance *provenance,
                              const struct test_data_list *list, uint32_t number);
 /* Add the warnings of the type tested_on_training_data. */
 TALLY_NODISCARD enum tally_err training_data_warn(struct inquiry *inquiry,

@@ -455,8 +455,8 @@ static const struct rule_info rules[] = {
                "this event, treat the console as compromised",
      .since = LEVEL_TYPED_KEYS},
     {RULE_DATASET_UNKNOWN, "dataset_unknown", PRECONDITION,
-     .text = "the data set names another data set that is not registered",
-     .remedy = "check the name, or register that data set first", .since = LEVEL_EVIDENCE},
+     .text = "the data set names a data set, a base or a version that is not registered",
+     .remedy = "check the name, or register that input first", .since = LEVEL_EVIDENCE},
     {RULE_CORRECTION_BY_TWO, "correction_by_two", PRECONDITION,
      .text = "the correction is signed by fewer than two people who may revoke versions of "
              "every model",

@@ -137,10 +137,20 @@ uint32_t ingress_signers_level(const struct batch *batch)
     return level;
 }
 
+static bool names_generator(const struct event *event)
+{
+    if (event->type != EVENT_DATASET_REGISTERED) return false;
+    for (uint32_t i = 0; i < event->derived_from.count; i++)
+        if (event_subject_kind(event->derived_from.items[i], NULL) != SUBJECT_DATASET)
+            return true;
+    return false;
+}
+
 uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
+    if (names_generator(event)) return LEVEL_APPLICATIONS;
     if (event_corrects_registration(event) ||
         (event->type == EVENT_DATASET_REGISTERED &&
          event->derived_from.count + event->shares_files_with.count > 0))

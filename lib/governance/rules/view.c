@@ -185,7 +185,8 @@ static void put_test_data(struct view_maker *maker, const struct test_data_list 
 {
     struct policy_result *to = &maker->to->results[maker->to->view.results_count - 1];
 
-    to->training_data = training_data_of(&maker->facts->usage.provenance, list, number);
+    to->training_data = training_data_of(maker->facts->governance.level,
+                                         &maker->facts->usage.provenance, list, number);
     to->names_data = number < list->count && list->items[number].named;
 }
 

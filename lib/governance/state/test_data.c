@@ -7,27 +7,48 @@ static uint64_t prefix_of(const struct tally_hash *hash)
     return bytes_get_u64(&reader);
 }
 
-bool test_data_has(const struct test_data *data, const struct tally_hash *hash)
+static bool has(const struct test_data *data, uint64_t prefix)
 {
-    const uint64_t prefix = prefix_of(hash);
-
     for (uint32_t i = 0; i < data->count; i++)
         if (data->prefixes[i] == prefix) return true;
     return data->truncated;
 }
 
-enum tally_err test_data_add(struct arena *arena, struct test_data *data,
-                             const struct tally_hash *hash)
+static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t prefix,
+                          uint32_t count_max)
 {
-    if (test_data_has(data, hash)) return TALLY_OK;
-    if (data->count == TEST_DATA_PREFIXES_MAX) {
+    if (has(data, prefix)) return TALLY_OK;
+    if (data->count >= count_max) {
         data->truncated = true;
         return TALLY_OK;
     }
     data->prefixes = arena_grow(arena, data->prefixes, data->count, sizeof *data->prefixes);
     if (data->prefixes == NULL) return TALLY_E_NO_MEMORY;
-    data->prefixes[data->count++] = prefix_of(hash);
+    data->prefixes[data->count++] = prefix;
     return TALLY_OK;
+}
+
+bool test_data_has(const struct test_data *data, const struct tally_hash *hash)
+{
+    return has(data, prefix_of(hash));
+}
+
+enum tally_err test_data_add(struct arena *arena, struct test_data *data,
+                             const struct tally_hash *hash)
+{
+    return add(arena, data, prefix_of(hash), TEST_DATA_PREFIXES_MAX);
+}
+
+/* The prefix of a source is stored inverted, so that it differs from that of content. */
+bool test_data_has_source(const struct test_data *data, const struct tally_hash *key)
+{
+    return has(data, ~prefix_of(key));
+}
+
+enum tally_err test_data_add_source(struct arena *arena, struct test_data *data,
+                                    const struct tally_hash *key)
+{
+    return add(arena, data, ~prefix_of(key), TEST_DATA_WITH_SOURCES_MAX);
 }
 
 void value_test_data(struct value_reader *reader, struct test_data *ret_data)

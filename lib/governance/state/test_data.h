@@ -12,7 +12,8 @@
 
 #include "governance/state/value.h"
 
-enum { TEST_DATA_PREFIXES_MAX = 80 };
+/* Sources are added last, and can use the space that the others leave. */
+enum { TEST_DATA_PREFIXES_MAX = 80, TEST_DATA_WITH_SOURCES_MAX = 160 };
 
 /* Zeros for a result that is not an evaluation. */
 struct test_data {
@@ -25,6 +26,10 @@ struct test_data {
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
                                              const struct tally_hash *hash);
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash);
+/* The same for an own key of a data set that the test data are derived from. */
+TALLY_NODISCARD enum tally_err test_data_add_source(struct arena *arena, struct test_data *data,
+                                                    const struct tally_hash *key);
+bool test_data_has_source(const struct test_data *data, const struct tally_hash *key);
 void value_test_data(struct value_reader *reader, struct test_data *ret_data);
 void value_put_test_data(struct bytes_writer *writer, const struct test_data *data);
 

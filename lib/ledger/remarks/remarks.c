@@ -385,12 +385,15 @@ static void tell_inherited(struct remarks *remarks, const struct concerns *conce
         text_put(&advice,
                  ", or have two people exempt it with 'tally override --subject=%s --for=%s'",
                  finding->subject, subject);
-    remarks_add(
-        remarks,
-        "%s %s data of %s, which is %s (record %llu), so it inherits that finding; "
-        "leave these data out%s",
-        subject, concern->item == concerns->provenance.items ? "has" : "is derived from",
-        finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
+    remarks_add(remarks,
+                "%s %s %s, which is %s (record %llu), so it inherits that finding; "
+                "leave these data out%s",
+                subject,
+                concern->item == concerns->provenance.items ? "has data of"
+                : concern->item->what == ITEM_DATA          ? "is derived from data of"
+                                                            : "is derived from",
+                finding->subject, states[finding->kind], (unsigned long long)finding->index,
+                line);
 }
 
 /* The findings that a new data set or version inherits from its inputs. */

@@ -118,18 +118,24 @@ static enum tally_err put_licences(const struct entries *entries,
     return TALLY_OK;
 }
 
-static enum tally_err put_training(struct arena *arena, const struct provenance *provenance,
+static enum tally_err put_training(const struct inquiry *inquiry,
+                                   const struct provenance *provenance,
                                    struct tally_approvals_result *result)
 {
+    struct arena *arena = inquiry->entries->arena;
     struct tally_training_content *list = NULL;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < provenance->count; i++) {
         const struct provenance_item *item = &provenance->items[i];
         const struct registration *data = &item->registration;
+        /* The other files of a source can belong to a test split. */
+        const uint32_t keys_count = item->is_source_only && inquiry_at_level_6(inquiry)
+                                        ? data->own_count
+                                        : data->keys.count;
 
         if (!provenance_is_training_data(item)) continue;
-        for (uint32_t k = 0; k <= data->keys.count && count < LISTED_MAX; k++) {
+        for (uint32_t k = 0; k <= keys_count && count < LISTED_MAX; k++) {
             const struct tally_hash *hash = k == 0 ? &data->root : &data->keys.items[k - 1];
 
             list = arena_grow(arena, list, count, sizeof *list);
@@ -201,9 +207,11 @@ static enum tally_err put_inherited(struct arena *arena, const struct concerns *
     for (uint32_t i = 0; i < concerns->count && count < LISTED_MAX; i++) {
         const struct finding *finding = concerns->items[i].finding;
 
-        if (version_inputs_inherited(concerns, i))
-            list[count++] =
-                (struct tally_version_input){finding->subject, reasons[finding->kind]};
+        if (!version_inputs_inherited(concerns, i)) continue;
+        list[count++] = (struct tally_version_input){
+            finding->subject, concerns->items[i].reason == REASON_INPUT_QUARANTINED
+                                  ? "input_quarantined"
+                                  : reasons[finding->kind]};
     }
     result->inputs = list;
     result->inputs_count = count;
@@ -242,5 +250,5 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
               : put_inputs(entries->arena, &concerns, result);
     if (err == TALLY_OK) err = put_authors(&inquiry, &concerns.provenance, result);
     if (err == TALLY_OK) err = put_licences(entries, &concerns.provenance, result);
-    return err == TALLY_OK ? put_training(entries->arena, &concerns.provenance, result) : err;
+    return err == TALLY_OK ? put_training(&inquiry, &concerns.provenance, result) : err;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/count.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -78,6 +79,11 @@ static void open_level(uint32_t level)
 }
 
 static void setup(void)
+{
+    open_level(LEVEL_NEWEST);
+}
+
+static void setup_level_5(void)
 {
     open_level(LEVEL_EVIDENCE);
 }
@@ -292,6 +298,131 @@ START_TEST(the_policy_sees_the_corrected_kind)
 }
 END_TEST
 
+/* ---- splits and synthetic data ---- */
+
+/* The download has the files 1 to 4, and a data set from 7 on has converted data. */
+static const struct split {
+    unsigned train_first, test_first; /* each data set has two files */
+    const char *test_source;
+    bool at_level_5, at_level_6; /* the test data are training data */
+} splits[] = {
+    {1, 3, "download", true, false}, {1, 3, "d", true, false},
+    {1, 2, "download", true, true},  {7, 3, "download", true, false},
+    {7, 3, "d", true, true},         {7, 9, "download", false, false},
+    {1, 9, "train", false, true},    {1, 9, "middle", false, true},
+};
+
+static void evaluate_with(const char *options, bool on_training_data)
+{
+    team_do("eve", "evaluate --version=m/1 --category=quality --suite=s --result=passed %s",
+            options);
+    team_answer("a", on_training_data ? "yes tested_on_training_data" : "yes");
+}
+
+static void evaluate_split(const struct split *split, bool on_training_data)
+{
+    char source[64];
+
+    data_set("download", 1, 4, "");
+    data_set("train", split->train_first, split->train_first + 1, "--derived-from=download");
+    data_set("middle", 20, 21, "--derived-from=train");
+    (void)snprintf(source, sizeof source, "--derived-from=%s", split->test_source);
+    data_set("held", split->test_first, split->test_first + 1, source);
+    approve_trained_on("train");
+    evaluate_with("--tests=report --tested-on=held", on_training_data);
+    ck_assert(on_training_data || strstr(cli_run_err, "was measured on") == NULL);
+}
+
+START_TEST(a_split_is_training_data_only_through_its_data)
+{
+    evaluate_split(&splits[_i], splits[_i].at_level_6);
+    evaluate_with("--tests=report --tested-on=download", true);
+}
+END_TEST
+
+START_TEST(level_5_compares_with_every_file_of_a_source)
+{
+    evaluate_split(&splits[_i], splits[_i].at_level_5);
+}
+END_TEST
+
+START_TEST(naming_a_split_does_not_hide_a_download_that_was_used)
+{
+    data_set("download", 1, 4, "");
+    data_set("train", 1, 2, "--derived-from=download");
+    data_set("held", 3, 4, "--derived-from=download");
+    data_set("reworded", 9, 9, "--derived-from=held");
+    team_register("m/0", "a", "--trained-on=download");
+    team_adapter("next", 2, "");
+    team_register("m/1", "next", "--trained-on=train --merges=m/0 --kind=merge");
+    team_approve("m/1");
+    team_do("eve", "evaluate --version=m/1 --category=quality --suite=s --result=passed "
+                   "--tests=reworded");
+    team_answer("next", "yes tested_on_training_data");
+}
+END_TEST
+
+START_TEST(a_list_of_labels_connects_nothing)
+{
+    static const char *const names[] = {"labels.txt", "id2label.json", "labels.csv"};
+
+    for (int i = 0; i < 2; i++) {
+        const char *name = i == 0 ? "films" : "clinic";
+
+        ck_assert_int_eq(mkdir(name, 0755), 0);
+        write_file(name, "train.csv", name);
+        write_file(name, names[_i], "0\n1\n");
+        team_do("ria", "dataset register --dataset=%s %s", name, name);
+    }
+    team_do("ria", WITHDRAW "clinic");
+    ck_assert(is_usable("films") == (_i < 2));
+}
+END_TEST
+
+START_TEST(findings_follow_synthetic_data_to_their_generator)
+{
+    team_adapter("teacher", 2, "");
+    team_register("copy/1", "teacher", "--trained-on=d");
+    data_set("answers", 1, 2, "--derived-from=copy/1");
+    data_set("questions", 3, 4, "--derived-from=base/b,model/copy/version/1");
+    team_register("m/1", "a", "--trained-on=answers");
+    team_approve("m/1");
+    evaluate_with("--tests=report --tested-on=questions", false);
+    team_do("ria+rob", "revoke --version=copy/1 --cause=safety");
+    team_answer("a", "input_revoked");
+    data_set("again", 1, 2, "");
+    cli_must_say("dataset/again is derived from model/copy/version/1, which is revoked");
+    ck_assert(!is_usable("again"));
+    team_do("ria+rob",
+            "override --subject=model/copy/version/1 --file=report --for=dataset/answers");
+    team_answer("a", "yes");
+    ck_assert(!is_usable("answers,questions"));
+    team_denied("ria", "dataset_unknown",
+                "dataset register --dataset=x --derived-from=m/9 again");
+}
+END_TEST
+
+START_TEST(level_5_refuses_a_generator)
+{
+    static const char *const cases[][2] = {{"base/b", "requires feature level 6"},
+                                           {"model/m", "data sets, bases or versions"}};
+    char event[512];
+
+    ck_assert_int_ne(
+        cli_run("dataset register --cluster=u --key=ria --dataset=x --derived-from=base/b a"),
+        0);
+    cli_must_say("needs feature level 6");
+    (void)snprintf(event, sizeof event,
+                   "{\"subject\": \"dataset/x\", \"dataset_registered\": {\"name\": \"x\", "
+                   "\"derived_from\": [\"%s\"]}, \"artifacts\": [{\"role\": "
+                   "\"data\", \"manifest_root\": \"" HALF_ROOT HALF_ROOT "\"}]}",
+                   cases[_i][0]);
+    cli_run_write_text("e.json", event);
+    cli_as("ria", TALLY_E_MALFORMED, "append --ack=committed e.json");
+    cli_must_say(cases[_i][1]);
+}
+END_TEST
+
 /* ---- feature level 4 ---- */
 
 START_TEST(level_4_connects_nothing)
@@ -319,6 +450,7 @@ int main(void)
 {
     const int count = sizeof pairs / sizeof pairs[0];
     Suite *suite = suite_create("cli data");
+    TCase *level_5 = tcase_create("level 5");
     TCase *all = tcase_create("all"), *older = tcase_create("level 4");
 
     cli_shared_fixture(all, setup, team_close);
@@ -334,7 +466,16 @@ int main(void)
     tcase_add_test(all, a_compromised_correction_only_restricts);
     tcase_add_test(all, a_stricter_kind_warns_until_a_renewal);
     tcase_add_test(all, the_policy_sees_the_corrected_kind);
+    tcase_add_loop_test(all, a_split_is_training_data_only_through_its_data, 0, COUNT(splits));
+    tcase_add_test(all, naming_a_split_does_not_hide_a_download_that_was_used);
+    tcase_add_test(all, findings_follow_synthetic_data_to_their_generator);
     suite_add_tcase(suite, all);
+    cli_shared_fixture(level_5, setup_level_5, team_close);
+    tcase_add_loop_test(level_5, level_5_compares_with_every_file_of_a_source, 0,
+                        COUNT(splits));
+    tcase_add_loop_test(level_5, a_list_of_labels_connects_nothing, 0, 3);
+    tcase_add_loop_test(level_5, level_5_refuses_a_generator, 0, 2);
+    suite_add_tcase(suite, level_5);
     cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);
     suite_add_tcase(suite, older);

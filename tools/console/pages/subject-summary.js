@@ -71,6 +71,7 @@ function details(row, rows) {
 
 const INHERITED = new Map([
   ['input_revoked', 'Revocation'],
+  ['input_quarantined', 'Quarantine'],
   ['data_quarantined', 'Quarantine'],
   ['data_withdrawn', 'Withdrawal of consent'],
 ]);

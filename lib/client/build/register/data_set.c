@@ -416,6 +416,16 @@ static enum tally_err connect_data_set(struct workflow_run *run)
     return err;
 }
 
+static bool names_generator(const struct workflow_run *run)
+{
+    const json_t *sources = json_object_get(run->payload, "derived_from");
+
+    for (size_t i = 0; i < json_array_size(sources); i++)
+        if (!text_begins(json_string_value(json_array_get(sources, i)), "dataset/"))
+            return true;
+    return false;
+}
+
 enum tally_err data_set_take(struct workflow_run *run)
 {
     const struct event_artifact *earlier =
@@ -428,6 +438,9 @@ enum tally_err data_set_take(struct workflow_run *run)
     const enum tally_err err = find_level(run, &level);
 
     if (err != TALLY_OK) return err;
+    if (level < LEVEL_APPLICATIONS && names_generator(run))
+        return find_require_level(run, LEVEL_APPLICATIONS,
+                                  "--derived-from with a base or a version");
     if (level >= LEVEL_EVIDENCE) return connect_data_set(run);
     if (workflow_has(run, "derived_from"))
         return find_require_level(run, LEVEL_EVIDENCE, "--derived-from");

@@ -126,15 +126,27 @@ EVENT_TYPE(base_model_status, "base_model.status",
 
 static const struct event_field dataset_registered[] = {
     NAMED("acme/loans-2025"),
-    FIELD_SUBJECT("derived_from", SUBJECT_DATASET, NULL,
-                  "the data sets that it was made from, whose findings and licences it "
-                  "inherits; needs feature level 5",
+    FIELD_SUBJECT("derived_from", SUBJECT_ANY, NULL,
+                  "what it was made from, whose findings and licences it inherits: data sets "
+                  "(needs feature level 5), or the bases and versions that generated it (needs "
+                  "feature level 6)",
                   MAYBE, SORTED),
     FIELD_SUBJECT("shares_files_with", SUBJECT_DATASET, NULL,
                   "data sets with which it has a file in common, if the listed files do not "
                   "show that; needs feature level 5",
                   MAYBE, SORTED),
 };
+static const char *check_sources(const Tally__Event *event)
+{
+    for (size_t i = 0; i < event->dataset_registered->n_derived_from; i++) {
+        const enum event_subject_kind kind =
+            event_subject_kind(event->dataset_registered->derived_from[i], NULL);
+
+        if (kind != SUBJECT_DATASET && kind != SUBJECT_BASE && kind != SUBJECT_VERSION)
+            return "dataset_registered.derived_from must name data sets, bases or versions";
+    }
+    return NULL;
+}
 static bool view_related(const Tally__Event *event, struct arena *arena, struct event *to)
 {
     const Tally__DatasetRegistered *from = event->dataset_registered;
@@ -149,7 +161,7 @@ static bool view_related(const Tally__Event *event, struct arena *arena, struct 
 EVENT_TYPE(dataset_registered, "dataset.registered",
            "a data set was registered with its artifact", .subject = SUBJECT_DATASET,
            .roles = AUTHOR, .need = NEED_NEW, .head = HEAD_MOVES, .effect = EFFECT_REGISTERS,
-           .artifact = "data", .policy = 21, .view = view_related);
+           .artifact = "data", .policy = 21, .check = check_sources, .view = view_related);
 
 static const struct event_field dataset_quarantined[] = {
     FIELD_HASH("manifest_root", "the data set, identified by its manifest root",

@@ -65,7 +65,8 @@ static enum tally_err training_data_accepted(const struct entries *entries,
     const enum tally_err err =
         need == 0 ? TALLY_OK : test_data_get(entries, &result->root, &list);
     const struct policy_result data = {
-        .training_data = training_data_of(&verdict->concerns.provenance, &list, number),
+        .training_data =
+            training_data_of(LEVEL_ELIGIBILITY, &verdict->concerns.provenance, &list, number),
         .names_data = number < list.count && list.items[number].named};
 
     *ret_accepted = policy_test_data_accepted((enum policy_test_data)need, &data);

@@ -44,7 +44,7 @@ static enum tally_err add_tests(const struct entries *entries, const struct tall
 }
 
 static enum tally_err add_named(const struct entries *entries, const struct event_ref *ref,
-                                struct test_data *data)
+                                struct test_data *data, struct names *sources)
 {
     struct registration registration;
     const char *path = NULL;
@@ -53,6 +53,7 @@ static enum tally_err add_named(const struct entries *entries, const struct even
     if (err != TALLY_OK || path == NULL) return err;
     data->named = true;
     err = registration_get(entries, path, &registration);
+    if (err == TALLY_OK) err = names_add_all(entries->arena, sources, &registration.inputs);
     return err == TALLY_OK ? add_keys(entries->arena, &registration.keys, data) : err;
 }
 
@@ -73,20 +74,59 @@ static enum tally_err add_shared(const struct entries *entries, const struct eve
     return err;
 }
 
-enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
-                              struct test_data *ret_data)
+/* Add the sources of the data set that the test digest identifies as a folder or as a file. */
+static enum tally_err find_sources(const struct entries *entries,
+                                   const struct tally_hash *digest, struct names *sources)
 {
+    struct registration data;
+    struct tally_hash key;
+    struct content content;
+    enum tally_err err = content_get(entries, digest, &content);
+
+    content_key(digest, &key);
+    if (err == TALLY_OK && content.first[0] == '\0') err = content_get(entries, &key, &content);
+    if (err != TALLY_OK || event_subject_kind(content.first, NULL) != SUBJECT_DATASET)
+        return err;
+    err = registration_get(entries, content.first, &data);
+    return err == TALLY_OK ? names_add_all(entries->arena, sources, &data.inputs) : err;
+}
+
+/* What a model generated is not derived from its training data, so only data sets lead on. */
+static enum tally_err add_sources(const struct entries *entries, struct names *sources,
+                                  struct test_data *data)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < sources->count && err == TALLY_OK && !data->truncated; i++) {
+        struct registration source;
+
+        if (event_subject_kind(sources->items[i], NULL) != SUBJECT_DATASET) continue;
+        err = registration_get(entries, sources->items[i], &source);
+        for (uint32_t k = 0; err == TALLY_OK && k < source.own_count; k++)
+            err = test_data_add_source(entries->arena, data, &source.keys.items[k]);
+        if (err == TALLY_OK) err = names_add_all(entries->arena, sources, &source.inputs);
+    }
+    return err;
+}
+
+enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
+                              uint32_t level, struct test_data *ret_data)
+{
+    struct names sources = {.count = 0};
+
     *ret_data = (struct test_data){.count = 0};
     if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
     enum tally_err err = add_tests(entries, &event->judged.suite_digest, ret_data);
 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
-            err = add_named(entries, &event->refs[i], ret_data);
+            err = add_named(entries, &event->refs[i], ret_data, &sources);
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
             err = add_shared(entries, &event->refs[i], ret_data);
-    return err;
+    if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
+    err = find_sources(entries, &event->judged.suite_digest, &sources);
+    return err == TALLY_OK ? add_sources(entries, &sources, ret_data) : err;
 }
 
 /* ---- kinds and verdicts ---------------------------------------------------------------- */
@@ -389,7 +429,7 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
         err = measurement_put(entries, &result.list, facts->result_slot,
                               &(struct measurement){govern->index, event->judged.suite_digest,
                                                     false, event->metrics});
-    if (err == TALLY_OK) err = tested_data_of(entries, event, &data);
+    if (err == TALLY_OK) err = tested_data_of(entries, event, facts->governance.level, &data);
     if (err == TALLY_OK) err = test_data_put(entries, &result.list, facts->result_slot, &data);
     if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
         err = first_report_put(entries, &event->judged.report_digest,
