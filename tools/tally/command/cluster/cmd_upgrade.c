@@ -5,6 +5,7 @@
 
 #include "client/read/history.h"
 #include "command/options.h"
+#include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
 #include "governance/eligibility/verdict.h"
@@ -111,7 +112,12 @@ static bool refuses(struct tally_client *client, const char *after, enum tally_e
 
 static enum tally_err add_application(void *applications, const struct history_event *item)
 {
-    if (!event_is_prompts(&item->event) && !event_is_hosted(&item->event)) return TALLY_OK;
+    struct hosted hosted;
+    const bool on_published_model =
+        event_is_hosted(&item->event) &&
+        hosted_parse(item->event.hosted, &hosted, NULL) == TALLY_OK && !hosted.is_tuned;
+
+    if (!on_published_model && !event_is_prompts(&item->event)) return TALLY_OK;
     return json_array_append_new(applications, json_string(item->event.subject)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
