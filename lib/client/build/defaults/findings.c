@@ -190,11 +190,16 @@ static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
     char subject[LIMIT_SUBJECT_SIZE + 1];
 
     if (text == NULL) return TALLY_OK;
+    uint32_t level = 0;
+    enum tally_err err = find_level(run, &level);
+    /* Below feature level 6, only a finding about data reaches through a data set. */
     const bool data = event_subject_kind(text, NULL) == SUBJECT_DATASET &&
-                      event_subject_kind(run->subject, NULL) == SUBJECT_DATASET;
-    enum tally_err err = workflow_subject(
-        run->context, "for", data ? SUBJECT_DATASET : SUBJECT_VERSION, text, subject);
+                      (event_subject_kind(run->subject, NULL) == SUBJECT_DATASET ||
+                       level >= LEVEL_APPLICATIONS);
 
+    if (err == TALLY_OK)
+        err = workflow_subject(run->context, "for", data ? SUBJECT_DATASET : SUBJECT_VERSION,
+                               text, subject);
     if (err == TALLY_OK && data)
         err = find_require_level(run, LEVEL_EVIDENCE, "--for with a data set");
     return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
