@@ -143,8 +143,8 @@ static void print_consequences(struct output *output, uint32_t level,
     if (changes->outdated_release != NULL)
         out_line(output, "clients",
                  "release %s and older ones do not support level %u: their nodes, audits and "
-                 "auditing witnesses stop, and their clients refuse every new status proof, so "
-                 "upgrade each gate that verifies or caches answers first",
+                 "reports stop, and every check of theirs that verifies a status proof fails, "
+                 "so upgrade each gate first",
                  changes->outdated_release, (unsigned)level + 1);
     if (level + 1 != LEVEL_APPLICATIONS) return;
     if (changes->applications == NULL)
