@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from applications import Applications
 from delegations import Delegations, matches
 from history import DAY, SERVICE, Clause, Recipe, Step
-from hosting import Hosting
 from lineage import Subject
 from state import Record
 
