@@ -10,10 +10,11 @@ struct walk {
     const struct entries *entries;
     uint32_t level;
     struct provenance *provenance;
-    const struct found_keys *found; /* or NULL */
-    enum provenance_link link;      /* of the inputs that are being added */
-    uint32_t count_max;             /* no more items are added beyond this count */
-    uint32_t direct_count;          /* of the subject and the inputs that it has itself */
+    const struct found_keys *found;     /* or NULL */
+    enum provenance_link link;          /* of the inputs that are being added */
+    uint32_t count_max;                 /* no more items are added beyond this count */
+    uint32_t direct_count;              /* of the subject and the inputs that it has itself */
+    const struct provenance_item *user; /* whose inputs are being added; NULL at first */
 };
 
 /* The first item is the version, and the second is its base. */
@@ -44,6 +45,11 @@ static enum tally_err add_overlaps(struct arena *arena, struct registration *dat
     return err == TALLY_OK ? hashes_add_all(arena, &data->keys, data->overlaps) : err;
 }
 
+static bool is_from_data(const struct walk *walk)
+{
+    return walk->user != NULL && walk->user->what == ITEM_DATA;
+}
+
 static bool is_hosted_version(const struct walk *walk, const struct registration *registration)
 {
     return walk->level >= LEVEL_APPLICATIONS && registration->kind != 0 &&
@@ -72,6 +78,9 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
     if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
+    item.is_source_only = is_from_data(walk);
+    item.is_behind_data =
+        walk->user != NULL && (is_from_data(walk) || walk->user->is_behind_data);
     for (uint32_t i = 0; i < keys->count && err == TALLY_OK; i++)
         err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
     if (err == TALLY_OK && registration->is_application && registration->hosted != NULL)
@@ -88,8 +97,12 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
     enum tally_err err;
 
     if (provenance->count >= walk->count_max) return TALLY_OK;
-    for (uint32_t i = 0; i < provenance->count; i++)
-        if (strcmp(provenance->items[i].subject, subject) == 0) return TALLY_OK;
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        if (strcmp(provenance->items[i].subject, subject) != 0) continue;
+        if (!is_from_data(walk) && walk->link != LINK_BY_OTHERS)
+            provenance->items[i].is_source_only = false;
+        return TALLY_OK;
+    }
     err = registration_get(walk->entries, subject, &registration);
     return err == TALLY_OK ? add_item(walk, subject, &registration) : err;
 }
@@ -152,6 +165,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     bool is_location = false; /* the bases that others state for it are former ones */
     enum tally_err err = TALLY_OK;
 
+    walk->user = &item;
     for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
         err = add_input(walk, item.registration.inputs.items[i]);
     if (err == TALLY_OK && is_hosted_version(walk, &item.registration)) {
@@ -172,6 +186,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
                 !(is_location && text_begins(content->claims[k].input, "base/")))
                 err = add_input(walk, content->claims[k].input);
     }
+    walk->user = NULL;
     return err;
 }
 
