@@ -80,6 +80,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         yield from (("output-root" if group == "run" else "root", step.root), ("to", step.to_root))
     yield "metrics", ",".join(f"{name}{group and f'[{group}]'}={value}" for name, group, value in step.metrics)
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
+    yield "samples", str(step.samples or "")
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)
     yield from (("report", step.report), ("level", str(step.level or "")))

@@ -60,7 +60,7 @@ CLAIM_THE_HEAD = ("promote", "alias", "deploy", "revoke", "retire")
 ARTIFACT_ROLES = {
     "base register": "weights", "dataset register": "data", "code register": "code", "register": "adapter",
 }  # fmt: skip
-LIMIT_KINDS = ("at_least", "at_most", "max_gap", "max_drop", "max_rise")
+LIMIT_KINDS = ("at_least", "at_most", "max_gap", "max_drop", "max_rise", "min_samples")
 OVERRIDES = {"plain": "set_aside", "for": "set_aside_for_version", "entirely": "set_aside_entirely"}
 
 
@@ -90,6 +90,7 @@ def evidence_keys(clause: Clause) -> Json:
         kind=clause.category,
         suite=clause.suite,
         metrics=metrics_key(clause.limits),
+        min_samples=clause.min_samples,
         test_data=clause.test_data,
         max_age=clause.max_age and f"{clause.max_age // DAY}d",
         by=clause.by and [clause.by],
@@ -99,7 +100,8 @@ def evidence_keys(clause: Clause) -> Json:
 
 
 def recipe_fields(recipe: Recipe) -> Json:
-    limits = sorted(recipe.limits, key=lambda each: (each.name, each.group, LIMIT_KINDS.index(each.kind)))
+    minimum = (Limit("samples", "", "min_samples", str(recipe.min_samples)),) * bool(recipe.min_samples)
+    limits = sorted(recipe.limits + minimum, key=lambda each: (each.name, each.group, LIMIT_KINDS.index(each.kind)))
     thresholds = [
         {"name": name, "group": group, "kind": "THRESHOLD_KIND_" + kind.upper(), "limit": number(value)}
         for name, group, kind, value in limits
@@ -186,6 +188,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
     deployment, fault = {"deployment": "d"}, {"cause": "DEPLOYMENT_FAULT_" + word}
     tier = "RISK_TIER_" + TIERS[step.tier].upper()
     metrics = {"metrics": [each._asdict() | {"value": number(each.value)} for each in step.metrics]}
+    metrics |= stated(samples=step.samples)
     match step.command:
         case "principal update":
             return {"responsible": step.other and "principal/" + step.other}

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
+from itertools import product
 
 from history import SERVICE, Clause, Limit, Step, model_of
 from lineage import Subject, are_twins, overlap
@@ -176,8 +177,33 @@ class Evidence(State):
                 other_tests = not is_about(clause, step) and is_about(clause._replace(digest=""), step)
                 if other_tests and misses_absolute(clause.limits, step.metrics):
                     yield "missed_other_tests"
+        results = self.results(version)
+        for clause, small in product(approval.kept, results):
+            step, stands = small.step, self.is_valid(small) or self.is_contested(small)
+            if stands and is_about(clause, step) and step.word != "inconclusive" and self.is_small(clause, step):
+                newer = (each for each in results if each.step.id > step.id and suite_of(each) == suite_of(small))
+                counted = (each for each in newer if self.is_usable(clause, each, version, approval))
+                if self.misses_kept(clause, step, approval.baselines):
+                    if not any(self.counts(clause, each, version, approval) for each in counted):
+                        yield "missed_small_run"
+
+    @staticmethod
+    def is_contested(result: Record) -> bool:
+        return any(each.step.command.endswith("retract") and each.step.by[0] != result.step.by[0] for each in result.endings)
 
     # ---- Thresholds ----
+
+    def has_too_few(self, clause: Clause, step: Step) -> bool:
+        """Does the number of samples matter beyond keeping this clause from counting the result?"""
+        return step.samples < clause.min_samples
+
+    def is_small(self, clause: Clause, step: Step) -> bool:
+        """Is the result inconclusive for the clause, even if it misses a limit?"""
+        return step.samples > 0 and step.word != "failed" and self.has_too_few(clause, step)
+
+    def is_doubtful(self, clause: Clause, step: Step, clauses: Iterable[Clause]) -> bool:
+        """A clause without thresholds counts no result that has too few samples for another one."""
+        return not clause.limits and any(self.has_too_few(each, step) for each in thresholds_for(clauses, step))
 
     def serves(self, version: Subject, environment: str) -> bool:
         observable = (version.name, environment) in self.approvals or self.lineage.first[version.root] is version
@@ -209,9 +235,11 @@ class Evidence(State):
     ) -> Iterator[list[Fraction]]:
         """Yield the baseline of each version in use. It is empty if that version has none."""
         for in_use in self.versions_in_use(version, environment):
+            newest = self.results(in_use)[::-1]
+            enough = [each for each in newest if not self.has_too_few(clause, each.step)]
             found = (
                 values(limit, each.step.metrics)
-                for each in reversed(self.results(in_use))
+                for each in enough + [each for each in newest if not each.step.samples]
                 if each.step.test == result.step.test and not self.is_retracted(each)
                 if (each.step.word == "failed" or self.trusted(each)) and self.accepts_recorder(clause, each, version)
             )
@@ -219,7 +247,9 @@ class Evidence(State):
 
     def faults(self, clause: Clause, result: Record, version: Subject, environment: str) -> set[str]:
         """Return what the limits of a promotion find in the metrics that a result has: "miss" or "no baseline"."""
-        faults = set()
+        faults: set[str] = set()
+        if self.reach("result is too small", self.is_small(clause, result.step)):
+            return faults
         for limit in clause.limits:
             found = values(limit, result.step.metrics)
             if not self.reach("metric is present", bool(found)):
@@ -265,11 +295,13 @@ class Evidence(State):
         if not clause.limits or not is_about(clause, step):
             return ""
         if self.misses_kept(clause, step, baselines):
-            return "missed"
+            return "lacking" if self.is_small(clause, step) else "missed"
         if lacks(clause.limits, step.metrics):
             suite = (each.step for each in self.results(result.subject) if suite_of(each) == suite_of(result))
             demanded = any(thresholds_for([clause], each) for each in suite)
             return "lacking" if self.reach("metric is demanded", demanded) else ""
+        if step.samples < clause.min_samples:
+            return "lacking" if self.is_small(clause, step) or not self.lacks_kept(clause, step, baselines) else ""
         comparable = has_absolute(clause) or (approval and approval.record.level > 4)
         return "met" if comparable and not self.lacks_kept(clause, step, baselines) else ""
 
@@ -320,6 +352,8 @@ class Evidence(State):
         """Does a clause accept the circumstances of a result, whatever its verdict, age and model are?"""
         if not self.is_valid(result) or lacks(clause.limits, result.step.metrics):
             return False
+        if result.step.samples < clause.min_samples:
+            return False
         if clause.test_data:
             if self.reach(clause.test_data + " refuses a result", self.refuses_data(clause, result, version)):
                 return False
@@ -330,7 +364,9 @@ class Evidence(State):
     def is_measured_pass(self, result: Record, clauses: Iterable[Clause], version: Subject, environment: str) -> bool:
         judges = thresholds_for(clauses, result.step)
         return bool(judges) and not any(
-            lacks(each.limits, result.step.metrics) or self.faults(each, result, version, environment)
+            lacks(each.limits, result.step.metrics)
+            or result.step.samples < each.min_samples
+            or self.faults(each, result, version, environment)
             for each in judges
         )
 
@@ -346,6 +382,8 @@ class Evidence(State):
         if word == "measured" and not clause.limits:
             if not self.reach("other clauses pass a result", self.is_measured_pass(result, all_, version, environment)):
                 return ""
+        if self.is_doubtful(clause, result.step, all_):
+            return ""
         fresh = not 0 < clause.max_age < self.now - result.time
         return "counts" if fresh and is_for(clause, result, version) and self.accepts(clause, result, version) else ""
 
@@ -381,7 +419,8 @@ class Evidence(State):
         judges = [clause] if clause.limits or step.word == "passed" else thresholds_for(approval.kept, step)
         return (
             bool(judges)
-            and not any(lacks(each.limits, step.metrics) for each in judges)
+            and not self.is_doubtful(clause, step, approval.kept)
+            and not any(lacks(each.limits, step.metrics) or step.samples < each.min_samples for each in judges)
             and not any(self.misses_kept(each, step, approval.baselines) for each in judges)
             and not any(self.lacks_kept(each, step, approval.baselines) for each in judges)
             and self.accepts(clause, result, version, approved=True)
@@ -448,7 +487,8 @@ class Evidence(State):
                 return not (clause.exclude_author and result.step.by[0] in self.authors(version, approved=True))
             # It was judged to be a pass when it was recorded. That the approval counted it plays no part.
             as_pass = replace(result, step=replace(result.step, word="passed"))
-            counts = accepts_artifact(clause, result, roots) and self.counts(clause, as_pass, version, approval)
+            alone = approval._replace(kept=(clause,))
+            counts = accepts_artifact(clause, result, roots) and self.counts(clause, as_pass, version, alone)
             return counts or is_exempt(clause, result)
 
         return all(

@@ -36,11 +36,17 @@ def random_limits(random: Random) -> tuple[Limit, ...]:
     return tuple(random.choice(each) for each in random.sample(LIMITS, random.choice((1, 2, 2, 3))))
 
 
-def random_clause(random: Random) -> Clause:
+def random_minimum(random: Random, level: int) -> int:
+    return 100 if level > 4 and random.random() < 0.4 else 0
+
+
+def random_clause(random: Random, level: int = 4) -> Clause:
     suite = random.choice(("holdout", "holdout", ""))
+    limits = random_limits(random) if random.random() < 0.85 else ()
     return Clause(
         suite=suite,
-        limits=random_limits(random) if random.random() < 0.85 else (),
+        limits=limits,
+        min_samples=random_minimum(random, level) if limits else 0,
         test_data=random.choice(("", "", "not_training", "declared")),
         max_age=random.choice((0, 0, 15 * DAY)),
         by=random.choice(("", "", "", "reviewer", "steward")),
@@ -55,7 +61,7 @@ class EvidenceGenerator(Generator):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         policy = random_policy(random, level)._replace(
-            quality=tuple(random_clause(random) for _ in range(random.choice((1, 1, 2)))),
+            quality=tuple(random_clause(random, level) for _ in range(random.choice((1, 1, 2)))),
             drift=tuple(random.choice(LIMITS[each]) for each in random.choice(((), (2,), (2, 4)))),
         )
         if random.random() < 0.15:  # a clause without thresholds, which relies on those of the others
@@ -97,6 +103,8 @@ class EvidenceGenerator(Generator):
         reports = [each.step.report for each in self.model.all("evaluate")]
         report = self.pick(reports) if reports and self.chance(0.12) else self.fresh("report")
         fields: dict[str, Any] = {"metrics": self.metrics(faults), "tested_on": tested_on, "report": report}
+        if self.model.level > 4:
+            fields["samples"] = self.pick((100, 5000, 0, 99, 10) if self.chance(2 * faults + 0.1) else (100, 5000))
         return self.do("evaluate", version.name, word=word, test=test, **fields)
 
     def request(self, version: Subject, environment: str) -> int:
@@ -148,6 +156,8 @@ class EvidenceGenerator(Generator):
         field = self.pick(("suite", "limits", "limits", "test_data", "max_age", "by", "exclude_author"))
         first = first._replace(**{field: getattr(random_clause(self.random), field)})
         first = first._replace(suites=1) if first.suite else first
+        if self.chance(0.3) or not first.limits:
+            first = first._replace(min_samples=random_minimum(self.random, self.model.level) if first.limits else 0)
         self.do("policy publish", "policy/generated", policy=self.model.policy._replace(quality=(first, *others)))
 
     def monitor(self) -> None:

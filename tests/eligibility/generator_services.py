@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from generator import TESTS, random_policy
-from generator_evidence import HOLDOUT, LIMITS, EvidenceGenerator, random_clause, random_limits
+from generator_evidence import HOLDOUT, LIMITS, EvidenceGenerator, random_clause, random_limits, random_minimum
 from generator_registrations import ADMINS, MODELS, NothingToChoose
 from history import DAY, SERVICE, Policy, Recipe
 from lineage import Subject
@@ -109,6 +109,7 @@ class ServiceGenerator(EvidenceGenerator):
             names=names,
             test=HOLDOUT,
             limits=random_limits(self.random) if self.chance(0.4) else LIMITS[0][:1] + LIMITS[2],
+            min_samples=random_minimum(self.random, self.model.level),
         )
         name = self.fresh("recipe/r")
         if proposal := self.do("recipe propose", name, recipe=recipe, time=self.expiry()):

@@ -33,7 +33,7 @@ WARNINGS = (
     "outside_finding", "data_withdrawal", "incident", "monitoring_breach", "rolled_back",
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
-    "reused_report", "missed_other_tests", "not_deployed",
+    "reused_report", "missed_other_tests", "missed_small_run", "not_deployed",
 )  # fmt: skip
 
 
@@ -82,6 +82,7 @@ class Clause(NamedTuple):
     subject: str = ""  # a model; "": every model
     category: str = "quality"
     digest: str = ""  # only the clause for the test of a recipe has one
+    min_samples: int = 0
 
 
 class Recipe(NamedTuple):
@@ -96,6 +97,7 @@ class Recipe(NamedTuple):
     names: tuple[str, ...]  # of data sets, in the form of `models`
     test: Test
     limits: tuple[Limit, ...]
+    min_samples: int = 0
 
 
 class Policy(NamedTuple):
@@ -142,6 +144,7 @@ class Step:
     since: int = 0  # the start of a monitored period
     policy: Policy | None = None
     metrics: tuple[Metric, ...] = ()
+    samples: int = 0  # 0: the result states no number
     tested_on: tuple[str, ...] = ()
     report: str = ""  # of an evaluation
     licence: str = ""

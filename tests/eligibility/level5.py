@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from history import Clause, Step
 from rules import Rules
 
 
@@ -19,3 +20,7 @@ def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
 
 class Level5(Rules):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""
+
+    @below_level_6
+    def has_too_few(self, clause: Clause, step: Step) -> bool:
+        return False

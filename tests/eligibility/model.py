@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from evidence import Evidence
+from evidence import Evidence, is_under, plain_clause
 from history import DAY, REASONS, Answer, Question, model_of
 from lineage import Input, Subject, has_same_behaviour
 from monitoring import Monitoring
@@ -127,6 +127,33 @@ class Model(Evidence, Monitoring):
         roots = {failure.root, target.root, version.root}
         return self.reach("clauses count a clearing pass", self.satisfies_clauses(passes, roots, version, approval))
 
+    def is_own_pass(self, result: Record, owner: Subject, approval: Approval | None) -> bool:
+        if result.level < 5 or not is_under(result, owner) or not self.is_valid(result):
+            return False
+        if result.level > 5:
+            return result.clears
+        if not approval:
+            return result.step.word in ("passed", "measured")
+        return self.counts(plain_clause(result), result, owner, approval._replace(relied=()))
+
+    def has_own_pass(self, failure: Record, target: Subject, version: Subject, approval: Approval | None) -> bool:
+        """Does the target, or the application on it, have a pass of any age that answers another behaviour's failure?"""
+        assert failure.subject
+        runs_on_target = getattr(version, "runs_on", None) is target
+        owners = [each for each in (target, *[version] * runs_on_target) if not has_same_behaviour(failure.subject, each)]
+        authors = self.authors(version, approved=True)
+        passes = [
+            each
+            for owner in owners
+            for each in self.results(owner, failure.step.command)
+            if each.step.test == failure.step.test and self.is_own_pass(each, owner, approval)
+            if each.step.command == "evaluate" or each.root == owner.root
+            if each.step.by[0] == failure.step.by[0] or not each.parties & authors
+        ]
+        if failure.level < 6 or not passes:
+            return False
+        return not approval or self.satisfies_clauses(passes, {each.root for each in owners}, version, approval)
+
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
         releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
         return any(
@@ -149,6 +176,8 @@ class Model(Evidence, Monitoring):
                 if kind == "failure":
                     passes = self.clearing_passes(finding, target, version, binding)
                     if not target.is_version or self.is_cleared(finding, passes, target, version, approval):
+                        continue
+                    if self.reach("own pass answers a failure", self.has_own_pass(finding, target, version, approval)):
                         continue
                     assert finding.subject
                     binding &= has_same_behaviour(finding.subject, target)

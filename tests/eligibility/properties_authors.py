@@ -126,7 +126,7 @@ def derivation(trial: Trial) -> bool | None:
     for person, test in stages:
         for version, request in requests.items():
             if test:
-                fields = {"test": test, "metrics": BEST, "tested_on": holdout(trial)}
+                fields = {"test": test, "metrics": BEST, "samples": 5000, "tested_on": holdout(trial)}
                 do("evaluate", person, version, word="passed", **fields)
             elif vote := do("approve", person, version, environment=environment, target=request):
                 votes[version] += (vote,)
@@ -187,7 +187,7 @@ def attempts(trial: Trial, question: Question, authors: tuple[str, ...]) -> Iter
     for step in [each for each in steps if each.test][-4:]:
         for subject in dict.fromkeys((step.subject, version, *twins)):
             fields = (
-                {"test": step.test, "metrics": BEST, "tested_on": holdout(trial)}
+                {"test": step.test, "metrics": BEST, "samples": 5000, "tested_on": holdout(trial)}
                 if step.command == "evaluate"
                 else {"test": step.test}
             )

@@ -184,7 +184,7 @@ def form(trial: Trial) -> bool | None:
     trial.notes.append(f"step {result.id} has metrics that miss every limit, and changes from failed to measured")
     rest = ending(trial, result)
     typed, measured = (
-        outcomes(trial, trial.before, [trial.encode(replace(result, word=word, metrics=WORST), trial.at), *rest])
+        outcomes(trial, trial.before, [trial.encode(replace(result, word=word, metrics=WORST, samples=0), trial.at), *rest])
         for word in ("failed", "measured")
     )
     require_same(trial, typed, measured)

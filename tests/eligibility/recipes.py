@@ -12,7 +12,7 @@ from state import Record
 
 
 def clause_of(recipe: Recipe) -> Clause:
-    return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest)
+    return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest, min_samples=recipe.min_samples)
 
 
 class Recipes(Model, Delegations):

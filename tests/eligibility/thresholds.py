@@ -55,6 +55,7 @@ def is_as_strict(one: Clause, other: Clause) -> bool:
     return (
         (one.category, one.suite, one.by, one.exclude_author)
         == (other.category, other.suite, other.by, other.exclude_author)
+        and one.min_samples >= other.min_samples
         and one.suites >= other.suites
         and demands.index(one.test_data) >= demands.index(other.test_data)
         and (not other.max_age or 0 < one.max_age <= other.max_age)

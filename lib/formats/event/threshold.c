@@ -90,11 +90,12 @@ bool thresholds_have_absolute(const struct thresholds *thresholds)
     return false;
 }
 
-bool thresholds_have_min_samples(const struct thresholds *thresholds)
+uint64_t thresholds_min_samples(const struct thresholds *thresholds)
 {
     for (uint32_t i = 0; i < thresholds->count; i++)
-        if (thresholds->items[i].kind == THRESHOLD_MIN_SAMPLES) return true;
-    return false;
+        if (thresholds->items[i].kind == THRESHOLD_MIN_SAMPLES)
+            return (uint64_t)thresholds->items[i].limit.value;
+    return 0;
 }
 
 bool thresholds_imply(const struct thresholds *strict, const struct thresholds *wanted)
@@ -242,6 +243,11 @@ const char *threshold_miss_text(const struct threshold_miss *miss,
             ret_text, THRESHOLD_TEXT_SIZE,
             "the result does not state its number of samples, which must be at least %s",
             limit);
+    else if (miss->outcome == THRESHOLD_TOO_FEW && miss->metric != NULL)
+        (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE,
+                       "%s is %s and misses a limit, but that is inconclusive with %" PRIu64
+                       " of the %s required samples",
+                       miss->metric->name, value, miss->samples, limit);
     else if (miss->outcome == THRESHOLD_TOO_FEW)
         (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE,
                        "the number of samples is %" PRIu64 ", but must be at least %s",

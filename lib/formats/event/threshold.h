@@ -45,8 +45,8 @@ int threshold_order(const struct threshold *a, const struct threshold *b);
 const char *thresholds_fault(const struct thresholds *thresholds);
 /* Does the list have an absolute limit on a value? */
 bool thresholds_have_absolute(const struct thresholds *thresholds);
-/* Does it have THRESHOLD_MIN_SAMPLES, which needs feature level 5? */
-bool thresholds_have_min_samples(const struct thresholds *thresholds);
+/* The number of samples that it demands, which needs feature level 5; or 0. */
+uint64_t thresholds_min_samples(const struct thresholds *thresholds);
 /* Does every result that meets `strict` also meet `wanted`, going by equal names and kinds? */
 bool thresholds_imply(const struct thresholds *strict, const struct thresholds *wanted);
 
@@ -68,7 +68,8 @@ struct threshold_miss {
     const struct threshold *threshold; /* NULL if all are met */
     enum threshold_outcome outcome;
     /* With THRESHOLD_MISSED: the worst value, and the value that it was compared with, which is
-     * the lowest group or the baseline. `other` is NULL for at_least and at_most. */
+     * the lowest group or the baseline. `other` is NULL for at_least and at_most. With
+     * THRESHOLD_TOO_FEW, `metric` is a value whose miss is inconclusive, or NULL. */
     const struct metric *metric, *other;
     uint64_t samples; /* of the result, with THRESHOLD_TOO_FEW */
 };

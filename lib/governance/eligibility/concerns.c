@@ -18,6 +18,7 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_thresholds.h"
 #include "governance/policy/policy_words.h"
 
 /* ---- results and the terms of an approval ---------------------------------------------- */
@@ -107,8 +108,10 @@ static bool was_for(const struct terms *terms, const struct approval_pass *pass,
            terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
 }
 
-enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
-                                  const struct requirement *clause, struct policy_view *view)
+/* Give the view the baselines that the terms keep for a clause. */
+static enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
+                                         const struct requirement *clause,
+                                         struct policy_view *view)
 {
     struct policy_result *baselines = NULL;
 
@@ -132,7 +135,21 @@ enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms
     return TALLY_OK;
 }
 
-/* Judge a measured result by all thresholds of the approval. */
+enum tally_err evidence_compare(const struct inquiry *inquiry, const struct terms *terms,
+                                const struct requirement *clause, struct policy_result result,
+                                struct threshold_miss *ret_miss)
+{
+    const struct policy_evidence_need need = {.thresholds = clause->thresholds};
+    struct policy_view view = {.below_level_6 = !inquiry_at_level_6(inquiry)};
+    const enum tally_err err =
+        evidence_baselines(inquiry->entries->arena, terms, clause, &view);
+
+    result.metrics.exact_names = !inquiry_at_level_5(inquiry);
+    (void)policy_thresholds_judge(&need, &view, &result, ret_miss);
+    return err;
+}
+
+/* Judge a result by all thresholds of the approval. */
 static enum tally_err put_limits(const struct evidence *evidence, struct policy_view *view,
                                  struct policy_result *facts)
 {
@@ -164,6 +181,7 @@ static enum tally_err clause_counts(const struct evidence *evidence,
         [RECORDER].roles = had_role(result, &clause->by) ? ROLE_BIT : 0};
     struct policy_view view = {.persons = persons,
                                .persons_count = PERSONS,
+                               .below_level_6 = !inquiry_at_level_6(evidence->inquiry),
                                .authors =
                                    has_author(evidence, &result->by) ? 1U << RECORDER : 0};
     const struct bytes recorder = text_bytes(clause->recorder);
@@ -176,8 +194,7 @@ static enum tally_err clause_counts(const struct evidence *evidence,
     facts.measured = result->measured;
     facts.by = RECORDER;
     if (facts.suite == NULL) return TALLY_E_NO_MEMORY;
-    if (facts.measured && facts.limits == POLICY_LIMITS_NONE)
-        err = put_limits(evidence, &view, &facts);
+    if (facts.limits == POLICY_LIMITS_NONE) err = put_limits(evidence, &view, &facts);
     if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
     if (err == TALLY_OK && recorder.size > 0 && !result->may_coincide) /* a recipe's clause */
         err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
@@ -229,7 +246,8 @@ enum tally_err evidence_counts(const struct evidence *evidence,
     if (!requirement_about(clause, result->kind, result->suite)) return TALLY_OK;
     err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_counts);
     if (err != TALLY_OK || !*ret_counts || was_counted(terms, clause, result)) return err;
-    if (result->measured || clause->thresholds.count > 0)
+    if (result->measured || clause->thresholds.count > 0 ||
+        inquiry_at_level_6(evidence->inquiry))
         err = measurement_get(entries, result, number, &measurement);
     if (err == TALLY_OK && clause->test_data != 0)
         err = test_data_get(entries, &result->list, &data);
@@ -479,6 +497,21 @@ struct failures_search {
     struct evidence_pass *passes;
 };
 
+static enum tally_err add_pass(struct failures_search *search, const struct pass *pass,
+                               const struct registration *artifact)
+{
+    bool valid = false;
+    const enum tally_err err =
+        inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
+
+    if (err != TALLY_OK || !valid) return err;
+    search->passes = arena_grow(search->inquiry->entries->arena, search->passes, search->count,
+                                sizeof *search->passes);
+    if (search->passes == NULL) return TALLY_E_NO_MEMORY;
+    search->passes[search->count++] = (struct evidence_pass){pass, artifact->root};
+    return TALLY_OK;
+}
+
 /* Add the newer valid passes of this artifact whose authority covers `subject` (NULL: all). */
 static enum tally_err add_passes(struct failures_search *search,
                                  const struct registration *artifact, const char *subject)
@@ -491,17 +524,100 @@ static enum tally_err add_passes(struct failures_search *search,
 
     for (uint32_t i = 0; i < passes.count && err == TALLY_OK; i++) {
         const struct pass *pass = &passes.items[i];
-        bool valid = false;
 
         if (pass->index > failure->index &&
             (subject == NULL || authority_covers(&pass->authority, subject)))
-            err = inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
-        if (!valid) continue;
-        search->passes =
-            arena_grow(entries->arena, search->passes, search->count, sizeof *search->passes);
-        if (search->passes == NULL) return TALLY_E_NO_MEMORY;
-        search->passes[search->count++] = (struct evidence_pass){pass, artifact->root};
+            err = add_pass(search, pass, artifact);
     }
+    return err;
+}
+
+/* Without metrics, only the test data tell the test digest. An attestation has neither. */
+static bool is_of_tests(const struct measurement *measurement, const struct test_data *data,
+                        const struct tally_hash *tests)
+{
+    if (measurement->index != 0 || data->count == 0)
+        return hash_equal(&measurement->test_digest, tests);
+    return test_data_has(&(struct test_data){.count = 1, .prefixes = data->prefixes}, tests);
+}
+
+/* Add the passes of any age that were recorded for the item under its own model. They are read
+ * from its results, because passes are stored apart only once their test has failed. Whether
+ * a measured result of level 5 is a pass is left to the terms of an approval. */
+static enum tally_err add_own_passes(struct failures_search *search,
+                                     const struct evidence *evidence,
+                                     const struct provenance_item *item)
+{
+    const struct entries *entries = search->inquiry->entries;
+    const struct finding *failure = search->failure;
+    const struct requirement plain = any_pass(failure->detail, failure->label);
+    const struct tally_hash *list = registration_results(&item->registration);
+    struct test_data_list data;
+    uint32_t count = 0;
+    uint64_t model = 0;
+    enum tally_err err = test_data_get(entries, list, &data);
+
+    if (err == TALLY_OK) err = results_count(entries, list, &count);
+    if (err == TALLY_OK) err = owning_subject_of(entries, item->subject, &model);
+    struct pass *passes = arena_zalloc(entries->arena, count, sizeof *passes);
+
+    if (passes == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const struct test_data tested = i < data.count ? data.items[i] : (struct test_data){0};
+        struct measurement measurement;
+        struct result result;
+
+        err = result_get(entries, list, i, &result);
+        if (err != TALLY_OK || result.kind != failure->detail ||
+            !bytes_equal(result.suite, text_bytes(failure->label)) || !result.has_roles ||
+            result.owning_subject != model || result.standing == RESULT_NO_PASS ||
+            (has_author(evidence, &result.by) &&
+             !bytes_equal(result.by.items[0], text_bytes(failure->actor))))
+            continue;
+        err = measurement_get(entries, &result, i, &measurement);
+        if (err != TALLY_OK || !is_of_tests(&measurement, &tested, &failure->test_digest))
+            continue;
+        const char *actor = (const char *)arena_copy(entries->arena, result.by.items[0]).data;
+
+        if (actor == NULL) return TALLY_E_NO_MEMORY;
+        passes[i] = (struct pass){.event = result.event,
+                                  .index = result.index,
+                                  .actor = actor,
+                                  .result = result,
+                                  .metrics = measurement.metrics,
+                                  .data = tested};
+        bool is_pass = result.standing == RESULT_PASS ||
+                       (result.measured && evidence->terms->changed_index == 0);
+
+        if (!is_pass)
+            err = clause_counts(evidence, &plain, &result,
+                                (struct policy_result){.test_digest = failure->test_digest,
+                                                       .metrics = measurement.metrics},
+                                &is_pass);
+        if (is_pass) err = add_pass(search, &passes[i], &item->registration);
+    }
+    return err;
+}
+
+/* Does the target, or the application that runs on it, behave differently from the version that
+ * failed, and have a pass of its own that could clear the failure if it were newer? */
+static enum tally_err find_own_pass(const struct evidence *evidence, struct concern *concern,
+                                    const struct registration *failed)
+{
+    const struct provenance_item *target = concern->item,
+                                 *version = evidence->provenance->items;
+    struct failures_search search = {.inquiry = evidence->inquiry, .failure = concern->finding};
+    struct remedy remedy = {.found = false};
+    enum tally_err err = TALLY_OK;
+
+    if (registration_behaves_differently(failed, &target->registration))
+        err = add_own_passes(&search, evidence, target);
+    if (err == TALLY_OK && provenance_runs_on(evidence->provenance, target) &&
+        registration_behaves_differently(failed, &version->registration))
+        err = add_own_passes(&search, evidence, version);
+    if (err == TALLY_OK)
+        err = passes_clear(evidence, concern->finding, search.passes, search.count, &remedy);
+    if (remedy.found) concern->remedy = remedy;
     return err;
 }
 
@@ -523,8 +639,10 @@ static enum tally_err find_remedy(const struct evidence *evidence, struct concer
         err = add_passes(&search, &target->registration, covered);
     if (err == TALLY_OK && target != version)
         err = add_passes(&search, &version->registration, version->subject);
-    if (err != TALLY_OK) return err;
-    return passes_clear(evidence, failure, search.passes, search.count, &concern->remedy);
+    if (err == TALLY_OK)
+        err = passes_clear(evidence, failure, search.passes, search.count, &concern->remedy);
+    if (err != TALLY_OK || concern->remedy.found || !failure->yields) return err;
+    return find_own_pass(evidence, concern, &failed);
 }
 
 /* ---- the effect of a finding on an item ------------------------------------------------ */

@@ -66,12 +66,13 @@ struct evidence_pass {
     struct tally_hash root;
 };
 
-/* Set the baselines of a view, which has no others, to those that the terms keep for a clause.
- * Their recorder is view->persons[0]. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err evidence_baselines(struct arena *arena,
-                                                  const struct terms *terms,
-                                                  const struct requirement *clause,
-                                                  struct policy_view *view);
+/* Compare a result's metrics with the thresholds of a clause, and with the baselines that the
+ * terms keep for it. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err evidence_compare(const struct inquiry *inquiry,
+                                                const struct terms *terms,
+                                                const struct requirement *clause,
+                                                struct policy_result result,
+                                                struct threshold_miss *ret_miss);
 
 /* ---- concerns -------------------------------------------------------------------------- */
 

@@ -133,7 +133,49 @@ static enum tally_err add_missed(const struct evidence *evidence,
     return err;
 }
 
-/* Add reused_report and missed_other_tests, which exist from feature level 5 on. */
+/* Warn of a miss on too few samples. As with a failure, only its recorder can retract it. */
+static enum tally_err add_small(const struct evidence *evidence,
+                                const struct requirement *clause, uint32_t number,
+                                struct warnings *warnings)
+{
+    struct inquiry *inquiry = evidence->inquiry;
+    const struct result *result = &evidence->results.items[number];
+    char text[THRESHOLD_TEXT_SIZE];
+    struct measurement measurement;
+    struct threshold_miss miss;
+    bool valid = false, replaced = false;
+
+    if (!inquiry_at_level_6(inquiry) || thresholds_min_samples(&clause->thresholds) == 0 ||
+        is_incomplete(result) || !requirement_about(clause, result->kind, result->suite))
+        return TALLY_OK;
+    enum tally_err err = measurement_get(inquiry->entries, result, number, &measurement);
+
+    if (err != TALLY_OK || !requirement_accepts_tests(clause, &measurement.test_digest))
+        return err;
+    err = evidence_compare(
+        inquiry, evidence->terms, clause,
+        (struct policy_result){.kind = (enum policy_evidence_kind)result->kind,
+                               .suite = inquiry_text(inquiry, "%.*s", (int)result->suite.size,
+                                                     (const char *)result->suite.data),
+                               .verdict = (enum policy_verdict)result->verdict,
+                               .test_digest = measurement.test_digest,
+                               .metrics = measurement.metrics},
+        &miss);
+    if (err != TALLY_OK || miss.outcome != THRESHOLD_TOO_FEW || miss.metric == NULL) return err;
+    err = inquiry_pass_counts(inquiry, &result->event, result->index, &valid);
+    for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK && !replaced; i++)
+        if (evidence->results.items[i].index > result->index &&
+            same_suite(&evidence->results.items[i], result))
+            err = evidence_counts(evidence, clause, i, &replaced);
+    if (err == TALLY_OK && !replaced && (valid || measurement.contested))
+        add_about_result(evidence, result, "missed_small_run",
+                         inquiry_text(inquiry, "should be repeated in full: %s",
+                                      threshold_miss_text(&miss, text)),
+                         warnings);
+    return err;
+}
+
+/* Add the warnings about single results, which exist from feature level 5 on. */
 static enum tally_err add_results(struct inquiry *inquiry, const struct verdict *verdict,
                                   struct warnings *warnings)
 {
@@ -146,8 +188,10 @@ static enum tally_err add_results(struct inquiry *inquiry, const struct verdict 
 
     for (uint32_t i = 0; err == TALLY_OK && i < evidence.results.count; i++) {
         err = add_reused(&evidence, &evidence.results.items[i], warnings);
-        for (uint32_t k = 0; k < kept->count && err == TALLY_OK; k++)
+        for (uint32_t k = 0; k < kept->count && err == TALLY_OK; k++) {
             err = add_missed(&evidence, &kept->items[k], i, warnings);
+            if (err == TALLY_OK) err = add_small(&evidence, &kept->items[k], i, warnings);
+        }
     }
     return err;
 }

@@ -282,9 +282,9 @@ bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 static uint32_t clause_level(const struct policy_clause *clause)
 {
     if ((clause->type == POLICY_CLAUSE_EVIDENCE &&
-         thresholds_have_min_samples(&clause->evidence.thresholds)) ||
+         thresholds_min_samples(&clause->evidence.thresholds) != 0) ||
         (clause->type == POLICY_CLAUSE_MONITOR &&
-         thresholds_have_min_samples(&clause->monitor.thresholds)))
+         thresholds_min_samples(&clause->monitor.thresholds) != 0))
         return LEVEL_EVIDENCE;
     if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0)
         return LEVEL_ELIGIBILITY;

@@ -171,8 +171,10 @@ enum policy_reading policy_evidence_read(const struct policy_evidence_need *need
 {
     const bool by_thresholds =
         result->measured && (need->thresholds.count > 0 || result->limits == POLICY_LIMITS_MET);
+    const bool doubtful = result->too_few && need->thresholds.count == 0 &&
+                          need->at_least == POLICY_VERDICT_PASSED;
 
-    if (!by_thresholds && result->verdict < need->at_least)
+    if (!by_thresholds && (result->verdict < need->at_least || doubtful))
         return result->verdict == POLICY_VERDICT_FAILED || view->below_level_5
                    ? READING_FAILURE
                    : READING_LACKING;
@@ -211,6 +213,7 @@ void policy_evidence_limit(const struct policy_evidence_need *need,
 
     if (outcome == THRESHOLD_LACKING && need->suite[0] == '\0') return;
     if (limits[outcome] > result->limits) result->limits = limits[outcome];
+    result->too_few |= policy_too_few(need, view, result);
 }
 
 void policy_apply_limits(const struct policy *policy, const struct policy_view *view,

@@ -100,6 +100,7 @@ struct policy_result {
     bool of_other_model;       /* it was recorded under another model */
     bool of_copy;              /* it is about another artifact with an equal behaviour digest */
     enum policy_limits limits; /* policy_evidence_limit() */
+    bool too_few; /* likewise, from level 6 on: some thresholds for it demand more samples */
 };
 
 /* A licence that applies to an input. An input can have several, and all must be accepted. */
@@ -135,6 +136,7 @@ struct policy_view {
     uint32_t ancestors_count, ancestor_kinds;
     const char *const *ancestors;
     bool below_level_5; /* so an inconclusive result fails, and any pass replaces a miss */
+    bool below_level_6; /* so a result with too few samples can fail, and be a baseline */
 
     uint32_t persons_count, approvals_count, results_count, fields_count;
     const struct policy_person *persons;

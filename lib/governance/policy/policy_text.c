@@ -130,6 +130,8 @@ const char *policy_text_refusal(const struct policy_evidence_need *need,
     } else if (outcome != THRESHOLD_MET &&
                (outcome == THRESHOLD_MISSED || result->verdict != POLICY_VERDICT_FAILED)) {
         text_put(&text, "%s", threshold_miss_text(&miss, missed));
+    } else if (result->too_few && result->verdict != POLICY_VERDICT_FAILED) {
+        text_put(&text, "it has too few samples");
     } else if (!result->measured) {
         text_put(&text, "it is a failure");
     } else {
@@ -505,6 +507,9 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
     if (result != NULL && policy_result_incomplete(result) && !view->below_level_5 &&
         result->verdict < need->at_least) {
         text_put(text, "the newest result of suite %s is inconclusive", result->suite);
+    } else if (result != NULL && result->too_few && need->thresholds.count == 0 &&
+               result->verdict != POLICY_VERDICT_FAILED) {
+        text_put(text, "the newest result of suite %s has too few samples", result->suite);
     } else if (result != NULL && result->measured && need->thresholds.count == 0) {
         text_put(text,
                  "the newest result of suite %s has no verdict, and this clause has no "

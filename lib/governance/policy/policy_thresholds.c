@@ -22,26 +22,36 @@ bool policy_recorder_accepted(const struct policy_evidence_need *need,
             (view->authors & result->behind) == 0);
 }
 
+bool policy_too_few(const struct policy_evidence_need *need, const struct policy_view *view,
+                    const struct policy_result *result)
+{
+    return !view->below_level_6 &&
+           result->metrics.samples < thresholds_min_samples(&need->thresholds);
+}
+
 static const struct policy_result *baseline_of(uint32_t in_use,
                                                const struct policy_evidence_need *need,
                                                const struct policy_view *view,
                                                const struct policy_result *result,
                                                const char *name, const char *group)
 {
-    const struct policy_result *newest = NULL;
+    const struct policy_result *enough = NULL, *unstated = NULL;
 
     for (uint32_t i = 0; i < view->baselines_count; i++) {
         const struct policy_result *other = &view->baselines[i];
+        const bool too_few = policy_too_few(need, view, other);
+        const struct policy_result **newest = too_few ? &unstated : &enough;
 
         if (other->in_use == in_use && !other->retracted && other->kind == result->kind &&
-            (newest == NULL || policy_result_newer(other, newest)) &&
+            (!too_few || other->metrics.samples == 0) &&
+            (*newest == NULL || policy_result_newer(other, *newest)) &&
             strcmp(other->suite, result->suite) == 0 &&
             hash_equal(&other->test_digest, &result->test_digest) &&
             policy_recorder_accepted(need, view, other) &&
             metrics_find(&other->metrics, name, group) != NULL)
-            newest = other;
+            *newest = other;
     }
-    return newest;
+    return enough != NULL ? enough : unstated;
 }
 
 const struct policy_result *policy_baseline(const struct policy_evidence_need *need,
@@ -107,8 +117,7 @@ const struct policy_result *policy_strictest_baseline(const struct policy_eviden
     return compare(need, view, result, threshold).strictest;
 }
 
-/* Judge one limit. For a relative one, *in_use becomes the version that decides. */
-static enum threshold_outcome judge_limit(const struct policy_evidence_need *need,
+enum threshold_outcome policy_limit_judge(const struct policy_evidence_need *need,
                                           const struct policy_view *view,
                                           const struct policy_result *result,
                                           const struct threshold *threshold,
@@ -143,7 +152,7 @@ static struct threshold_miss judge(const struct policy_evidence_need *need,
     for (uint32_t i = 0; i < need->thresholds.count && worst.outcome != THRESHOLD_MISSED; i++) {
         uint32_t in_use = *ret_in_use;
 
-        if (judge_limit(need, view, result, &need->thresholds.items[i], &miss, &in_use) >
+        if (policy_limit_judge(need, view, result, &need->thresholds.items[i], &miss, &in_use) >
             worst.outcome)
             worst = miss;
         else if (worst.outcome != THRESHOLD_MET)
@@ -172,8 +181,17 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
                                                struct threshold_miss *ret_miss)
 {
     uint32_t in_use;
-    const struct threshold_miss worst = judge(need, view, result, &in_use);
+    struct threshold_miss worst = judge(need, view, result, &in_use);
 
+    if (worst.outcome > THRESHOLD_LACKING && result->verdict != POLICY_VERDICT_FAILED &&
+        result->metrics.samples != 0 && policy_too_few(need, view, result)) {
+        const struct threshold *minimum = need->thresholds.items;
+
+        while (minimum->kind != THRESHOLD_MIN_SAMPLES) minimum++;
+        worst = (struct threshold_miss){minimum, THRESHOLD_TOO_FEW,
+                                        worst.outcome == THRESHOLD_MISSED ? worst.metric : NULL,
+                                        NULL, result->metrics.samples};
+    }
     if (ret_miss != NULL) *ret_miss = worst;
     return worst.outcome;
 }

@@ -10,8 +10,14 @@ bool policy_recorder_accepted(const struct policy_evidence_need *need,
                               const struct policy_view *view,
                               const struct policy_result *result);
 
+/* Does the result state fewer samples than the clause demands, or none? Always false below
+ * feature level 6. */
+bool policy_too_few(const struct policy_evidence_need *need, const struct policy_view *view,
+                    const struct policy_result *result);
+
 /* The newest result of the version in use that is of the same test as `result`, has this
- * metric, and was recorded by a person whom the clause accepts; NULL if there is none. */
+ * metric, and was recorded by a person whom the clause accepts; NULL if there is none. One with
+ * too few samples is chosen only if it states no number, and no other has enough. */
 const struct policy_result *policy_baseline(const struct policy_evidence_need *need,
                                             const struct policy_view *view,
                                             const struct policy_result *result,
@@ -29,7 +35,15 @@ struct policy_view policy_deciding_view(const struct policy_evidence_need *need,
                                         const struct policy_view *view,
                                         const struct policy_result *result);
 
-/* Like thresholds_judge(), with the baselines of every version in use. */
+/* Judge one limit of the clause. For a relative one, *in_use becomes the version that
+ * decides. */
+enum threshold_outcome policy_limit_judge(const struct policy_evidence_need *need,
+                                          const struct policy_view *view,
+                                          const struct policy_result *result,
+                                          const struct threshold *threshold,
+                                          struct threshold_miss *ret_miss, uint32_t *in_use);
+/* Like thresholds_judge(), with the baselines of every version in use. From feature level 6 on,
+ * a result that states too few samples misses no limit, unless it is a failure already. */
 enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need *need,
                                                const struct policy_view *view,
                                                const struct policy_result *result,

@@ -74,7 +74,7 @@ static bool describes_run(const struct event *event)
 {
     for (uint32_t i = 0; event->type == EVENT_RECIPE_PROPOSED && i < event->recipe.suites_count;
          i++)
-        if (thresholds_have_min_samples(&event->recipe.suites[i].thresholds)) return true;
+        if (thresholds_min_samples(&event->recipe.suites[i].thresholds) != 0) return true;
     return event->metrics.samples != 0 ||
            (event->measured_model != NULL && event->measured_model[0] != '\0');
 }

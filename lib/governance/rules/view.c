@@ -793,15 +793,17 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
                                .to = to};
     enum tally_err err;
 
-    to->view = (struct policy_view){.event = policy_event_of(event->type),
-                                    .subject = event->subject,
-                                    .environment = "",
-                                    .persons = to->persons,
-                                    .approvals = to->approvals,
-                                    .fields = to->fields,
-                                    .results = to->results,
-                                    .below_level_5 = facts->governance.level < LEVEL_EVIDENCE,
-                                    .now_ms = govern->time_ms};
+    to->view =
+        (struct policy_view){.event = policy_event_of(event->type),
+                             .subject = event->subject,
+                             .environment = "",
+                             .persons = to->persons,
+                             .approvals = to->approvals,
+                             .fields = to->fields,
+                             .results = to->results,
+                             .below_level_5 = facts->governance.level < LEVEL_EVIDENCE,
+                             .below_level_6 = facts->governance.level < LEVEL_APPLICATIONS,
+                             .now_ms = govern->time_ms};
     if (event->type == EVENT_MONITORING_REPORTED) {
         to->view.report_kind = (enum policy_monitoring)event->monitoring.kind;
         to->view.report_metrics = event->metrics;

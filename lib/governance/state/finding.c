@@ -80,6 +80,8 @@ void findings_remove(struct findings *findings, uint32_t position)
 
 /* ---- encoding ---- */
 
+enum { DETAIL_YIELDS = 0x80 };
+
 static bool has_root(enum finding_kind kind)
 {
     return kind == FINDING_FAILURE || kind == FINDING_ROLLBACK || kind == FINDING_BREACH;
@@ -99,6 +101,8 @@ static void decode_finding(struct value_reader *reader, struct finding *finding)
     finding->label = value_string(reader);
     if (has_root(finding->kind)) value_hash(reader, &finding->root);
     if (kind == FINDING_FAILURE) value_hash(reader, &finding->test_digest);
+    finding->yields = kind == FINDING_FAILURE && (finding->detail & DETAIL_YIELDS) != 0;
+    if (finding->yields) finding->detail -= DETAIL_YIELDS;
     finding->miss = kind == FINDING_FAILURE ? value_string(reader) : "";
     if (kind == FINDING_WITHDRAWAL) {
         finding->effective_ms = bytes_get_u64(bytes);
@@ -120,7 +124,7 @@ static void decode_finding(struct value_reader *reader, struct finding *finding)
 static void encode_finding(struct bytes_writer *writer, const struct finding *finding)
 {
     bytes_put_u8(writer, (uint8_t)finding->kind);
-    bytes_put_u8(writer, finding->detail);
+    bytes_put_u8(writer, finding->detail | (finding->yields ? DETAIL_YIELDS : 0));
     bytes_put_u64(writer, finding->index);
     value_put_string(writer, finding->subject);
     value_put_string(writer, finding->actor);

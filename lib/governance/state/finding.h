@@ -63,6 +63,7 @@ struct finding {
     struct tally_hash root;        /* FAILURE, ROLLBACK, BREACH: the artifact */
     struct tally_hash test_digest; /* FAILURE; zeros for an attestation */
     const char *miss; /* FAILURE: the threshold that it missed, as text; "": it was typed */
+    bool yields;      /* FAILURE, from level 6 on: to an older pass of another behaviour */
     uint64_t effective_ms, grace_ms; /* WITHDRAWAL */
     struct authority authority;
     uint32_t endings_count;

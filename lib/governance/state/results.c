@@ -177,7 +177,11 @@ void value_result(struct value_reader *reader, void *ret)
     if (version != RESULT_VERSION || result->verdict < 1 || result->verdict > 3)
         bytes->bad = true;
     if (value_ends(reader)) return;
-    result->has_roles = value_flag(reader);
+    const uint8_t flags = bytes_get_u8(bytes);
+
+    result->has_roles = (flags & 1) != 0;
+    result->standing = (enum result_standing)(flags >> 1);
+    if (result->standing > RESULT_NO_PASS) bytes->bad = true;
     value_names(reader, &result->roles);
     result->retractor = value_string(reader);
     if (!value_flag(reader)) return;
@@ -201,7 +205,7 @@ void value_put_result(struct bytes_writer *writer, const void *from)
     parties_encode(writer, &result->by);
     entry_text_put(writer, result->suite);
     if (!result->has_roles && retractor[0] == '\0') return;
-    bytes_put_u8(writer, result->has_roles);
+    bytes_put_u8(writer, (uint8_t)(result->standing << 1 | result->has_roles));
     value_put_names(writer, &result->roles);
     value_put_string(writer, retractor);
     bytes_put_u8(writer, !hash_is_zero(&result->reuses));

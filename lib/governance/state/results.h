@@ -31,6 +31,8 @@ struct result {
     struct tally_hash
         reuses;        /* the event that named its report for other behaviour; or zeros */
     bool may_coincide; /* the reused report is so short that it still counts for a recipe */
+    /* Could it clear a failure when it was recorded? That is stored from level 6 on. */
+    enum result_standing { RESULT_UNKNOWN, RESULT_PASS, RESULT_NO_PASS } standing;
 };
 enum { RESULTS_MAX = 256 };
 TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,

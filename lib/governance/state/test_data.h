@@ -5,8 +5,8 @@
  *
  * Whether these are training data is decided when it is needed, because the inputs of an
  * artifact can be declared after its evaluation. Status proofs contain the entry, so it keeps
- * only the first 8 bytes of each hash. A collision can only mark a result as measured on
- * training data. */
+ * only the first 8 bytes of each hash. A collision can mark a result as measured on
+ * training data, or as of another test if it has no metrics. */
 #ifndef GOVERNANCE_STATE_TEST_DATA_H
 #define GOVERNANCE_STATE_TEST_DATA_H
 
@@ -19,7 +19,8 @@ struct test_data {
     bool named;     /* the evaluation names a data set */
     bool truncated; /* it has more prefixes than the limit, so it may include any data */
     uint32_t count;
-    uint64_t *prefixes; /* of manifest roots and content keys (content.h) */
+    uint64_t
+        *prefixes; /* of manifest roots and content keys (content.h), the test digest first */
 };
 /* Add a root or a key. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,

@@ -362,6 +362,8 @@ static void ask_clauses(struct work *work, const struct policy_result *result, s
     bool asked = false;
 
     row->told.counts = is_depended_on(&work->terms, result->index);
+    if (result->too_few && result->verdict != POLICY_VERDICT_FAILED)
+        row->told.outcome = "inconclusive";
     if (result->limits == POLICY_LIMITS_MISSED) row->told.outcome = "failed";
     if (result->limits == POLICY_LIMITS_MET && result->measured) row->told.outcome = "passed";
     for (uint32_t i = 0; i < clauses->count; i++) {
@@ -586,17 +588,16 @@ static const char *gap_text(struct table *table, const char *name,
 static void add_threshold(struct table *table, const struct policy_evidence_need *need,
                           const struct policy_result *result, const struct threshold *threshold)
 {
-    struct policy_evidence_need one = *need;
     struct threshold_miss miss;
+    uint32_t in_use = 0;
     struct tally_metric row = {
         .name = copy_text(table, metrics_name(&result->metrics, threshold->name)),
         .group = copy_text(table, threshold->group),
         .value_in_use = "",
         .threshold = threshold_kind_name(threshold->kind),
         .limit = number_text(table, &threshold->limit)};
-
-    one.thresholds = (struct thresholds){1, threshold};
-    enum threshold_outcome outcome = policy_thresholds_judge(&one, table->view, result, &miss);
+    enum threshold_outcome outcome =
+        policy_limit_judge(need, table->view, result, threshold, &miss, &in_use);
 
     /* An incomplete run neither meets nor misses a threshold. */
     if (table->judged != NULL && policy_result_incomplete(result) &&
@@ -696,17 +697,17 @@ static void prefer_deciding(const struct table *table, const struct policy_evide
             (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0))
             continue;
         for (uint32_t k = 0; k < need->thresholds.count; k++) {
-            struct policy_evidence_need one = *need;
-
-            one.thresholds = (struct thresholds){1, &need->thresholds.items[k]};
+            const struct threshold *threshold = &need->thresholds.items[k];
+            uint32_t in_use = view->in_use;
             const enum threshold_outcome outcome =
-                policy_thresholds_judge(&one, view, result, NULL);
+                policy_limit_judge(need, view, result, threshold, NULL, &in_use);
 
-            if (!threshold_is_relative(one.thresholds.items->kind) ||
-                outcome == THRESHOLD_LACKING || outcome < *worst)
+            if (!threshold_is_relative(threshold->kind) || outcome == THRESHOLD_LACKING ||
+                outcome < *worst)
                 continue;
             *worst = outcome;
-            *view = policy_deciding_view(&one, view, result);
+            view->in_use = in_use;
+            view->version_in_use = view->versions_in_use[in_use];
         }
     }
 }

@@ -33,7 +33,7 @@ expires: 90d
 bases: [sound]
 code: [trainer]
 data: [sound]
-suites: [{category: quality, suite: holdout, tests: holdout, metrics: [{name: accuracy, at_least: 0.8}]}]
+suites: [{category: quality, suite: holdout, tests: holdout, min_samples: 9, metrics: [{name: accuracy, at_least: 0.8}]}]
 """
 
 
@@ -68,7 +68,7 @@ CASES = {
     "breach": Case("", "monitoring_breach", serving="fleet"),
     "leaked": Case("", "tested_on_training_data", serving="alias"),
     "reused": Case("", "reused_report", serving="alias"),
-    "missed": Case("", "missed_other_tests recipe_withdrawn", model="customer-2", serving="alias"),
+    "missed": Case("", "missed_other_tests missed_small_run recipe_withdrawn", model="customer-2", serving="alias"),
     "returned": Case("", "rolled_back", serving="alias"),
     "rejected": Case("", "rejected", serving="alias"),
     "stale": Case("", "stale_evaluation stricter_policy", model="stale", serving="alias"),
@@ -298,7 +298,7 @@ def approve(name: str) -> None:
     """Record the evidence that the policy needs for a case, and approve it unless it stays requested."""
     this, model = f"--version={version(name)}", CASES[name].model
     if model.startswith("customer-"):
-        by("trainer", f"evaluate {this} {QUALITY} --tests=holdout --metrics=accuracy=0.91")
+        by("trainer", f"evaluate {this} {QUALITY} --tests=holdout --metrics=accuracy=0.91 --samples=9")
         by("trainer", f"promote {this} {PRODUCTION} --recipe={name}")
         return
     if model in ("tested", "stale"):
@@ -354,7 +354,8 @@ def record_findings() -> None:
     write("report.txt", "One report for two versions.\n")
     for name in "whole", "reused":
         by("evaluator", f"evaluate --version=zoo/{name} {QUALITY} --tests=holdout --result=passed --report=report.txt")
-    by("trainer", f"evaluate --version=customer-2/missed {QUALITY} --tests=note.txt --metrics=accuracy=0.5")
+    for tests in "holdout --samples=2", "note.txt":
+        by("trainer", f"evaluate --version=customer-2/missed {QUALITY} --tests={tests} --metrics=accuracy=0.5")
     by("bob", "recipe withdraw --recipe=missed")
     by("author", f"request --version=zoo/rejected {PRODUCTION}")
     by("carol", "reject --version=zoo/rejected --cause=quality")

@@ -58,6 +58,7 @@ export function markJudged(rows, facts) {
 /** The ledger's outcome of an evaluation. A node cannot turn a recorded failure into anything else. @param {Row} row */
 export function outcomeOf({ payload, judged }) {
   const recorded = word(payload.result);
+  if (judged?.outcome === 'inconclusive' && recorded !== 'failed') return judged.outcome;
   return judged?.outcome === 'failed' || (recorded === 'measured' && judged?.outcome === 'passed')
     ? judged.outcome
     : recorded;

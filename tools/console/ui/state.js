@@ -43,6 +43,7 @@ const CONCERNS = new Map([
   ['monitoring_breach', 'monitoring breach'],
   ['data_withdrawal', 'data withdrawn'],
   ['missed_other_tests', 'limit missed on other tests'],
+  ['missed_small_run', 'limit missed in a small run'],
   ['reused_report', 'reused report'],
   ['closed_incident', 'earlier incident'], // added by the pages of models
   ['closed_incident', 'past incident'], // added by version-state.js

@@ -344,6 +344,12 @@ static json_t *miss_of_recipe(const struct runs *runs, const struct event *event
     return miss;
 }
 
+static bool is_too_small(const struct tally_version_result *judged, const char *recorded)
+{
+    return judged != NULL && strcmp(judged->outcome, "inconclusive") == 0 &&
+           strcmp(recorded, "inconclusive") != 0;
+}
+
 /* Returns why a run is a miss, or NULL. */
 static json_t *why_missed(const struct runs *runs, const struct event *event,
                           const struct tally_version_result *judged, const char *recorded)
@@ -352,6 +358,12 @@ static json_t *why_missed(const struct runs *runs, const struct event *event,
 
     for (size_t i = 0; i < runs->recipes_count && miss == NULL; i++)
         miss = miss_of_recipe(runs, event, runs->recipes[i]);
+    if (miss != NULL && is_too_small(judged, recorded)) {
+        json_t *whole = json_sprintf("%s, on too few samples to fail", json_string_value(miss));
+
+        json_decref(miss);
+        return whole;
+    }
     if (miss != NULL) return miss;
     if (strcmp(recorded, "failed") == 0) return json_string("it was recorded as failed");
     return judged != NULL && strcmp(judged->outcome, "failed") == 0
@@ -425,7 +437,8 @@ static bool may_pass(const struct runs *runs, const struct run *run, const char 
            (hash_equal(root_of(run->name), root_of(runs->own)) ||
             run->name->registered == runs->work->source ||
             judged_at(runs, run->item->index) != NULL) &&
-           retraction_of(run) == NULL;
+           retraction_of(run) == NULL &&
+           !is_too_small(judged_at(runs, run->item->index), recorded);
 }
 
 static json_t *suite_of(struct runs *runs, const struct run *list, uint32_t count)

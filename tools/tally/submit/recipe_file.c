@@ -161,7 +161,7 @@ static enum tally_err set_recipe(struct workflow_run *run, const struct recipe_c
     for (size_t i = 0; i < COUNT(lists) && err == TALLY_OK; i++)
         err = set_list(run, lists[i].name, lists[i].kind, lists[i].texts);
     for (uint32_t i = 0; i < recipe->suites.count && err == TALLY_OK; i++) {
-        if (thresholds_have_min_samples(&recipe->thresholds[i]))
+        if (thresholds_min_samples(&recipe->thresholds[i]) != 0)
             err = find_require_level(run, LEVEL_EVIDENCE, "min_samples");
         if (err == TALLY_OK) err = add_suite(run, &from[i], &recipe->thresholds[i], suites);
     }

@@ -343,6 +343,8 @@ static enum tally_err make_result(const struct govern *govern, const struct even
                                     .index = govern->index,
                                     .by = facts->parties,
                                     .suite = text_bytes(event->judged.suite)};
+    if (level >= LEVEL_APPLICATIONS)
+        facts->result.standing = evidence_clears(event, facts) ? RESULT_PASS : RESULT_NO_PASS;
     if (err == TALLY_OK && level >= LEVEL_EVIDENCE)
         err = add_roles(govern, event, &facts->actor, &facts->result);
     if (err == TALLY_OK && names_report(event, facts))

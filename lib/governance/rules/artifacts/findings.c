@@ -245,6 +245,7 @@ static void describe_result(const struct event *event, const struct facts *facts
     } else if (evidence_verdict(event, facts) == POLICY_VERDICT_FAILED) {
         to->kind = FINDING_FAILURE;
         to->detail = evidence_kind(event);
+        to->yields = facts->governance.level >= LEVEL_APPLICATIONS;
         to->label = event->judged.suite == NULL ? "" : event->judged.suite;
         to->root = event->judged.manifest_root;
         to->test_digest = event->judged.suite_digest;

@@ -5,7 +5,6 @@
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
-#include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/govern.h"
 #include "governance/state/in_use.h"
@@ -53,25 +52,6 @@ static enum tally_err was_reported(const struct work *work,
     return err;
 }
 
-/* Compare the metrics with the thresholds, and with the baselines that the terms keep. */
-static enum tally_err compare(const struct work *work, const struct terms *terms,
-                              const struct requirement *requirement,
-                              struct threshold_miss *ret_miss)
-{
-    const struct policy_evidence_need need = {.thresholds = requirement->thresholds};
-    struct policy_result result = {.kind = (enum policy_evidence_kind)work->kind,
-                                   .suite = work->event->judged.suite,
-                                   .test_digest = work->event->judged.suite_digest,
-                                   .metrics = work->event->metrics};
-    struct policy_view view = {.baselines_count = 0};
-    const enum tally_err err =
-        evidence_baselines(work->govern->entries.arena, terms, requirement, &view);
-
-    result.metrics.exact_names = !inquiry_at_level_5(&work->inquiry);
-    (void)policy_thresholds_judge(&need, &view, &result, ret_miss);
-    return err;
-}
-
 static enum tally_err by_requirement(struct work *work, const struct terms *terms,
                                      const struct requirement *requirement)
 {
@@ -87,7 +67,13 @@ static enum tally_err by_requirement(struct work *work, const struct terms *term
     if (!requirement_limits(requirement, work->kind, text_bytes(event->judged.suite)) ||
         !requirement_accepts_tests(requirement, &event->judged.suite_digest))
         return TALLY_OK;
-    enum tally_err err = compare(work, terms, requirement, &miss);
+    enum tally_err err =
+        evidence_compare(&work->inquiry, terms, requirement,
+                         (struct policy_result){.kind = (enum policy_evidence_kind)work->kind,
+                                                .suite = event->judged.suite,
+                                                .test_digest = event->judged.suite_digest,
+                                                .metrics = event->metrics},
+                         &miss);
 
     if (err == TALLY_OK && miss.outcome == THRESHOLD_LACKING) {
         if (!demanded) err = was_reported(work, requirement, &demanded);

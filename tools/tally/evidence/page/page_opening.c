@@ -51,6 +51,7 @@ static const char *const warnings[][2] = {
     {"tested_on_training_data", "An evaluation used the version's own training data"},
     {"reused_report", "An evaluation names a report that was recorded for another model"},
     {"missed_other_tests", "An evaluation on other tests missed a threshold of its approval"},
+    {"missed_small_run", "A newer evaluation missed a threshold, on too few samples to fail"},
     {"recipe_withdrawn", "The recipe by which it was approved has since been withdrawn"},
     {"next_level", "The answer would be no after an upgrade of the ledger"},
     {"unspecified", "The ledger's feature level does not identify the warning"},

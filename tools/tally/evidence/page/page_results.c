@@ -352,6 +352,9 @@ static void put_threshold(struct page *page, const struct gate *gate,
     (void)fputs(words[threshold->kind][1], page->to);
     if (is_level_5(page) && event->judged.verdict == RESULT_INCONCLUSIVE)
         (void)fputs(": not judged, because the run is incomplete", page->to);
+    else if (outcome == THRESHOLD_MISSED && page->pack->edition >= 4 && metrics.samples != 0 &&
+             metrics.samples < thresholds_min_samples(&gate->need.thresholds))
+        (void)fputs(": <b class=denied>missed</b>, on too few samples", page->to);
     else if (outcome != THRESHOLD_MET)
         (void)fprintf(page->to, ": <b class=denied>%s</b>",
                       outcome == THRESHOLD_MISSED    ? "missed"
@@ -540,7 +543,8 @@ enum tally_err page_results(struct page *page)
             "exists. A result that misses a threshold fails that rule, even if it was recorded "
             "as "
             "passed. One that lacks a metric or has too few samples does not count for "
-            "it.</p>\n",
+            "it. From feature level 6 on, a miss that states too few samples is inconclusive, "
+            "and fails no rule.</p>\n",
             page->to);
     else if (count > 0 && results.first != NULL)
         (void)fputs(
