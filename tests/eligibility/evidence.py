@@ -189,7 +189,8 @@ class Evidence(State):
 
     @staticmethod
     def is_contested(result: Record) -> bool:
-        return any(each.step.command.endswith("retract") and each.step.by[0] != result.step.by[0] for each in result.endings)
+        endings = (each.step for each in result.endings)
+        return any(each.command.endswith("retract") and each.by[0] != result.step.by[0] for each in endings)
 
     # ---- Thresholds ----
 

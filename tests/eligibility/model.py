@@ -137,10 +137,11 @@ class Model(Evidence, Monitoring):
         return self.counts(plain_clause(result), result, owner, approval._replace(relied=()))
 
     def has_own_pass(self, failure: Record, target: Subject, version: Subject, approval: Approval | None) -> bool:
-        """Does the target, or the application on it, have a pass of any age that answers another behaviour's failure?"""
+        """Does a pass of the target, or of the application on it, answer the failure of another behaviour?"""
         assert failure.subject
         runs_on_target = getattr(version, "runs_on", None) is target
-        owners = [each for each in (target, *[version] * runs_on_target) if not has_same_behaviour(failure.subject, each)]
+        candidates = (target, version) if runs_on_target else (target,)
+        owners = [each for each in candidates if not has_same_behaviour(failure.subject, each)]
         authors = self.authors(version, approved=True)
         passes = [
             each

@@ -182,9 +182,9 @@ def form(trial: Trial) -> bool | None:
     if not has_absolute_limit(trial):
         return None
     trial.notes.append(f"step {result.id} has metrics that miss every limit, and changes from failed to measured")
-    rest = ending(trial, result)
+    rest, worst = ending(trial, result), replace(result, metrics=WORST, samples=0)
     typed, measured = (
-        outcomes(trial, trial.before, [trial.encode(replace(result, word=word, metrics=WORST, samples=0), trial.at), *rest])
+        outcomes(trial, trial.before, [trial.encode(replace(worst, word=word), trial.at), *rest])
         for word in ("failed", "measured")
     )
     require_same(trial, typed, measured)

@@ -12,7 +12,8 @@ from state import Record
 
 
 def clause_of(recipe: Recipe) -> Clause:
-    return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest, min_samples=recipe.min_samples)
+    test = recipe.test
+    return Clause(test.suite, recipe.limits, "not_training", digest=test.digest, min_samples=recipe.min_samples)
 
 
 class Recipes(Model, Delegations):

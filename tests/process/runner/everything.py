@@ -33,7 +33,8 @@ expires: 90d
 bases: [sound]
 code: [trainer]
 data: [sound]
-suites: [{category: quality, suite: holdout, tests: holdout, min_samples: 9, metrics: [{name: accuracy, at_least: 0.8}]}]
+suites:
+  - {category: quality, suite: holdout, tests: holdout, min_samples: 9, metrics: [{name: accuracy, at_least: 0.8}]}
 """
 
 

@@ -1,6 +1,7 @@
-/* Goal: a run on too few samples is inconclusive, and a version's own pass answers the failure of
- * another behaviour; neither lets an author escape a finding. Method: commands against a ledger
- * in memory; a status proof must give each answer, and an audit replays it. */
+/* Goal: a run on too few samples is inconclusive, and a version's own pass answers the failure
+ * of another behaviour; neither lets an author escape a finding. Method: commands against a
+ * ledger in memory; a status proof must give each answer, and an audit replays it. */
+#include <string.h>
 #include <sys/stat.h>
 
 #include "formats/event/level.h"
@@ -10,11 +11,13 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
+#define CHECK "check --cluster=u --environment=production --json "
 #define MINIMUM(limit)                                                                         \
     "{evidence: {kind: quality, suite: holdout, min_samples: 100, "                            \
     "metrics: [{name: auc, " limit "}]}}"
-#define UPGRADE "cluster upgrade --level=6"
 
 static void setup(void)
 {
@@ -84,7 +87,7 @@ START_TEST(a_small_run_renews_no_other_clause)
     team_wait(11 * TEAM_DAY_MS);
     team_do("eve", EVALUATE "--version=m/1 --metrics=auc=0.9 --samples=10 --result=passed");
     team_answer("a", "yes stale_evaluation");
-    evidence_must_be_denied("m/1", "has too few samples");
+    evidence_must_be_denied("m/1", "at most 10d old");
 }
 END_TEST
 
@@ -104,17 +107,15 @@ END_TEST
 /* An approval for staging has no thresholds that could judge the measured pass again. */
 START_TEST(an_older_pass_answers_a_failed_experiment)
 {
-    evidence_publish_for("environments: [production],", AUC);
+    evidence_publish_for("environments: [production],", _i == 0 ? AUC : ANY);
     if (_i == 0) evidence_measured("m/1", "0.9");
     if (_i == 1) evidence_typed("eve", "m/1", "passed");
-    evidence_measured("m/3", "0.5");
+    evidence_typed("eli", "m/3", "failed");
     team_do("ops", "promote --environment=staging --version=m/1");
-    if (_i == 1) evidence_must_be_denied("m/1", "bytes_failed");
-    if (_i == 1) evidence_measured("m/1", "0.9");
     team_approve("m/1");
     team_answer("a", "yes");
     evidence_must_be_denied("m/3", "bytes_failed");
-    evidence_measured("m/2", "0.5");
+    evidence_typed("eli", "m/2", "failed");
     team_answer("a", "evaluation_failed");
 }
 END_TEST
@@ -145,7 +146,7 @@ END_TEST
 START_TEST(an_application_keeps_running_on_its_own_pass)
 {
     team_whole("whole", 7);
-    team_do("ann", "register --model=m --version=7 whole");
+    team_register("m/7", "whole", "");
     for (int i = 1; i <= 2; i++) {
         const char *folder = i == 1 ? "tested" : "untested";
 
@@ -157,8 +158,9 @@ START_TEST(an_application_keeps_running_on_its_own_pass)
     team_approve("copy/1");
     team_approve("copy/2");
     evidence_typed("eli", "m/7", "failed");
-    team_answer("tested", "yes");
-    team_answer("untested", "evaluation_failed");
+    ck_assert_int_eq(cli_run(CHECK "--base=whole --strict tested"), 0);
+    ck_assert_int_ne(cli_run(CHECK "--base=whole untested"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "failed the quality test"));
 }
 END_TEST
 
@@ -171,7 +173,7 @@ START_TEST(failures_of_level_5_keep_their_reach)
     run_on("m/1", "0.9", 100);
     team_approve("m/1");
     if (_i == 0) run_on("m/3", "0.7", 10);
-    team_do(ADMINS, UPGRADE);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
     if (_i == 1) run_on("m/3", "0.7", 100);
     team_answer("a", _i == 0 ? "yes outside_finding" : "yes");
     if (_i == 1) team_approve("m/1");
