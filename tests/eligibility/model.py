@@ -139,9 +139,9 @@ class Model(Evidence, Monitoring):
     def has_own_pass(self, failure: Record, target: Subject, version: Subject, approval: Approval | None) -> bool:
         """Does a pass of the target, or of the application on it, answer the failure of another behaviour?"""
         assert failure.subject
-        runs_on_target = getattr(version, "runs_on", None) is target
-        candidates = (target, version) if runs_on_target else (target,)
-        owners = [each for each in candidates if not has_same_behaviour(failure.subject, each)]
+        owners = [] if has_same_behaviour(failure.subject, target) else [target]
+        if getattr(version, "runs_on", None) is target and version.root != failure.root:
+            owners.append(version)
         authors = self.authors(version, approved=True)
         passes = [
             each

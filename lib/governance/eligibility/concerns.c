@@ -613,7 +613,7 @@ static enum tally_err find_own_pass(const struct evidence *evidence, struct conc
     if (registration_behaves_differently(failed, &target->registration))
         err = add_own_passes(&search, evidence, target);
     if (err == TALLY_OK && provenance_runs_on(evidence->provenance, target) &&
-        registration_behaves_differently(failed, &version->registration))
+        !hash_equal(&failed->root, &version->registration.root))
         err = add_own_passes(&search, evidence, version);
     if (err == TALLY_OK)
         err = passes_clear(evidence, concern->finding, search.passes, search.count, &remedy);
