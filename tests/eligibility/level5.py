@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from history import Clause, Step
 from lineage import Subject, has_same_behaviour
 from monitoring import Breach
 from rules import Rules
@@ -45,3 +46,7 @@ class Level5(Rules):
     @below_level_6
     def can_end(self, report: Record, breach: Breach) -> bool:
         return (report.step.subject, report.root) == (breach.report.step.subject, breach.report.root)
+
+    @below_level_6
+    def has_too_few(self, clause: Clause, step: Step) -> bool:
+        return False
