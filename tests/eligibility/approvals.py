@@ -108,6 +108,13 @@ class Approvals(Recipes):
     def allows_reject(self, step: Step) -> bool | None:
         return self.is_open(self.records[step.target])
 
+    def allows_close(self, step: Step) -> bool:
+        request = self.records[step.target]
+        return self.is_open(request) and (step.by[0] == request.step.by[0] or self.may_close_for_others(step))
+
+    def may_close_for_others(self, step: Step) -> bool:
+        return self.reach("closer has the role", holds(self.roles, step.by[0], ("owner", "approver"), step.subject))
+
     def voters(self, step: Step) -> set[str]:
         """Return the people whose votes count for a promotion."""
         return {

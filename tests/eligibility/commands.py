@@ -17,7 +17,7 @@ OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
     "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible",
 }  # fmt: skip
-TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force"}
+TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force", "incident": "occurred"}
 
 
 def short(subject: str) -> str:
@@ -105,7 +105,7 @@ def line(command: str, pairs: Iterator[tuple[str, str]]) -> str:
 def command(step: Step, denied: bool) -> str:
     if step.command == "wait":
         return f"# step {step.id}: the clock reaches {moment(step.time)}"
-    text, notes = line(step.command, options(step)), [f"step {step.id}"]
+    text, notes = line("withdraw" if step.command == "close" else step.command, options(step)), [f"step {step.id}"]
     if step.artifact:
         text += " " + step.artifact.root
         kinds = [(kind, getattr(step.artifact, kind)) for kind in ("primary", "secondary", "files")]

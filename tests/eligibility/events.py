@@ -42,6 +42,7 @@ TYPES = {
     "evaluate retract": "evaluation.retracted", "attest": "attestation.attached",
     "attest retract": "attestation.retracted", "assess": "risk.assessed",
     "request": "approval.requested", "approve": "approval.granted", "reject": "approval.rejected",
+    "close": "approval.withdrawn",
     "withdraw": "approval.withdrawn", "promote": "stage.transitioned", "alias set": "alias.set",
     "alias remove": "alias.removed", "deprecate": "version.deprecated", "retire": "version.retired",
     "quarantine": "version.quarantined", "release": "version.released", "revoke": "version.revoked",
@@ -257,7 +258,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return stage | {"request": target}
         case "reject":
             return root | {"request": target, "cause": "REJECTION_CAUSE_SAFETY"}
-        case "withdraw":
+        case "withdraw" | "close":
             return {"withdrawn": target}
         case "promote":
             stage |= stated(recipe=step.other.removeprefix("recipe/"))
@@ -286,7 +287,8 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             period = {"from_ms": step.since or START - 1, "to_ms": step.time or state.now}
             return root | report | metrics | period | {"kind": kind, "outcome": outcome}
         case "incident open":
-            return {"severity": "SEVERITY_HIGH", "kind": "INCIDENT_KIND_HARM", "about": step.other}
+            about = {"about": step.other, "occurred_ms": step.time}
+            return about | {"severity": "SEVERITY_HIGH", "kind": "INCIDENT_KIND_HARM"}
         case "incident close":
             return report | {"resolution": "INCIDENT_RESOLUTION_FIXED"}
         case "breakglass open":

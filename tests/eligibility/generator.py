@@ -139,7 +139,13 @@ class Generator(Registrations):
             self.do("reject", version.name, environment=environment, target=request)
 
     def leave_request(self) -> None:
-        self.pick((self.request, self.reject))(*self.approved())
+        self.pick((self.request, self.reject, self.close))(*self.approved())
+
+    def close(self, version: Subject, environment: str) -> None:
+        if request := self.request(version, environment):
+            by = self.signers(self.pick(("close", "approve", "request")), version.name, 1)
+            self.do("close", version.name, by=by, environment=environment, target=request)
+            self.pick((self.use_old_request, lambda: self.approve(version, environment)))()
 
     def use_old_request(self) -> None:
         request = self.recent(self.model.all("request")).step
@@ -210,8 +216,16 @@ class Generator(Registrations):
         version, environment = self.approved()
         incident = self.fresh("incident/i")
         self.do("incident open", incident, by=("ops",))
-        if opening := self.do("breakglass open", incident, by=("ops",), environment=environment):
+        where = self.pick((environment, environment, self.environment()))
+        if opening := self.do("breakglass open", incident, by=("ops",), environment=where):
+            if self.chance(0.2):
+                for command in ("role revoke", "role grant"):
+                    self.do(command, "principal/ops", word="deployer")
+            if self.chance(0.5):
+                self.approve(version, self.environment())
             self.do("quarantine", version.name, by=("ops",), target=opening)
+            if self.chance(0.3):
+                self.block_version(version.name)
 
     def base_status(self, name: str = "") -> None:
         status = self.pick(("revoked", "revoked", "deprecated", "advisory"))
@@ -334,6 +348,13 @@ class Generator(Registrations):
         )
         self.do("incident open", self.fresh("incident/i"), other=about)
 
+    def past_incident(self) -> None:
+        """Open an incident about an endpoint, at or near the time of a deployment."""
+        start = self.pick(self.model.all("deploy start"))
+        self.pick((self.change_deployment, self.deploy_existing, self.observe))()
+        occurred = self.pick((start.time, self.model.now)) + self.pick((-1, 0, 1))
+        self.do("incident open", self.fresh("incident/i"), other=start.step.subject, time=occurred)
+
     def incident_about_origin(self) -> None:
         origins = list(self.model.origins(self.approved()[0]))
         self.do("incident open", self.fresh("incident/i"), other=self.pick(origins))
@@ -378,14 +399,14 @@ class Generator(Registrations):
             self.dispute: 4, self.approve_existing: 3,
             self.renew: 2, self.leave_request: 1.5, self.use_old_request: 1,
             self.withdraw_any_approval: 1, self.deploy_existing: 4, self.change_deployment: 5,
-            self.observe: 2, self.point_alias: 2, self.block_version: 4, self.emergency: 0.3,
+            self.observe: 2, self.point_alias: 2, self.block_version: 4, self.emergency: 0.8,
             self.base_status: 1.5, self.block_data: 3, self.fail_test: 3, self.pass_test: 4,
             self.retract: 2.5, self.release: 3, self.override: 5, self.compromise_key: 1.5,
             self.assess: 2, self.change_model: 1.2, self.end_version: 1, self.change_role: 2,
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
-            self.incident_about_origin: 0.7,
+            self.incident_about_origin: 0.7, self.past_incident: 1,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

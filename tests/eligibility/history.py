@@ -187,7 +187,7 @@ PERMITS = {
     ("author",): ("model create", "run start", "run complete", "register", "request"),
     ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess"),
     ("approver",): ("approve", "reject"),
-    ("approver", "author", "owner"): ("withdraw",),
+    ("approver", "author", "owner"): ("withdraw", "close"),
     ("owner",): (
         "model update", "model archive", "promote", "alias set", "alias remove", "deprecate",
         "retire",

@@ -8,7 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from history import Step
+from lineage import Subject
 from rules import Rules
+from state import Record
 
 
 def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
@@ -19,3 +22,11 @@ def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
 
 class Level5(Rules):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""
+
+    @below_level_6
+    def emergency_covers(self, opening: Record, version: Subject) -> bool:
+        return True
+
+    @below_level_6
+    def may_close_for_others(self, step: Step) -> bool:
+        return False

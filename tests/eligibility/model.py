@@ -206,7 +206,10 @@ class Model(Evidence, Monitoring):
 
         warnings: set[str] = set()
         ends = [approval.valid_until] if approval.valid_until else []
-        concerns = list(self.concerns(version, approval))
+        concerns = [
+            each._replace(binding=each.binding and each.finding.binds_in(environment))
+            for each in self.concerns(version, approval)
+        ]
         binding = {each.finding for each in concerns if each.binding}
         for concern in concerns:
             if not concern.binding:

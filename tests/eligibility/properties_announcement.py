@@ -10,7 +10,7 @@ from properties_surfaces import items_of
 from session import Played, parse_answer, words_of
 
 # These commands are about one request, so what they do to it is no news.
-ABOUT_A_REQUEST = ("request", "approve", "reject", "withdraw", "promote")
+ABOUT_A_REQUEST = ("request", "approve", "reject", "withdraw", "close", "promote")
 
 
 def words_for(old: Answer, new: Answer) -> Iterator[str]:

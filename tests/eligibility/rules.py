@@ -25,7 +25,7 @@ class Rules(Approvals):
         command, subjects = step.command, self.lineage.subjects
         if any(each not in self.records for each in (step.target, step.code, *step.listed) if each):
             return False
-        if self.level < 4 and (step.word == "add" or command == "withdraw"):
+        if self.level < 4 and (step.word == "add" or command in ("withdraw", "close")):
             return False
         if self.level < 5 and needs_level_5(step):
             return False
@@ -61,8 +61,10 @@ class Rules(Approvals):
             return self.allows_delegation_revoke(step)
         if step.command.startswith(("delegation", "recipe")) and not self.policy.services:
             return False
-        if step.command == "breakglass open" or (step.command == "quarantine" and step.target):
-            return None  # the rules of emergencies decide
+        if step.command == "breakglass open":
+            return None  # the limits of emergencies decide
+        if self.emergency_for(step):
+            return self.allows_quarantine(step)
         if not holds(self.roles, step.by[0], ROLES_FOR[step.command], step.subject):
             return False
         if not has_quorum(self.roles, self.policy, step, step.subject):
@@ -112,7 +114,33 @@ class Rules(Approvals):
         return [each for each in found if finding_of(each.step) == kind and not self.has_ended(each)]
 
     def allows_quarantine(self, step: Step) -> bool:
-        return not self.holding(step.subject, "quarantine")
+        opening = self.emergency_for(step)
+        environment = opening.step.environment if opening else ""
+        return not any(each.binds_in(environment) for each in self.holding(step.subject, "quarantine"))
+
+    def emergency_for(self, step: Step) -> Record | None:
+        """Return the opening of the emergency that a step uses. It has two uses and lasts a day."""
+        opening = self.records.get(step.target) if step.command == "quarantine" else None
+        if not opening or opening.step.by[0] != step.by[0] or self.now >= opening.time + DAY:
+            return None
+        uses = (each for each in opening.endings if each.step.by[0] == step.by[0])
+        if sum(each.level > 5 or bool(each.emergency) for each in uses) >= 2:
+            return None
+        return opening if self.emergency_covers(opening, self.lineage.subjects[step.subject]) else None
+
+    def emergency_covers(self, opening: Record, version: Subject) -> bool:
+        holder, environment = opening.step.by[0], opening.step.environment
+        has_role = self.has_held(holder, ("deployer",), opening.step.subject, opening.step.id)
+        if not self.reach("holder has kept the role", has_role and not self.is_suspended(holder, opening.step.id)):
+            return False
+        approval = self.approvals.get((version.name, environment))
+        is_named = approval or self.lineage.first[version.root] is version  # by an observation of its artifact
+        serves = any(
+            each.version == version.name or (each.how == "observed" and each.root == version.root and is_named)
+            for each in self.serving
+            if each.environment == environment
+        )
+        return self.reach("emergency covers the version", serves or bool(approval and not approval.withdrawn))
 
     def is_partly_released(self, record: Record) -> bool:
         """Might a release have had less authority than its quarantine? Then it is still open."""
@@ -212,7 +240,7 @@ class Rules(Approvals):
             served = self.first_served(self.lineage.subjects[step.other].root, step.environment)
             return self.may_deploy(step.other, step.environment, served is not None)
         concerns = self.concerns(self.lineage.subjects[step.other])
-        return not any(each.binding and each.reason in BLOCKED for each in concerns)
+        return not any(each.binding and each.finding.binds_in("") and each.reason in BLOCKED for each in concerns)
 
     # ---- What an allowed step changes ----
 
@@ -220,7 +248,9 @@ class Rules(Approvals):
         if step.command == "request" and (request := self.repeated_request(step)):
             self.records[step.id] = request
             return
+        emergency = self.emergency_for(step)
         record = self.record(step, self.delegation_for(step))
+        record.emergency = emergency
         if step.command == "promote":
             self.approvals[step.subject, step.environment] = self.approval(record)
         elif step.command == "evaluate":
@@ -240,6 +270,8 @@ class Rules(Approvals):
 
     def change_endpoint(self, record: Record) -> None:
         step, endpoint = record.step, record.step.subject
+        if self.level > 5:
+            self.turnovers.append((self.now, endpoint, self.roots_at(endpoint)))
         if step.command == "observe":
             if step.word != "add":
                 self.remove(endpoint, "observed")

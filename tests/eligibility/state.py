@@ -40,10 +40,14 @@ class Record:
     endings: list[Record] = field(default_factory=list)  # the later steps that name it
     chain: list[Record] = field(default_factory=list)  # other records in its authorisation chain
     clears: bool = False  # a result that clears earlier failures
+    emergency: Record | None = None  # the opening of the emergency that a quarantine used
+
+    def binds_in(self, environment: str) -> bool:
+        return not self.emergency or self.level < 6 or self.emergency.step.environment == environment
 
     def covers(self, subject: Subject) -> bool:
         """Does the authority of this record cover the subject?"""
-        if self.step.command == "quarantine" and self.step.target:  # under an emergency
+        if self.emergency:
             return True
         return has_quorum(self.roles, self.policy, self.step, subject.name)
 
@@ -104,6 +108,7 @@ class State:
         self.ended: set[str] = set()  # archived models, retired versions, closed incidents
         self.approvals: dict[tuple[str, str], Approval] = {}  # in the order of the first approval
         self.serving: list[Served] = []
+        self.turnovers: list[tuple[int, str, set[str]]] = []  # at level 6: a time, an endpoint, its roots until then
         self.ever_deployed: set[str] = set()  # the endpoints at which a deployment was started
         self.service: list[Served] = []  # all that was ever serving, except failed rollouts
         self._by_command: dict[str, list[Record]] = {}
@@ -119,6 +124,13 @@ class State:
 
     def at(self, place: str, how: str, root: str = "") -> list[Served]:
         return [each for each in self.serving if each.place == place and each.how == how and root in ("", each.root)]
+
+    def roots_at(self, endpoint: str, time: int = 0) -> set[str]:
+        """Return what an endpoint served in a millisecond; 0 stands for the present."""
+        states = [(until, roots) for until, place, roots in self.turnovers if place == endpoint and 0 < time <= until]
+        present = {each.root for each in self.serving if each.place == endpoint}
+        last = next((roots for until, roots in states if until > time), present)
+        return last.union(*(roots for until, roots in states if until == time))
 
     def advance(self, time: int) -> None:
         """Let time pass, so that roles expire and a pending policy comes into force."""
@@ -238,8 +250,7 @@ class State:
         root = subject.root if subject else step.root
         weights = subject.own if subject else self.lineage.weights_of(root)
         if command == "incident open" and step.other in ENDPOINTS:
-            served = (each.root for each in self.serving if each.place == step.other)
-            weights = weights.union(*map(self.lineage.weights_of, served))
+            weights = weights.union(*map(self.lineage.weights_of, self.roots_at(step.other, step.time)))
         if command == "assess":
             step = replace(step, word="passed", test=Test("risk_assessment", "", ""))
         parties = frozenset((step.by[0], *givers))

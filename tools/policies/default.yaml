@@ -145,7 +145,7 @@ rules:
       - actor_role: [approver, reviewer, validator]
 
   - id: 1502
-    permit: requests_taken_back             # the ledger lets only its maker take back a request
+    permit: requests_taken_back             # only an approver or a promoter can close another's request
     events: [approval.withdrawn]
     clauses:
       - actor_role: [author, owner, deployer]

@@ -7,8 +7,10 @@
 
 #include "client/read/history.h"
 
-/* Is the event a question or an answer about `request`, or about a repetition of it? `request`
- * must be open, so that every later request for its environment is a repetition. */
+/* Is the event a question or an answer about `request`, or about a repetition of it? A
+ * question that an earlier request left open belongs to it too, so that closing a request hides
+ * no objection. `request` must be an element of `history`, and open, so that every later
+ * request for its environment is a repetition. */
 bool discussion_has(const struct history *history, const struct history_event *request,
                     const struct event *event);
 /* Has somebody other than the question's writer answered it? */

@@ -395,10 +395,12 @@ static const struct workflow rows[] = {
          FLAG_OPTION("approval",
                      "end the approval that is in force for the version in that environment")),
      .find = find_withdrawn,
-     .summary = "withdraw your vote or request, or a version's approval",
+     .summary = "withdraw your vote, a request or a version's approval",
      .text =
          "Without --approval, the command withdraws your vote on the open request, or the "
-         "request itself if you made it.\n\nWith --approval, it ends the version's approval in "
+         "request itself if you made it. Otherwise it closes the request without rejecting it "
+         "(from feature level 6 on), which needs the same role as --approval.\n\n"
+         "With --approval, it ends the version's approval in "
          "one environment (from feature level 4 on). This is not a finding: other environments "
          "are not affected, and the version can be approved again with a new request. You need "
          "a role that the policy requires of approvers or promoters of this version.",
@@ -732,7 +734,8 @@ static const struct workflow rows[] = {
              "the emergency before the review is due",
      .summary = "open an emergency, which bypasses the policy for a limited time",
      .text = "The emergency applies to one environment, and only to the actions that --actions "
-             "lists.",
+             "lists. From feature level 6 on, it covers only versions that are approved or "
+             "serving there, and only while you keep the role with which you opened it.",
      .example = "--incident=2026-17 --environment=production --actions=roll-back,quarantine "
                 "--expires=4h --uses-max=2 --review-due=3d"},
     {.name = "breakglass close",

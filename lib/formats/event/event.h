@@ -299,9 +299,10 @@ struct event {
             const char *model;
         } change_requested;
         struct {
-            uint32_t severity; /* Severity; 0 when incident.updated leaves it as it is */
-            const char *about; /* opened: a subject, or "" */
-        } incident;            /* incident.opened, incident.updated */
+            uint32_t severity;    /* Severity; 0 when incident.updated leaves it as it is */
+            const char *about;    /* opened: a subject, or "" */
+            uint64_t occurred_ms; /* opened; 0: unknown */
+        } incident;               /* incident.opened, incident.updated */
         struct {
             struct tally_hash manifest_root;
             uint32_t kind, outcome; /* MonitoringKind, MonitoringOutcome */

@@ -23,14 +23,14 @@ enum tally_err lapse_has_key(const struct entries *entries,
     return err;
 }
 
-/* Would the policy let a person with these roles grant a delegation to the service? The other
- * clauses concern the event, its further signers or a passing state, and not the giver. */
-static bool permits(const struct lapse_question *question, uint64_t roles)
+/* Would the policy let a person with these roles record the event? The other clauses concern
+ * the event, its further signers or a passing state, and not that person. */
+static bool permits(const struct lapse_question *question, enum event_type type, uint64_t roles)
 {
     const struct policy *policy = &question->policy->policy;
     const struct policy_person giver = {.kind = POLICY_ACTOR_HUMAN};
-    const struct policy_view view = {.event = policy_event_of(EVENT_DELEGATION_GRANTED),
-                                     .subject = question->service,
+    const struct policy_view view = {.event = policy_event_of(type),
+                                     .subject = question->subject,
                                      .environment = "",
                                      .persons_count = 1,
                                      .persons = &giver};
@@ -54,15 +54,15 @@ static bool permits(const struct lapse_question *question, uint64_t roles)
 }
 
 /* A role that is granted again does not restore a delegation, just as it restores no vote. */
-static enum tally_err is_permitted(const struct lapse_question *question,
+static enum tally_err is_permitted(const struct lapse_question *question, enum event_type type,
                                    struct principal *giver, uint64_t index, bool *ret_permitted)
 {
     const struct policy *policy = &question->policy->policy;
     enum tally_err err = TALLY_OK;
     uint32_t kept = 0;
 
-    *ret_permitted =
-        permits(question, roles_over(policy, giver, question->service, question->time_ms));
+    *ret_permitted = permits(question, type,
+                             roles_over(policy, giver, question->subject, question->time_ms));
     for (uint32_t i = 0; i < giver->roles_count && err == TALLY_OK; i++) {
         uint64_t since = 0;
 
@@ -73,8 +73,8 @@ static enum tally_err is_permitted(const struct lapse_question *question,
     }
     if (kept == giver->roles_count) return err;
     giver->roles_count = kept;
-    *ret_permitted &=
-        permits(question, roles_over(policy, giver, question->service, question->time_ms));
+    *ret_permitted &= permits(question, type,
+                              roles_over(policy, giver, question->subject, question->time_ms));
     return err;
 }
 
@@ -104,8 +104,33 @@ enum tally_err lapse_find(const struct lapse_question *question, uint64_t index,
         *ret_lapse = TALLY_LAPSE_KEY;
         return err;
     }
-    if (question->policy->version != 0) err = is_permitted(question, &giver, index, &permitted);
+    if (question->policy->version != 0)
+        err = is_permitted(question, EVENT_DELEGATION_GRANTED, &giver, index, &permitted);
     if (!permitted) *ret_lapse = TALLY_LAPSE_POLICY;
+    return err;
+}
+
+enum tally_err lapse_of_emergency(const struct lapse_question *question, uint64_t index,
+                                  bool *ret_lapsed)
+{
+    const struct compromises compromises = compromises_of(question->governance);
+    const struct event opening = {.type = EVENT_BREAKGLASS_OPENED,
+                                  .subject = question->subject};
+    struct principal holder;
+    bool found = false, known = false, permitted = false, expired;
+    enum tally_err err = principal_get(question->entries, question->giver, &found, &holder);
+
+    if (err == TALLY_OK && found)
+        err = compromise_check_principal(question->entries, &compromises, &holder, &known);
+    *ret_lapsed = true;
+    if (err != TALLY_OK || !known || holder.suspended || holder.reinstated_index > index)
+        return err;
+    if (question->policy->version != 0)
+        err = is_permitted(question, opening.type, &holder, index, &permitted);
+    else
+        permitted =
+            roles_may(holder.roles, holder.roles_count, &opening, question->time_ms, &expired);
+    *ret_lapsed = !permitted;
     return err;
 }
 

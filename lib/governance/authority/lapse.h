@@ -1,4 +1,5 @@
-/* lapse - Decides whether a delegation has lapsed because its giver could no longer grant it.
+/* lapse - Decides whether a delegation has lapsed because its giver could no longer grant it,
+ * or an emergency because its holder could no longer open it.
  *
  * The rules and every view of delegations use these functions. Nothing lapses below
  * LEVEL_EVIDENCE. Errors are those of the entries. */
@@ -15,12 +16,16 @@ struct lapse_question {
     const struct entries *entries;
     const struct governance *governance;
     const struct in_force *policy; /* at time_ms */
-    const char *service, *giver;   /* principal/<id> */
+    const char *subject;           /* the service, or the incident of an emergency */
+    const char *giver;             /* principal/<id>; the holder of an emergency */
     uint64_t time_ms;
 };
 /* Judge the delegation that this record granted. */
 TALLY_NODISCARD enum tally_err lapse_find(const struct lapse_question *question, uint64_t index,
                                           enum tally_lapse *ret_lapse);
+/* Judge the emergency that this record opened. */
+TALLY_NODISCARD enum tally_err lapse_of_emergency(const struct lapse_question *question,
+                                                  uint64_t index, bool *ret_lapsed);
 
 /* The stored delegations of a service, each with its lapse. */
 struct lapses {

@@ -777,7 +777,9 @@ static const char *predicate_of(struct inquiry *inquiry, const struct finding *f
     case FINDING_REVOCATION:
         return "is revoked";
     case FINDING_QUARANTINE:
-        return "is in quarantine";
+        if (finding->label[0] == '\0') return "is in quarantine";
+        return inquiry_text(inquiry, "is in quarantine under an emergency for %s",
+                            finding->label);
     case FINDING_WITHDRAWAL:
         return inquiry_text(inquiry, "is withdrawn with effect from %s",
                             inquiry_date(inquiry, finding->effective_ms));

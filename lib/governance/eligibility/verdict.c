@@ -64,14 +64,22 @@ static enum tally_err find_deadline(const struct inquiry *inquiry,
     return err;
 }
 
+/* A quarantine under an emergency is binding only in the environment of that emergency. */
+static bool is_for_elsewhere(const struct finding *finding, struct bytes environment)
+{
+    return finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0' &&
+           !bytes_equal(text_bytes(finding->label), environment);
+}
+
 static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *verdict,
                                     uint32_t position)
 {
-    const struct concern *concern = &verdict->concerns.items[position];
+    struct concern *concern = &verdict->concerns.items[position];
     uint64_t *deadline_ms = &verdict->deadlines_ms[position];
     enum tally_err err;
 
     if (concern->reason == REASON_NONE) return TALLY_OK;
+    if (is_for_elsewhere(concern->finding, verdict->environment)) concern->binding = false;
     inquiry_expect(inquiry, concern->finding->effective_ms);
     if (!verdict->stage.approved) {
         if (concern_in_effect(concern, inquiry->time_ms)) add_cause(verdict, concern);

@@ -291,9 +291,9 @@ static const struct rule_info rules[] = {
      .text = "the promotion relies on a vote that is withdrawn or is not for this request",
      .remedy = "repeat the command, which looks up the current votes"},
     {RULE_NOT_YOURS, "not_yours", AUTHORITY,
-     .text = "the actor may not make this withdrawal: a request or a vote can be withdrawn "
-             "only by the principal that made it, and the approval of a version only by a "
-             "principal with a role that may approve or promote that version",
+     .text = "the actor may not make this withdrawal: only its maker can withdraw a vote, "
+             "and withdrawing an approval, or from feature level 6 on another principal's "
+             "request, needs a role that may approve or promote that version",
      .unless = {RULE_REQUEST_ABSENT}},
     {RULE_VERSION_ENDED, "version_ended", PRECONDITION,
      .text = "the version is retired or revoked",

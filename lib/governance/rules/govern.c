@@ -117,8 +117,8 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     if (err == TALLY_OK) err = deployments_gather(govern, event, facts);
     if (err == TALLY_OK) err = authorisation_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
-    if (err == TALLY_OK) err = artifacts_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = emergencies_gather(govern, event, facts);
+    if (err == TALLY_OK) err = artifacts_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = erasures_gather(govern, event, facts);
     if (err == TALLY_OK && event->type == EVENT_LEDGER_MEMBER_CHANGED)
         err = members_gather(govern, event, facts);

@@ -27,6 +27,7 @@ static bool decode_emergency(struct bytes value, void *ret)
     emergency->reviewed = reviewed == 1;
     emergency->environment = entry_text_get(&reader);
     parties_decode(&reader, &emergency->by);
+    emergency->incident = bytes_reader_done(&reader) ? text_bytes("") : entry_text_get(&reader);
     return bytes_reader_done(&reader) && version == EMERGENCY_VERSION && closed <= 1 &&
            reviewed <= 1;
 }
@@ -41,7 +42,8 @@ enum tally_err emergency_get(const struct entries *entries, const struct tally_h
 enum tally_err emergency_put(const struct entries *entries, const struct tally_hash *opening,
                              const struct emergency *emergency)
 {
-    uint8_t value[1 + 8 + 3 * 4 + 2 * 8 + 2 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX];
+    uint8_t value[1 + 8 + 3 * 4 + 2 * 8 + 2 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 +
+                  LIMIT_SUBJECT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
 
     bytes_put_u8(&writer, EMERGENCY_VERSION);
@@ -55,6 +57,7 @@ enum tally_err emergency_put(const struct entries *entries, const struct tally_h
     bytes_put_u8(&writer, emergency->reviewed ? 1 : 0);
     entry_text_put(&writer, emergency->environment);
     parties_encode(&writer, &emergency->by);
+    if (emergency->incident.size > 0) entry_text_put(&writer, emergency->incident);
     ASSERT(!writer.bad);
     return entry_put(entries, KEY_OF_HASH('h', opening), bytes_of(value, writer.at));
 }

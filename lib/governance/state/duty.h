@@ -23,7 +23,8 @@ struct emergency {
     uint64_t expires_ms, review_due_ms;
     bool closed, reviewed;
     struct bytes environment;
-    struct parties by; /* who opened it */
+    struct parties by;     /* who opened it */
+    struct bytes incident; /* its subject; empty if it was opened below feature level 6 */
 };
 /* An emergency is named by the hash of the event that opened it. */
 TALLY_NODISCARD enum tally_err emergency_get(const struct entries *entries,

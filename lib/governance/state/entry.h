@@ -25,7 +25,7 @@
  *   M              results.h          the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated
  *   Q R            recipe.h           recipes, and the origins of subjects
- *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
+ *   U d j          serving.h, turnover.h  endpoints, aliases, and when artifacts served
  *   c q V x X      stage.h            requests, votes, stages
  *   e i m r s t w  subject.h          subjects, types, events
  *   g              governance.h       ledger-wide state, and policies

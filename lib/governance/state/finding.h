@@ -24,7 +24,7 @@ void value_put_authority(struct bytes_writer *writer, const struct authority *au
 /* The values are stored. The first four can end an approval; the others are only warnings. */
 enum finding_kind {
     FINDING_REVOCATION = 1,
-    FINDING_QUARANTINE,
+    FINDING_QUARANTINE, /* label: the environment to which an emergency limits it, or "" */
     FINDING_WITHDRAWAL,
     FINDING_FAILURE,     /* detail: enum policy_evidence_kind; label: the suite */
     FINDING_ADVISORY,    /* about a base */

@@ -324,14 +324,44 @@ static enum tally_err tell_running(struct remarks *remarks, const char *version,
 enum tally_err remarks_of_stop(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
+    const struct facts *facts = remarks->facts;
+    const struct bytes *requester = &facts->request.by.items[0];
     struct stages stages = {.count = 0};
 
+    if (facts->withdraws == WITHDRAWS_REQUEST &&
+        !bytes_equal(*requester, text_bytes(event->actor)))
+        remarks_add(remarks, "this closes the request of %.*s without rejecting it",
+                    (int)requester->size, (const char *)requester->data);
     if (event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN)
         return tell_running(remarks, event->subject, remarks->facts->request.environment);
     enum tally_err err = stages_of(remarks, event->subject, &stages);
 
     for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
         err = tell_running(remarks, stages.items[i].version, stages.items[i].environment);
+    return err;
+}
+
+/* ---- opening an incident ---- */
+
+enum tally_err remarks_of_incident(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    const char *about = event->incident.about;
+    struct incident_links links;
+
+    if (event->incident.occurred_ms == 0 || !text_begins(about, "endpoint/")) return TALLY_OK;
+    const enum tally_err err = incident_links_get(&remarks->after, event->subject, &links);
+
+    if (remarks->facts->governance.level < LEVEL_APPLICATIONS)
+        remarks_add(remarks,
+                    "below feature level 6 the incident concerns what %s serves now, "
+                    "whenever it occurred; to mark another version, name it with --about",
+                    about);
+    else if (err == TALLY_OK && links.keys.count == 0)
+        remarks_add(remarks,
+                    "nothing is known to have served at %s at that time, so no version "
+                    "gets a warning; to mark one, name it with --about",
+                    about);
     return err;
 }
 
@@ -374,11 +404,15 @@ static enum tally_err tell_use(struct remarks *remarks, const struct event *use,
     if (err == TALLY_OK) err = registration_get(&remarks->after, use->subject, &registration);
     if (err == TALLY_OK) err = concerns_find(&inquiry, use->subject, &registration, &concerns);
     for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++) {
+        const char *only_in = concerns.items[i].finding->label;
+
         if (concerns.items[i].finding->index != index) continue;
-        remarks_add(remarks,
-                    "the review does not end the quarantine of %s (record %llu), so that "
-                    "version still may not run; to end it, run 'tally release --version=%s'",
-                    use->subject, (unsigned long long)index, use->subject);
+        remarks_add(
+            remarks,
+            "the review does not end the quarantine of %s (record %llu), so that "
+            "version still may not run%s%s; to end it, run 'tally release --version=%s'",
+            use->subject, (unsigned long long)index, only_in[0] == '\0' ? "" : " in ", only_in,
+            use->subject);
         break;
     }
     return err;

@@ -595,6 +595,8 @@ static remarks_of *judge_of(const struct event *event)
     case EVENT_VERSION_RETIRED:
     case EVENT_DATASET_QUARANTINED:
         return remarks_of_stop;
+    case EVENT_INCIDENT_OPENED:
+        return remarks_of_incident;
     case EVENT_BREAKGLASS_REVIEWED:
         return remarks_of_review;
     case EVENT_DATASET_REGISTERED:
@@ -622,6 +624,10 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
     struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
     enum tally_err err = view == NULL ? TALLY_E_NO_MEMORY : remarks_of_names(remarks);
 
+    if (remarks->facts->failure_text != NULL &&
+        remarks->event->type != EVENT_STAGE_TRANSITIONED)
+        remarks_add(remarks, "%s; your own roles allow the event, so it has its usual effect",
+                    remarks->facts->failure_text);
     if (err == TALLY_OK) err = remarks_of_grant(remarks);
     if (err == TALLY_OK)
         err = overlay_build(remarks->store, batch, remarks->govern->time_ms, before->arena,

@@ -22,20 +22,30 @@ const unsent = new Map();
 /** The hash of the comment that a comment answers. @param {Row} row @returns {string | undefined} */
 const parentOf = (row) => row.event.refs?.find((/** @type {any} */ { rel }) => rel === 'REL_CAUSED_BY')?.event_hash;
 
-/** Oldest first. A thread is `current` if its request is the open one, or repeats it. @param {Review} review */
+/**
+ * Oldest first. A thread is `current` if its request is the open one or repeats it, or if neither an answer nor a
+ * promotion followed its question before the open request was made.
+ * @param {Review} review
+ */
 function threadsOf({ rows, open, environment }) {
   const byHash = new Map(rows.map((row) => [row.hash, row]));
   const first = byHash.get(open?.request)?.index ?? Infinity;
+  const promotions = rows.filter((row) => row.type === 'stage.transitioned' && row.payload.environment === environment);
+  const promoted = Math.max(-1, ...promotions.map(({ index }) => index));
   /** @type {Map<string, Thread>} By the hash of each comment. */
   const threads = new Map();
   for (const row of rows.filter(({ type }) => type === 'approval.commented').sort((a, b) => a.index - b.index)) {
     const request = byHash.get(row.payload.request);
-    const current = request?.payload.environment === environment && (request?.index ?? -1) >= first;
+    const asked = request?.payload.environment;
     const thread = threads.get(parentOf(row) ?? '');
     thread?.replies.push(row);
-    if (thread && parentOf(row) === thread.question.hash && row.actor !== thread.question.actor)
-      thread.answered ||= current === thread.current;
-    const own = { question: row, replies: [], current, answered: false, environment: request?.payload.environment };
+    const answers = thread && parentOf(row) === thread.question.hash && row.actor !== thread.question.actor;
+    if (answers && asked === thread.environment) {
+      thread.answered = true;
+      if (row.index < first) thread.current = false;
+    }
+    const current = Boolean(open) && asked === environment && row.index > promoted;
+    const own = { question: row, replies: [], current, answered: false, environment: asked };
     threads.set(row.hash, thread ?? own);
   }
   return [...new Set(threads.values())];

@@ -139,6 +139,7 @@ export async function versionPage(subject) {
   if (!version) return [pageHeader(title, { breadcrumbs }), h.p('The ledger has no such version.')];
   const states = await readStates(subject, environments, Promise.resolve(serving), Promise.resolve(setbacks));
   const has = (/** @type {string} */ reason) => states.some(({ answer }) => answer.reason === reason);
+  const mayRun = states.some(({ answer }) => !answer.reason); // a quarantine under an emergency has one environment
   const others = newest.map((row) => row.subject).filter((other) => other !== subject);
   const live = serving.find(
     (row) => row.how === 'live' && row.version !== subject && registry.modelOf(row.version) === model,
@@ -154,7 +155,7 @@ export async function versionPage(subject) {
         openIncidentButton(subject),
         !has('revoked') && [
           releaseButton(subject, version.rows),
-          statusButtons(subject, { quarantined: has('quarantined') }),
+          statusButtons(subject, { quarantined: has('quarantined') && !mayRun }),
         ],
       ],
     }),

@@ -4,7 +4,7 @@ import { hex } from '../verify/bytes.js';
 import { acceptedKeys, keyOption, otherKeys } from './cosigners.js';
 import { hasDocuments } from '../ui/documents.js';
 import { me } from './identity.js';
-import { approval, causeWord, finding, prepare, rejection, withdrawal } from './intents.js';
+import { approval, causeWord, closing, finding, prepare, rejection, withdrawal } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
 import { proveKey, provenSigners } from './proven.js';
 import { schemaNow } from '../receipts.js';
@@ -252,6 +252,18 @@ export function withdrawButton(request, vote = request.approvals?.find(isMine)) 
   return h.button({ type: 'button', 'data-action': 'withdraw', onclick: withdraw }, 'Withdraw my approval\u2026');
 }
 
+/** @param {Message} request @param {string} comment */
+const closeRequest = (request, comment) =>
+  decide(
+    `Close the request for ${titleOf(request)}`,
+    commandOf('withdraw', `${request.options} --event=${request.request}`),
+    async () => ({
+      intent: await closing(request),
+      comment,
+      notes: h.p('This is no rejection. The votes end, and the next request shows the unanswered questions.'),
+    }),
+  );
+
 /** @param {Message} vote */
 const isMine = (vote) => vote.by === `principal/${me()}`;
 
@@ -289,6 +301,10 @@ export function voteButtons(request, verifyPage) {
       h.button(
         { type: 'button', class: 'danger', 'data-action': 'reject', onclick: () => reject(request, comment.value) },
         'Reject\u2026',
+      ),
+      h.button(
+        { type: 'button', 'data-action': 'close-request', onclick: () => closeRequest(request, comment.value) },
+        'Close the request\u2026',
       ),
     ),
     h.details(

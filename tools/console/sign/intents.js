@@ -63,6 +63,17 @@ export async function rejection(request, cause) {
   };
 }
 
+/** @param {Message} request @returns {Promise<Intent>} */
+export async function closing(request) {
+  const { event, eventHash } = await provenRequest(request);
+  return {
+    command: 'withdraw',
+    options: { event: hex(eventHash) },
+    fields: { subject: event.subject, approval_withdrawn: { withdrawn: eventHash } },
+    meaning: 'MEANING_AUTHOR',
+  };
+}
+
 /**
  * @param {Message} request
  * @param {Message} vote An element of its `approvals`.

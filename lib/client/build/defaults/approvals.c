@@ -468,6 +468,17 @@ static enum tally_err find_approval(struct workflow_run *run)
     return workflow_set_hash(run, "withdrawn", without_request(run)->transition);
 }
 
+/* From feature level 6 on, somebody who has nothing to take back closes the open request. */
+static enum tally_err find_closed(struct workflow_run *run, struct find_choice *choice)
+{
+    const struct tally_approval *row = NULL;
+    uint32_t level = 0;
+
+    if (cluster_level(run->cluster, &level, NULL) != TALLY_OK || level < LEVEL_APPLICATIONS)
+        return TALLY_OK;
+    return list_open(run, true, choice, &row);
+}
+
 enum tally_err find_withdrawn(struct workflow_run *run)
 {
     const struct history_event *found = NULL;
@@ -479,6 +490,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
+    if (err == TALLY_OK && choice.count == 0) err = find_closed(run, &choice);
     if (err == TALLY_OK)
         err = find_choose(run, &choice, "event",
                           "you have neither made nor approved an open request; to end an "

@@ -156,7 +156,7 @@ static const struct event_field incident_opened[] = {
     FIELD_SUBJECT("about", SUBJECT_ANY, "endpoint/scoring-eu", "the affected subject", MAYBE,
                   INTO(incident.about)),
     FIELD_TIME("occurred_ms", "1790000000000", "when the incident occurred; 0 means unknown",
-               MAYBE),
+               MAYBE, INTO(incident.occurred_ms)),
     FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(incident_opened, "incident.opened", "an incident was opened",

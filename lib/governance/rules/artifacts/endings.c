@@ -90,10 +90,12 @@ struct search {
 };
 
 /* A subject has one quarantine at a time and is revoked once, and a release names its
- * quarantine. Findings under other names do not count here. */
+ * quarantine. Findings under other names do not count here, and a quarantine for one
+ * environment does not prevent one that stops more. */
 static enum tally_err gather_status(struct search *search, const struct event *event,
-                                    struct decide_assertion *assertion)
+                                    struct decide_facts *facts)
 {
+    struct decide_assertion *assertion = &facts->assertion;
     const struct finding *named = NULL;
     enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
                                            &event->bytes_changed.quarantine, &named);
@@ -108,6 +110,9 @@ static enum tally_err gather_status(struct search *search, const struct event *e
         if (finding->kind == FINDING_REVOCATION) assertion->revoked = true;
         if (finding->kind != FINDING_QUARANTINE || err != TALLY_OK) continue;
         if (finding == named) assertion->ends_it = true;
+        if (finding->label[0] != '\0' &&
+            !bytes_equal(text_bytes(finding->label), facts->emergency.only_in))
+            continue;
         /* A release in a narrower scope frees the subject itself, and another one may
          * follow. */
         err = inquiry_ended(&search->inquiry, finding, ENDING_IN_SCOPE, "", &ended);
@@ -198,7 +203,7 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     err = findings_of_subject(&govern->entries, event, facts, &search.findings);
     if (err != TALLY_OK) return err;
     if (retracts) return gather_retraction(&search, event, facts);
-    if (!is_override(event)) return gather_status(&search, event, &facts->facts.assertion);
+    if (!is_override(event)) return gather_status(&search, event, &facts->facts);
     err = gather_override(&search, event, facts);
     return err == TALLY_OK ? artifacts_count_signers(govern, batch, event, facts,
                                                      &facts->facts.objection.persons)

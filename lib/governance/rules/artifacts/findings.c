@@ -405,6 +405,11 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
 
         err = test_put_failed(entries, &test);
     }
+    if (facts->facts.emergency.only_in.size > 0) {
+        finding->label =
+            (const char *)arena_copy(entries->arena, facts->facts.emergency.only_in).data;
+        if (finding->label == NULL) return TALLY_E_NO_MEMORY;
+    }
     if (finding->kind == FINDING_REJECTION) finding->detail = (uint8_t)event->transition.cause;
     if (finding->kind == FINDING_REJECTION || finding->kind == FINDING_APPROVAL_WITHDRAWN) {
         finding->label =

@@ -3,30 +3,40 @@
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/state/code.h"
 #include "governance/state/content.h"
+#include "governance/state/turnover.h"
 
+/* Link what served at the endpoint when the incident occurred. No turnover is stored below
+ * feature level 6, so there it is what the endpoint serves now. */
 static enum tally_err link_endpoint(const struct entries *entries, const char *path,
-                                    struct incident_links *links)
+                                    uint64_t occurred_ms, struct incident_links *links)
 {
+    struct hashes roots = {.count = 0};
     struct endpoint endpoint;
     enum tally_err err = endpoint_get(entries, path, &endpoint);
 
-    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
+        err = hashes_add(entries->arena, &roots, &endpoint.items[i].manifest_root);
+    if (err == TALLY_OK && occurred_ms != 0)
+        err = turnovers_undo(entries, path, occurred_ms, &roots);
+    for (uint32_t i = 0; i < roots.count && err == TALLY_OK; i++) {
         struct hashes keys;
 
-        err = registrations_keys_of(entries, &endpoint.items[i].manifest_root, &keys);
+        err = registrations_keys_of(entries, &roots.items[i], &keys);
         if (err == TALLY_OK) err = hashes_add_all(entries->arena, &links->keys, keys);
     }
     return err;
 }
 
-static enum tally_err find_links(const struct entries *entries, const char *about,
+static enum tally_err find_links(const struct entries *entries, const struct event *event,
                                  uint32_t level, struct incident_links *links)
 {
+    const char *about = event->incident.about;
     const enum event_subject_kind kind = event_subject_kind(about, NULL);
     struct registration registration;
     enum tally_err err;
 
-    if (kind == SUBJECT_ENDPOINT) return link_endpoint(entries, about, links);
+    if (kind == SUBJECT_ENDPOINT)
+        return link_endpoint(entries, about, event->incident.occurred_ms, links);
     if (level >= LEVEL_EVIDENCE && kind == SUBJECT_CODE)
         return code_first_get(entries, about, &links->setting);
     if (kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT ||
@@ -82,7 +92,7 @@ static enum tally_err open_incident(const struct govern *govern, const struct ev
                                      .actor = event->actor,
                                      .label = event->incident.about};
     struct incident_links links = {.index = govern->index, .setting = ""};
-    enum tally_err err = find_links(entries, event->incident.about, level, &links);
+    enum tally_err err = find_links(entries, event, level, &links);
 
     if (err == TALLY_OK) err = incident_links_put(entries, event->subject, &links);
     return err == TALLY_OK ? update_lists(entries, &links, &incident) : err;

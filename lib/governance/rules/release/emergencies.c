@@ -1,9 +1,11 @@
 #include "governance/rules/release/emergencies.h"
 
 #include "crypto/hash.h"
+#include "governance/authority/lapse.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/in_use.h"
 
 /* BreakglassAction of event.proto. */
 enum { ACTION_ROLL_BACK = 1, ACTION_QUARANTINE = 2, ACTION_RETIRE = 3 };
@@ -16,9 +18,37 @@ static bool is_over(const struct emergency *emergency, uint64_t now_ms)
 
 /* ---- facts ---- */
 
-static enum tally_err gather_opened(const struct entries *entries, const struct event *event,
+/* From feature level 6 on, an emergency lasts only while its holder keeps the role. */
+static enum tally_err has_lapsed(const struct govern *govern, const struct facts *facts,
+                                 const struct tally_hash *opening,
+                                 const struct emergency *emergency, bool *ret_lapsed)
+{
+    const struct entries *entries = &govern->entries;
+    struct event_position position;
+    bool found;
+
+    *ret_lapsed = false;
+    if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
+    const struct bytes incident =
+        emergency->incident.size > 0 ? emergency->incident : text_bytes("incident");
+    const struct lapse_question question = {
+        entries,
+        &facts->governance,
+        &govern->policy,
+        (const char *)arena_copy(entries->arena, incident).data,
+        (const char *)arena_copy(entries->arena, emergency->by.items[0]).data,
+        govern->time_ms};
+
+    if (question.subject == NULL || question.giver == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = event_position_get(entries, opening, &found, &position);
+
+    return err == TALLY_OK ? lapse_of_emergency(&question, position.index, ret_lapsed) : err;
+}
+
+static enum tally_err gather_opened(const struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
+    const struct entries *entries = &govern->entries;
     const struct event_breakglass *payload = &event->breakglass;
     const uint64_t now_ms = facts->facts.time_ms;
     struct decide_emergency *emergency = &facts->facts.emergency;
@@ -35,7 +65,10 @@ static enum tally_err gather_opened(const struct entries *entries, const struct 
     for (uint32_t i = 0; i < facts->open.count && err == TALLY_OK; i++) {
         err = emergency_get(entries, &facts->open.openings[i], &found, &other);
         if (err != TALLY_OK || !found) continue;
-        if (!is_over(&other, now_ms)) emergency->open_there = true;
+        bool over = is_over(&other, now_ms);
+
+        if (!over) err = has_lapsed(govern, facts, &facts->open.openings[i], &other, &over);
+        if (!over) emergency->open_there = true;
         if (now_ms >= other.review_due_ms) emergency->review_overdue = true;
     }
     if (facts->open.count == OPEN_EMERGENCIES_MAX) emergency->review_overdue = true;
@@ -84,39 +117,73 @@ static uint32_t action_of(const struct event *event)
     }
 }
 
-/* Does the event name as its cause an open emergency that covers it? */
-static enum tally_err gather_use(const struct entries *entries, const struct event *event,
+/* Is the version approved or serving in the environment? */
+static enum tally_err is_there(const struct entries *entries, const char *version,
+                               struct bytes environment, bool *ret_there)
+{
+    const char *model = subject_top(entries->arena, version);
+    struct stage stage = {.approved = false};
+    struct names in_use = {.count = 0};
+    enum tally_err err =
+        model == NULL ? TALLY_E_NO_MEMORY : stage_get(entries, version, environment, &stage);
+
+    if (err == TALLY_OK && !stage.approved)
+        err = in_use_find_all(entries, model, environment, UINT32_MAX, &in_use);
+    *ret_there = stage.approved || names_have(&in_use, version);
+    return err;
+}
+
+/* Does the event name as its cause an open emergency that covers it? If the emergency does not,
+ * the actor's own roles decide, and facts->failure_text says why. */
+static enum tally_err gather_use(const struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
     const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
     const uint32_t action = action_of(event);
+    struct decide_emergency *emergency = &facts->facts.emergency;
     struct emergency *named = &facts->emergency;
-    bool found = false;
-    enum tally_err err;
+    bool found = false, lapsed = false, there = true;
 
     if (action == 0 || cause == NULL) return TALLY_OK;
-    err = emergency_get(entries, &cause->event_hash, &found, named);
+    enum tally_err err = emergency_get(&govern->entries, &cause->event_hash, &found, named);
+
     if (err != TALLY_OK || !found) return err;
-    facts->facts.emergency.used =
-        !is_over(named, facts->facts.time_ms) && (named->actions >> action & 1) != 0 &&
-        bytes_equal(named->by.items[0], text_bytes(event->actor)) &&
-        (action == ACTION_QUARANTINE || bytes_equal(named->environment, facts->environment));
-    return TALLY_OK;
+    const bool is_limited = facts->governance.level >= LEVEL_APPLICATIONS;
+    const bool open = !is_over(named, govern->time_ms) &&
+                      bytes_equal(named->by.items[0], text_bytes(event->actor));
+
+    if (action != ACTION_QUARANTINE)
+        there = bytes_equal(named->environment, facts->environment);
+    else if (is_limited)
+        err = is_there(&govern->entries, event->subject, named->environment, &there);
+    if (err == TALLY_OK) err = has_lapsed(govern, facts, &cause->event_hash, named, &lapsed);
+    if (!open)
+        facts->failure_text = "the emergency is over, or another person opened it";
+    else if (lapsed)
+        facts->failure_text = "the emergency has lapsed, because its holder lost the role";
+    else if ((named->actions >> action & 1) == 0)
+        facts->failure_text = "the emergency does not list this action";
+    else if (!there)
+        facts->failure_text =
+            "the emergency covers only what is approved or serving in its environment";
+    else
+        emergency->used = true;
+    emergency->counted = emergency->used || (is_limited && open);
+    if (is_limited && emergency->used) emergency->only_in = named->environment;
+    return err;
 }
 
 enum tally_err emergencies_gather(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
-    const struct entries *entries = &govern->entries;
-
     switch (event->type) {
     case EVENT_BREAKGLASS_OPENED:
-        return gather_opened(entries, event, facts);
+        return gather_opened(govern, event, facts);
     case EVENT_BREAKGLASS_CLOSED:
     case EVENT_BREAKGLASS_REVIEWED:
-        return gather_named(entries, event, facts);
+        return gather_named(&govern->entries, event, facts);
     default:
-        return gather_use(entries, event, facts);
+        return gather_use(govern, event, facts);
     }
 }
 
@@ -152,13 +219,15 @@ static enum tally_err open_emergency(struct govern *govern, const struct event *
                                      struct facts *facts)
 {
     const struct event_breakglass *payload = &event->breakglass;
+    const char *incident = facts->governance.level >= LEVEL_APPLICATIONS ? event->subject : "";
     const struct emergency emergency = {.list = facts->subject.list,
                                         .actions = payload->actions,
                                         .uses_max = payload->uses_max,
                                         .expires_ms = payload->expires_ms,
                                         .review_due_ms = payload->review_due_ms,
                                         .environment = text_bytes(event->environment),
-                                        .by = facts->parties};
+                                        .by = facts->parties,
+                                        .incident = text_bytes(incident)};
     enum tally_err err = emergency_put(&govern->entries, &event->hash, &emergency);
 
     if (err != TALLY_OK) return err;
@@ -206,7 +275,7 @@ enum tally_err emergencies_change(struct govern *govern, const struct event *eve
     default:
         break;
     }
-    if (!facts->facts.emergency.used) return TALLY_OK;
+    if (!facts->facts.emergency.counted) return TALLY_OK;
     facts->emergency.uses++;
     return emergency_put(&govern->entries, &event_ref(event, REL_CAUSED_BY)->event_hash,
                          &facts->emergency);

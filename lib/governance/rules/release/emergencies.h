@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <tally/err.h>
 
+#include "base/bytes.h"
+
 struct event;
 struct facts;
 struct failures;
@@ -21,6 +23,10 @@ enum { EMERGENCY_USES_MAX = 16 };
 
 struct decide_emergency {
     bool used; /* any event: it names an open emergency that covers it and its actor */
+    /* It is among the uses. From feature level 6 on, so is every allowed action of the holder
+     * that names the open emergency, because the review and the closing count them all. */
+    bool counted;
+    struct bytes only_in; /* a use at level 6: the environment of the emergency; else empty */
     /* breakglass.opened */
     bool environment_known;
     bool too_long;       /* it is over the limits above, or ends before it begins */

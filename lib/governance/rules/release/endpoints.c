@@ -15,6 +15,7 @@
 #include "governance/state/content.h"
 #include "governance/state/in_use.h"
 #include "governance/state/serving.h"
+#include "governance/state/turnover.h"
 
 /* ---- versions in use ------------------------------------------------------------------- */
 
@@ -341,6 +342,35 @@ static enum tally_err change_alias(const struct change *change, const struct eve
     return update_service(change, &target.manifest_root, 0, true);
 }
 
+/* Add the root of an item to `roots`, unless the other state of its endpoint has it too. */
+static enum tally_err add_unless_in(struct arena *arena, const struct served *item,
+                                    const struct endpoint *other, struct hashes *roots)
+{
+    for (uint32_t i = 0; i < other->count; i++)
+        if (hash_equal(&other->items[i].manifest_root, &item->manifest_root)) return TALLY_OK;
+    return hashes_add(arena, roots, &item->manifest_root);
+}
+
+/* The lists are compared as in update_versions_in_use(). */
+static enum tally_err keep_turnover(const struct govern *govern, const char *endpoint,
+                                    const struct endpoint *before, const struct endpoint *after)
+{
+    struct arena *arena = govern->entries.arena;
+    struct turnover turnover = {.time_ms = govern->time_ms};
+    enum tally_err err = TALLY_OK;
+    uint32_t next = 0;
+
+    for (uint32_t i = 0; i < before->count && err == TALLY_OK; i++) {
+        if (next < after->count && after->items[next].index == before->items[i].index)
+            next++;
+        else
+            err = add_unless_in(arena, &before->items[i], after, &turnover.left);
+    }
+    if (err == TALLY_OK && next < after->count)
+        err = add_unless_in(arena, &after->items[next], before, &turnover.arrived);
+    return err == TALLY_OK ? turnover_add(&govern->entries, endpoint, &turnover) : err;
+}
+
 /* From feature level 5 on, further entries follow the endpoint. */
 static enum tally_err change_indexed(const struct change *change, const struct event *event,
                                      const struct facts *facts)
@@ -354,6 +384,8 @@ static enum tally_err change_indexed(const struct change *change, const struct e
     enum tally_err err = change_endpoint(change, event, facts);
 
     if (err == TALLY_OK) err = endpoint_index_update(entries, event->subject, change->endpoint);
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS)
+        err = keep_turnover(change->govern, event->subject, &before, change->endpoint);
     if (err != TALLY_OK) return err;
     return update_versions_in_use(entries, event->subject, change->environment, &before,
                                   change->endpoint);

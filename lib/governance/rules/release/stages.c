@@ -90,7 +90,27 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
                                                  : TALLY_OK;
 }
 
-/* The event names a request or a vote. Only its author can withdraw it. */
+/* Does the actor have a role that the policy requires of approvers or promoters of this
+ * version? */
+static bool may_withdraw(const struct govern *govern, const struct event *event,
+                         const struct facts *facts)
+{
+    const struct policy *policy = &govern->policy.policy;
+    const struct event vote = {.type = EVENT_APPROVAL_GRANTED, .subject = event->subject};
+    bool expired;
+
+    if (govern->policy.version == 0)
+        return roles_may(facts->actor.roles, facts->actor.roles_count, &vote, govern->time_ms,
+                         &expired);
+    const uint64_t asked = policy_gate_roles(policy, policy_event_of(EVENT_APPROVAL_GRANTED)) |
+                           policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
+
+    return asked == 0 ||
+           (roles_over(policy, &facts->actor, event->subject, govern->time_ms) & asked) != 0;
+}
+
+/* The event names a request or a vote, which its author can withdraw. From feature level 6 on,
+ * whoever could withdraw the approval can also close the request for it. */
 static enum tally_err gather_withdrawn(const struct govern *govern, const struct event *event,
                                        struct facts *facts)
 {
@@ -126,21 +146,10 @@ static enum tally_err gather_withdrawn(const struct govern *govern, const struct
                              is_over(&facts->request, facts->facts.time_ms)
                          ? DECIDE_REQUEST_OVER
                          : DECIDE_REQUEST_OPEN;
-    stage->own = bytes_equal(by, text_bytes(event->actor));
+    stage->own = bytes_equal(by, text_bytes(event->actor)) ||
+                 (facts->governance.level >= LEVEL_APPLICATIONS &&
+                  facts->withdraws == WITHDRAWS_REQUEST && may_withdraw(govern, event, facts));
     return err;
-}
-
-/* Does the actor have a role that the policy requires of approvers or promoters of this
- * version? */
-static bool may_withdraw(const struct govern *govern, const struct event *event,
-                         const struct facts *facts)
-{
-    const struct policy *policy = &govern->policy.policy;
-    const uint64_t asked = policy_gate_roles(policy, policy_event_of(EVENT_APPROVAL_GRANTED)) |
-                           policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
-
-    return asked == 0 ||
-           (roles_over(policy, &facts->actor, event->subject, govern->time_ms) & asked) != 0;
 }
 
 /* From feature level 4 on, approval.withdrawn can also name the transition that approved the

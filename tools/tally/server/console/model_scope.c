@@ -126,8 +126,8 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
 
         if (text_is_below(about, scope->subject) || strcmp(about, model) == 0)
             err = set_text(scope->incidents, event->subject, about);
-        else if (text_is_below(about, "endpoint"))
-            err = add_at_endpoint(reading, &history.events[i]);
+        else if (text_is_below(about, "endpoint") && event->incident.occurred_ms == 0)
+            err = add_at_endpoint(reading, &history.events[i]); /* else the state decides */
         if (err == TALLY_OK && json_object_get(scope->incidents, event->subject) == NULL)
             err = set_text(scope->undecided, event->subject, model);
     }
