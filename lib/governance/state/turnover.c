@@ -1,7 +1,8 @@
 #include "governance/state/turnover.h"
 
+/* The path begins with "endpoint/", and no other key of this tag with its first letter. */
 #define TURNOVER_KEY(endpoint, number)                                                         \
-    entry_key_numbered('d', endpoint, strlen(endpoint) + 1, number, 8, NEW_KEY)
+    entry_key_numbered('H', endpoint, strlen(endpoint) + 1, number, 8, NEW_KEY)
 
 static void decode_turnover(struct value_reader *reader, void *ret)
 {

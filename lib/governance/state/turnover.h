@@ -2,7 +2,7 @@
  * 6 on (entry.h). Only the opening of an incident reads these entries.
  *
  *   key                            value
- *   'd' endpoint, 0, number u64    struct turnover, numbered from 1; for 0, their count */
+ *   'H' endpoint, 0, number u64    struct turnover, numbered from 1; for 0, their count */
 #ifndef STATE_TURNOVER_H
 #define STATE_TURNOVER_H
 

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
+#include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
@@ -42,10 +44,12 @@ static uint64_t quiet_moment(void)
 
 static void open_incident(const char *name, uint64_t occurred_ms)
 {
+    char time[OUT_TIME_SIZE];
+
     team_do("ops",
             "incident open --incident=%s --severity=low --kind=harm --about=endpoint/e "
-            "--occurred=%llu",
-            name, (unsigned long long)occurred_ms);
+            "--occurred=%s",
+            name, out_time_ms(occurred_ms, time));
 }
 
 static void expect_marks(uint64_t occurred_ms, const char *first, const char *second)
@@ -78,10 +82,10 @@ START_TEST(an_incident_concerns_what_served_then)
     const uint64_t second = quiet_moment();
 
     team_do("ops", "deploy rollback --endpoint=e --cause=capacity");
-    team_do("ops", "observe --endpoint=e --replica=r1 b");
+    team_do("ops", "observe --endpoint=e --replica=r1 --root=b");
     const uint64_t replica = quiet_moment();
 
-    team_do("ops", "observe --endpoint=e --replica=r1 a");
+    team_do("ops", "observe --endpoint=e --replica=r1 --root=a");
     expect_marks(first, "yes incident", "yes");
     expect_marks(rollout, "yes incident", "yes incident");
     expect_marks(second, "yes", "yes incident");
@@ -173,10 +177,10 @@ START_TEST(a_quarantine_stays_in_its_environment)
 {
     open_with_version(LEVEL_APPLICATIONS);
     open_emergency("ops", "1", "staging");
-    const uint64_t size = ledger_cluster.run.chain.size;
+    const uint64_t block = ledger_cluster.run.chain.index;
 
     team_denied("ops", "approved or serving in its environment", QUARANTINE " --emergency=1");
-    ck_assert_uint_gt(ledger_cluster.run.chain.size, size);
+    ck_assert_uint_gt(ledger_cluster.run.chain.index, block); /* the attempt is recorded */
     approve_for_staging();
     team_do("ops", QUARANTINE " --emergency=1");
     cli_must_say("still may run in production");
@@ -222,7 +226,7 @@ START_TEST(an_emergency_lapses_with_the_role)
     team_denied("ops", "has lapsed", QUARANTINE " --emergency=1");
     team_do(ADMINS, "role grant " RESPONDER);
     team_denied("ops", "has lapsed", QUARANTINE " --emergency=1");
-    team_do("ops", "deploy retire --endpoint=e --cause=safety --emergency=1");
+    team_do("ops", "deploy retire --endpoint=e --emergency=1");
     cli_must_say("your own roles allow the event");
     open_emergency("ops", "2", "production");
     team_do("ops", QUARANTINE " --emergency=2");
