@@ -82,10 +82,10 @@ START_TEST(an_incident_concerns_what_served_then)
     const uint64_t second = quiet_moment();
 
     team_do("ops", "deploy rollback --endpoint=e --cause=capacity");
-    team_do("ops", "observe --endpoint=e --replica=r1 --root=b");
+    team_do("ops", "observe --endpoint=e --method=files --replica=r1 --root=b");
     const uint64_t replica = quiet_moment();
 
-    team_do("ops", "observe --endpoint=e --replica=r1 --root=a");
+    team_do("ops", "observe --endpoint=e --method=files --replica=r1 --root=a");
     expect_marks(first, "yes incident", "yes");
     expect_marks(rollout, "yes incident", "yes incident");
     expect_marks(second, "yes", "yes incident");
