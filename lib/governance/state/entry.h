@@ -17,6 +17,7 @@
  *   E              serving.h          the environments and deployed models of endpoints
  *   F P W          content.h          findings about weights and data, and passes
  *   H              period.h, in_use.h, delegation.h  breaches; observed versions; lost keys
+ *                  turnover.h         what endpoints served earlier
  *   J              in_use.h, results.h, code.h  approvals; reports; first names
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
@@ -25,7 +26,7 @@
  *   M              results.h          the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated
  *   Q R            recipe.h           recipes, and the origins of subjects
- *   U d j          serving.h, turnover.h  endpoints, aliases, and when artifacts served
+ *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
  *   c q V x X      stage.h            requests, votes, stages
  *   e i m r s t w  subject.h          subjects, types, events
  *   g              governance.h       ledger-wide state, and policies
