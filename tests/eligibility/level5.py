@@ -50,3 +50,11 @@ class Level5(Rules):
     @below_level_6
     def has_too_few(self, clause: Clause, step: Step) -> bool:
         return False
+
+    @below_level_6
+    def emergency_covers(self, opening: Record, version: Subject) -> bool:
+        return True
+
+    @below_level_6
+    def may_close_for_others(self, step: Step) -> bool:
+        return False

@@ -149,7 +149,7 @@ class Model(Evidence, Monitoring):
         """Does a pass of the target, or of the application on it, answer the failure of another behaviour?"""
         assert failure.subject
         owners = [] if has_same_behaviour(failure.subject, target) else [target]
-        if getattr(version, "runs_on", None) is target and version.root != failure.root:
+        if target in self.lineage.carriers(version) and version.root != failure.root:
             owners.append(version)
         authors = self.authors(version, approved=True)
         passes = [
@@ -246,7 +246,10 @@ class Model(Evidence, Monitoring):
 
         warnings: set[str] = set()
         ends = [approval.valid_until] if approval.valid_until else []
-        concerns = list(self.concerns(version, approval))
+        concerns = [
+            each._replace(binding=each.binding and each.finding.binds_in(environment))
+            for each in self.concerns(version, approval)
+        ]
         binding = {each.finding for each in concerns if each.binding}
         for concern in concerns:
             if not concern.binding:
