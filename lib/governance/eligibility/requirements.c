@@ -1,7 +1,5 @@
 #include "governance/eligibility/requirements.h"
 
-#include <strings.h>
-
 #include "crypto/hash.h"
 
 /* Fingerprints are stored in the state tree, so their inputs must never change. Roles are
@@ -191,49 +189,6 @@ bool requirement_accepts_tests(const struct requirement *requirement,
                                const struct tally_hash *digest)
 {
     return hash_is_zero(&requirement->tests) || hash_equal(&requirement->tests, digest);
-}
-
-static const char *next_line(const char *line)
-{
-    line += strcspn(line, "\n");
-    return *line == '\0' ? line : line + 1;
-}
-
-/* Is each line of `some` also a line of `all`, ignoring case? */
-static bool lines_among(const char *some, const char *all)
-{
-    for (; *some != '\0'; some = next_line(some)) {
-        const size_t size = (size_t)(next_line(some) - some);
-        const char *line = all;
-
-        while (*line != '\0' && strncasecmp(line, some, size) != 0) line = next_line(line);
-        if (*line == '\0') return false;
-    }
-    return true;
-}
-
-static bool is_as_strict(const struct requirement *met, const struct requirement *wanted)
-{
-    if (met->type != wanted->type || met->fingerprint != wanted->fingerprint) return false;
-    if (met->type == POLICY_CLAUSE_LICENCES) return lines_among(met->suite, wanted->suite);
-    if (met->test_data < wanted->test_data) return false;
-    if (!thresholds_imply(&met->thresholds, &wanted->thresholds)) return false;
-    if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;
-    return met->count >= wanted->count &&
-           (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));
-}
-
-const struct requirement *requirements_unmet(const struct requirements *wanted,
-                                             const struct requirements *met)
-{
-    for (uint32_t i = 0; i < wanted->count; i++) {
-        bool found = false;
-
-        for (uint32_t k = 0; k < met->count && !found; k++)
-            found = is_as_strict(&met->items[k], &wanted->items[i]);
-        if (!found) return &wanted->items[i];
-    }
-    return NULL;
 }
 
 uint64_t requirements_lifetime_ms(const struct requirements *requirements)

@@ -1,5 +1,5 @@
 /* requirements - Reduces a policy's requirements for an approval to a list that can be stored
- * with the approval and compared with a later policy. Pure and thread-safe. */
+ * with the approval. Pure and thread-safe. */
 #ifndef GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
 #define GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
 
@@ -31,9 +31,6 @@ bool requirement_limits(const struct requirement *requirement, uint8_t kind,
 TALLY_NODISCARD enum tally_err requirements_add(const struct policy *policy,
                                                 const struct policy_clause *clause,
                                                 struct arena *arena, struct requirements *to);
-/* The first requirement of `wanted` that none of `met` is at least as strict as; or NULL. */
-const struct requirement *requirements_unmet(const struct requirements *wanted,
-                                             const struct requirements *met);
 /* The shortest valid_for among them; 0 if there is none. */
 uint64_t requirements_lifetime_ms(const struct requirements *requirements);
 

@@ -12,10 +12,9 @@
 
 #include "base/text/duration.h"
 #include "crypto/hash.h"
-#include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
-#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/legacy/passes.h"
+#include "governance/eligibility/legacy/stricter.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 
@@ -407,207 +406,6 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
 
 /* ---- the terms of the approval --------------------------------------------------------- */
 
-static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *verdict,
-                               struct warnings *warnings)
-{
-    const char *cause = "its model now has the tier";
-    struct setting *models;
-    uint32_t count = 0;
-    uint64_t index = 0;
-    uint8_t tier = 0;
-    const enum tally_err err =
-        ancestry_settings(inquiry, &verdict->concerns.provenance, false, &models, &count);
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        if (models[i].grade <= tier) continue;
-        tier = models[i].grade;
-        if (i > 0) cause = "the model of a source version has the tier";
-    }
-    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
-        const struct finding *finding = verdict->concerns.items[i].finding;
-
-        if (finding->kind != FINDING_ASSESSMENT || finding->detail <= tier) continue;
-        tier = finding->detail;
-        index = finding->index;
-        cause = "a risk assessment gives it the tier";
-    }
-    if (tier <= verdict->terms.tier) return err;
-    WARNINGS_PRINTF(inquiry, warnings, "stricter_tier", index,
-                    "the version was approved at the risk tier %s, but %s %s",
-                    policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
-                    policy_word_text(POLICY_WORD_TIER, tier));
-    return err;
-}
-
-/* Read the requirements that this version of the policy would set for the same approval. */
-static enum tally_err read_requirements(const struct inquiry *inquiry,
-                                        const struct verdict *verdict, uint64_t policy_version,
-                                        uint8_t environment_kind,
-                                        struct requirements *ret_requirements)
-{
-    const struct policy_person somebody = {
-        .kind = terms_automatic(&verdict->terms) ? POLICY_ACTOR_SERVICE : POLICY_ACTOR_HUMAN};
-    struct arena *arena = inquiry->entries->arena;
-    const uint8_t kind = verdict->registration.kind;
-    struct policy_view view = {
-        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-        .subject = verdict->version,
-        .environment = (const char *)arena_copy(arena, verdict->environment).data,
-        .environment_kind = environment_kind_word(environment_kind),
-        .tier = (enum policy_tier)verdict->terms.tier,
-        .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
-        .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0,
-        .persons = &somebody,
-        .persons_count = 1};
-    struct tally_hash digest;
-    struct policy policy;
-    struct bytes encoded;
-    enum tally_err err = policy_get(inquiry->entries, policy_version, &digest, &encoded);
-
-    if (view.environment == NULL) return TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = ancestry_view(inquiry, &verdict->concerns.provenance, &view);
-    if (err != TALLY_OK) return err;
-    err = policy_decode(encoded, arena, &policy, NULL);
-    if (err == TALLY_OK) return requirements_of(&policy, &view, arena, ret_requirements);
-    return err == TALLY_E_NO_MEMORY ? err : entry_damaged(inquiry->entries, "policy");
-}
-
-/* Name the first threshold of a requirement that the approval did not have to meet. */
-static const char *stricter_threshold(struct inquiry *inquiry, const struct requirement *wanted,
-                                      const struct requirements *met)
-{
-    char text[THRESHOLD_TEXT_SIZE];
-
-    for (uint32_t i = 0; i < wanted->thresholds.count; i++) {
-        const struct thresholds one = {1, &wanted->thresholds.items[i]};
-        bool implied = false;
-
-        for (uint32_t k = 0; k < met->count && !implied; k++)
-            implied = met->items[k].evidence_kind == wanted->evidence_kind &&
-                      thresholds_imply(&met->items[k].thresholds, &one);
-        if (!implied) return inquiry_text(inquiry, " (%s)", threshold_text(one.items, text));
-    }
-    return "";
-}
-
-static const char *requirement_text(struct inquiry *inquiry,
-                                    const struct requirement *requirement,
-                                    const struct requirements *met)
-{
-    switch (requirement->type) {
-    case POLICY_CLAUSE_APPROVALS:
-        return "further approvals";
-    case POLICY_CLAUSE_EVIDENCE:
-        return inquiry_text(inquiry, "further %s evidence%s",
-                            policy_word_text(POLICY_WORD_EVIDENCE, requirement->evidence_kind),
-                            stricter_threshold(inquiry, requirement, met));
-    case POLICY_CLAUSE_RECIPE:
-        return "further approvals of the recipe";
-    case POLICY_CLAUSE_LICENCES:
-        return "a narrower choice of licences";
-    case POLICY_CLAUSE_DELAY:
-        return "a longer waiting time";
-    default:
-        return "a shorter approval lifetime";
-    }
-}
-
-/* Can further rules match the environment by its kind, since a correction or the upgrade to
- * feature level 4? */
-static bool gained_rules(const struct verdict *verdict, const struct setting *environment)
-{
-    return environment->corrections.count > 0 ||
-           (!verdict->terms.by_kind &&
-            !bytes_equal(verdict->environment,
-                         text_bytes(environment_kind_word(environment->grade))));
-}
-
-/* Warn if the kind of the environment is nearer to production than at the approval. */
-static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *verdict,
-                               const struct setting *environment, uint8_t *ret_kind,
-                               struct warnings *warnings)
-{
-    uint64_t index = 0;
-    uint8_t earlier = 0;
-    enum tally_err err = corrected_kind(inquiry->entries, environment, UINT64_MAX, ret_kind);
-
-    if (err == TALLY_OK)
-        err = corrected_kind(inquiry->entries, environment, verdict->stage.index, &earlier);
-    for (uint32_t i = 0; i < environment->corrections.count; i++) {
-        const struct correction *correction = &environment->corrections.items[i];
-
-        inquiry_note(inquiry, correction->index);
-        if (correction->kind == *ret_kind) index = correction->index;
-    }
-    if (err != TALLY_OK || *ret_kind <= earlier) return err;
-    WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", index,
-                    "the version was approved by the rules for an environment of the "
-                    "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
-                    environment_kind_word(earlier), environment_kind_word(*ret_kind), index);
-    return TALLY_OK;
-}
-
-/* Did a record after this one name an input for the item's weights under the item's model? */
-static bool gained_input(const struct provenance_item *item, uint64_t index)
-{
-    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
-        const struct content *content = &item->contents[i];
-
-        for (uint32_t k = 0; k < content->claims_count; k++)
-            if (content->claims[k].index > index &&
-                subject_same_top(content->claims[k].model, item->subject))
-                return true;
-    }
-    return false;
-}
-
-/* Can further rules match the version by its ancestors, since the upgrade to feature level 5 or
- * since an input was declared after the approval? */
-static bool inherited_rules(const struct inquiry *inquiry, const struct verdict *verdict)
-{
-    const struct provenance *provenance = &verdict->concerns.provenance;
-    bool derived = false, changed = !verdict->terms.complete;
-
-    if (!inquiry_at_level_5(inquiry)) return false;
-    for (uint32_t i = 0; i < provenance->count; i++) {
-        if (!provenance_is_ancestor(&provenance->items[i])) continue;
-        derived = i > 0;
-        changed = changed || gained_input(&provenance->items[i], verdict->stage.index);
-    }
-    return derived && changed;
-}
-
-/* Compare with the policy in force. *requirements become those of that policy. */
-static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *verdict,
-                                 const struct setting *environment,
-                                 struct requirements *requirements, struct warnings *warnings)
-{
-    const struct requirement *unmet;
-    struct policy_note note;
-    uint64_t version = 0;
-    uint8_t environment_kind = 0;
-    enum tally_err err = add_kind(inquiry, verdict, environment, &environment_kind, warnings);
-
-    if (err == TALLY_OK) err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
-    inquiry_expect(inquiry, inquiry->governance.effective_ms);
-    if (err != TALLY_OK || version == 0) return err;
-    if (version == verdict->stage.policy && !gained_rules(verdict, environment) &&
-        !inherited_rules(inquiry, verdict))
-        return TALLY_OK;
-    err = policy_note_get(inquiry->entries, version, &note);
-    if (err == TALLY_OK)
-        err = read_requirements(inquiry, verdict, version, environment_kind, requirements);
-    if (err != TALLY_OK) return err;
-    unmet = requirements_unmet(requirements, &verdict->terms.requirements);
-    if (unmet != NULL)
-        WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", note.index,
-                        "the policy in force (version %" PRIu64
-                        ") is stricter than the terms of this approval: it requires %s",
-                        version,
-                        requirement_text(inquiry, unmet, &verdict->terms.requirements));
-    return TALLY_OK;
-}
-
 static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
                                  struct warnings *warnings)
 {
@@ -629,13 +427,8 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
                                  struct warnings *warnings)
 {
     struct requirements requirements = verdict->terms.requirements;
-    struct setting environment;
-    enum tally_err err =
-        setting_of_environment(inquiry->entries, verdict->environment, &environment);
+    enum tally_err err = legacy_stricter_warn(inquiry, verdict, &requirements, warnings);
 
-    if (err == TALLY_OK) err = add_tier(inquiry, verdict, warnings);
-    if (err == TALLY_OK)
-        err = add_policy(inquiry, verdict, &environment, &requirements, warnings);
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);
     return err == TALLY_OK ? add_all_stale(inquiry, verdict, &requirements, warnings) : err;
