@@ -142,6 +142,11 @@ class EvidenceGenerator(Generator):
             if self.chance(0.2):
                 self.do("key revoke", "principal/" + self.model.records[step].step.by[1], target=step)
 
+    def stop_test_data(self) -> None:
+        self.block_data("dataset/holdout")
+        if self.chance(0.5):
+            self.measure_again()
+
     def tighten_policy(self) -> None:
         """Change one part of one clause."""
         first, *others = self.model.policy.quality or (Clause(),)
@@ -165,4 +170,5 @@ class EvidenceGenerator(Generator):
             self.release_version: 10, self.measure_again: 8, self.replace_result: 3, self.renew: 3,
             self.monitor: 4, self.tighten_policy: 1.5, self.register_input: 4, self.wait: 5,
             self.correct_licence: 2, self.contest: 5,
+            self.stop_test_data: 0.5,
         }  # fmt: skip

@@ -34,6 +34,7 @@ WARNINGS = (
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
     "reused_report", "missed_other_tests", "not_deployed",
+    "tested_on_stopped_data",
 )  # fmt: skip
 
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from rules import Rules
+from premises import Premises
 
 
 def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
     """Replace the method of the same name while the level in force is below 6."""
-    new = getattr(Rules, old.__name__)
+    new = getattr(Premises, old.__name__)
     return lambda self, *arguments: (old if self.level < 6 else new)(self, *arguments)
 
 
-class Level5(Rules):
+class Level5(Premises):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""

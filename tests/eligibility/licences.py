@@ -45,19 +45,25 @@ def first_licensed(state: State, digest: str) -> Subject | None:
     return min((each for each in holders if stated_at(state, each)), key=partial(stated_at, state), default=None)
 
 
-def licences(state: State, version: Subject) -> Iterator[tuple[str, list[str]]]:
-    """Yield the kind of input and the licences, with "" for none, of everything that applies to a version or a run."""
+def statements(state: State, version: Subject) -> Iterator[tuple[Subject, str, Subject | None]]:
+    """Yield each input of a version or a run, its kind, and a registration whose licence applies, or None."""
     for subject in (version, *state.lineage.attested_inputs(version)):
         if stated_at(state, subject):
-            yield subject.kind, stated(state, subject)
+            yield subject, subject.kind, subject
         for digest in subject.contains.union(subject.files, *(each.own for each in subject.shares)):
             first = first_licensed(state, digest)
             if not subject.is_version and digest in subject.own:
-                yield subject.kind, stated(state, first) if first else [""]
+                yield subject, subject.kind, first
             elif first and stated_at(state, first) < subject.index and (not subject.is_version or first.kind == "base"):
-                yield "base" if subject.is_version else subject.kind, stated(state, first)
+                yield subject, "base" if subject.is_version else subject.kind, first
+
+
+def licences(state: State, version: Subject) -> Iterator[tuple[str, str, str]]:
+    """Yield the name and the kind of each input with each licence that applies to it, or with "" for none."""
+    for subject, kind, stating in statements(state, version):
+        yield from ((subject.name, kind, each) for each in (stated(state, stating) if stating else [""]))
 
 
 def are_accepted(state: State, version: Subject, bases: tuple[str, ...], data: tuple[str, ...]) -> bool:
     lists = {"base": bases, "dataset": data}
-    return all(accepts(lists[kind], each) for kind, some in licences(state, version) if lists[kind] for each in some)
+    return all(accepts(lists[kind], each) for _, kind, each in licences(state, version) if lists[kind])

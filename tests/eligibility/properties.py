@@ -17,6 +17,7 @@ from properties_impact import impact
 from properties_inventory import inventory
 from properties_judgement import has_failure, judgement
 from properties_ledger import LEVEL, Trial, Violation
+from properties_premises import premises
 from properties_results import form, order, packaging
 from properties_surfaces import agreement, disclosure
 from properties_votes import has_votes, votes
@@ -40,6 +41,7 @@ PROPERTIES = {
     "Form": Property(form, at("evaluate"), 0.3),
     "Judgement": Property(judgement, has_failure, 0.15),
     "Votes": Property(votes, has_votes, 0.05),
+    "Premises": Property(premises, at("policy publish", "correct", "model update", "assess", "register", "wait"), 0.3),
     "Packaging": Property(packaging, at("evaluate"), 0.15),
     "Derivation": Property(derivation, at("request"), 0.15),
     "Independence": Property(independence, refusals, 0.3),

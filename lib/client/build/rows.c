@@ -705,8 +705,8 @@ static const struct workflow rows[] = {
              "is the document with the reasons. Two people must sign, and both must be allowed "
              "to revoke versions of every model. The command needs feature level 5.\n\nThe new "
              "licence replaces the old one wherever that applied, also for the same content "
-             "under other names. Existing approvals stay. If the new kind of an environment is "
-             "stricter, its approvals get the warning stricter_policy until they are renewed.",
+             "under other names. Existing approvals stay. Those that the policy would now deny "
+             "get the warning stricter_policy, and open votes on the old facts stop counting.",
      .example =
          "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
 

@@ -83,6 +83,19 @@ static enum tally_err add_claimants(struct arena *arena, const struct provenance
     return err;
 }
 
+static uint8_t assessed_tier(const struct concerns *concerns)
+{
+    uint8_t tier = 0;
+
+    for (uint32_t i = 0; i < concerns->count; i++) {
+        const struct finding *finding = concerns->items[i].finding;
+
+        if (finding->kind == FINDING_ASSESSMENT && finding->detail > tier)
+            tier = finding->detail;
+    }
+    return tier;
+}
+
 enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concerns *concerns,
                              uint8_t *ret_tier)
 {
@@ -91,7 +104,7 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
     struct names models = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    *ret_tier = 0;
+    *ret_tier = assessed_tier(concerns);
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         if (!is_ancestor(inquiry, provenance, i)) continue;
         err =
@@ -104,12 +117,6 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
 
         err = setting_get(inquiry->entries, models.items[i], &model);
         if (model.grade > *ret_tier) *ret_tier = model.grade;
-    }
-    for (uint32_t i = 0; i < concerns->count; i++) {
-        const struct finding *finding = concerns->items[i].finding;
-
-        if (finding->kind == FINDING_ASSESSMENT && finding->detail > *ret_tier)
-            *ret_tier = finding->detail;
     }
     return err;
 }
@@ -125,6 +132,30 @@ enum tally_err ancestry_applied_tier(const struct inquiry *inquiry,
     if (err == TALLY_OK)
         err = model == NULL ? TALLY_E_NO_MEMORY : setting_get(inquiry->entries, model, &own);
     if (own.grade > *ret_tier) *ret_tier = own.grade;
+    return err;
+}
+
+enum tally_err ancestry_provable_tier(const struct inquiry *inquiry,
+                                      const struct concerns *concerns, uint8_t approved,
+                                      uint8_t *ret_tier)
+{
+    const struct provenance *provenance = &concerns->provenance;
+    struct names others = {.count = 0};
+    struct setting *models;
+    uint32_t count = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
+        if (is_ancestor(inquiry, provenance, i))
+            err = add_claimants(inquiry->entries->arena, &provenance->items[i],
+                                provenance->items[0].subject, &others);
+    if (err != TALLY_OK) return err;
+    if (others.count <= PROVENANCE_BY_OTHERS_MAX)
+        return ancestry_applied_tier(inquiry, concerns, ret_tier);
+    *ret_tier = approved > assessed_tier(concerns) ? approved : assessed_tier(concerns);
+    err = ancestry_settings(inquiry, provenance, false, &models, &count);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        if (models[i].grade > *ret_tier) *ret_tier = models[i].grade;
     return err;
 }
 

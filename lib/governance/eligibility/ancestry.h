@@ -21,6 +21,11 @@ TALLY_NODISCARD enum tally_err ancestry_tier(const struct inquiry *inquiry,
 TALLY_NODISCARD enum tally_err ancestry_applied_tier(const struct inquiry *inquiry,
                                                      const struct concerns *concerns,
                                                      uint8_t *ret_tier);
+/* The same for a status proof, which others must not be able to inflate. If too many other
+ * models have the same weights, the tier of the approval stands for them. */
+TALLY_NODISCARD enum tally_err ancestry_provable_tier(const struct inquiry *inquiry,
+                                                      const struct concerns *concerns,
+                                                      uint8_t approved, uint8_t *ret_tier);
 /* The first ancestor that is a merge or a quantised copy and names no source; or NULL. */
 const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,
                                                 const struct provenance *provenance);

@@ -16,6 +16,7 @@
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/eligibility/stopped_data.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_words.h"
@@ -59,6 +60,11 @@ static bool is_author(const struct evidence *evidence, struct bytes party)
         if (bytes_equal(id_of(text_bytes(evidence->authors.items[i])), id_of(party)))
             return true;
     return false;
+}
+
+bool evidence_is_author(const struct evidence *evidence, struct bytes party)
+{
+    return is_author(evidence, party);
 }
 
 static bool has_author(const struct evidence *evidence, const struct parties *parties)
@@ -348,6 +354,10 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     enum tally_err err = TALLY_OK;
 
     put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
+    if (evidence->terms->tier == 0) /* an existing approval gets a warning instead */
+        err = stopped_data_of(evidence->inquiry, evidence->provenance->items[0].subject, &data,
+                              &facts.stopped_data);
+    if (err != TALLY_OK) return err;
     if (by_author && !authors_may)
         remedy->found = false;
     else if (!pass->result.has_roles) /* only its recorder is known */
@@ -751,6 +761,27 @@ enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
     search.version = provenance->items;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         err = add_concerns_of(&search, &provenance->items[i]);
+    return err;
+}
+
+/* Only data sets are searched. The failures of a version that they were derived from would lead
+ * back to its passes and their data. */
+enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_set,
+                                     struct concerns *ret_concerns)
+{
+    struct search search = {.inquiry = inquiry, .concerns = ret_concerns};
+    const struct provenance *provenance = &ret_concerns->provenance;
+    struct registration registration;
+    enum tally_err err = registration_get(inquiry->entries, data_set, &registration);
+
+    *ret_concerns = (struct concerns){.count = 0};
+    if (err == TALLY_OK)
+        err = provenance_read(inquiry->entries, data_set, &registration, NULL,
+                              &ret_concerns->provenance);
+    search.version = provenance->items;
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
+        if (provenance->items[i].what == ITEM_DATA)
+            err = add_concerns_of(&search, &provenance->items[i]);
     return err;
 }
 

@@ -39,6 +39,8 @@ TALLY_NODISCARD enum tally_err evidence_open(struct inquiry *inquiry,
                                              const struct terms *terms,
                                              struct evidence *ret_evidence);
 
+/* Is principal/<id> or giver/<id> among the version's authors? */
+bool evidence_is_author(const struct evidence *evidence, struct bytes party);
 /* Does the clause count the version's result with this number, whatever its age? */
 TALLY_NODISCARD enum tally_err evidence_counts(const struct evidence *evidence,
                                                const struct requirement *clause,
@@ -131,6 +133,10 @@ TALLY_NODISCARD enum tally_err concerns_find_for(struct inquiry *inquiry, const 
                                                  const struct registration *registration,
                                                  const struct terms *terms,
                                                  struct concerns *ret_concerns);
+/* The same for a data set on which a result was measured, and for its source data sets. */
+TALLY_NODISCARD enum tally_err concerns_of_test_data(struct inquiry *inquiry,
+                                                     const char *data_set,
+                                                     struct concerns *ret_concerns);
 
 /* Is it in effect at this time? Only a withdrawal can have a date in the future. */
 static inline bool concern_in_effect(const struct concern *concern, uint64_t time_ms)

@@ -8,10 +8,14 @@
 
 #include "governance/state/licences.h"
 
-/* The licences that apply in place of `stated`: at least one, and each must be accepted. */
+struct corrected_licences {
+    struct names texts;  /* that apply: at least one, and each must be accepted */
+    struct names former; /* that the correction in the record `index` replaced */
+    uint64_t index;      /* 0: none replaced any */
+};
 TALLY_NODISCARD enum tally_err corrected_licences(const struct entries *entries,
                                                   const struct stated_licence *stated,
-                                                  struct names *ret_texts);
+                                                  struct corrected_licences *ret_licences);
 
 /* The EnvironmentKind of an environment after its corrections below the record `before`. */
 TALLY_NODISCARD enum tally_err corrected_kind(const struct entries *entries,

@@ -21,11 +21,19 @@ static enum tally_err add_text(struct arena *arena, const struct provenance_item
 static enum tally_err add(const struct entries *entries, const struct provenance_item *item,
                           const struct stated_licence *stated, struct input_licences *to)
 {
-    struct names texts;
-    enum tally_err err = corrected_licences(entries, stated, &texts);
+    struct corrected_licences found;
+    enum tally_err err = corrected_licences(entries, stated, &found);
 
-    for (uint32_t i = 0; i < texts.count && err == TALLY_OK; i++)
-        err = add_text(entries->arena, item, texts.items[i], stated->subject, to);
+    for (uint32_t i = 0; i < found.texts.count && err == TALLY_OK; i++)
+        err = add_text(entries->arena, item, found.texts.items[i], stated->subject, to);
+    for (uint32_t i = 0; i < found.former.count && err == TALLY_OK; i++) {
+        to->former =
+            arena_grow(entries->arena, to->former, to->former_count, sizeof *to->former);
+        if (to->former == NULL) return TALLY_E_NO_MEMORY;
+        to->former[to->former_count++] = (struct former_licence){
+            {item->subject, item->what == ITEM_DATA, found.former.items[i], stated->subject},
+            found.index};
+    }
     return err;
 }
 

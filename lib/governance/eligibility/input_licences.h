@@ -13,6 +13,11 @@
 struct input_licences {
     uint32_t count;
     struct policy_licence *items;
+    uint32_t former_count;
+    struct former_licence { /* that would apply without the correction in the record `index` */
+        struct policy_licence licence;
+        uint64_t index;
+    } *former;
 };
 TALLY_NODISCARD enum tally_err input_licences_find(const struct entries *entries,
                                                    const struct provenance *provenance,

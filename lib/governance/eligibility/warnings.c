@@ -15,7 +15,9 @@
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/stricter.h"
+#include "governance/eligibility/premises.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/eligibility/stopped_data.h"
 #include "governance/eligibility/training_data.h"
 
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
@@ -148,7 +150,7 @@ static enum tally_err add_results(struct inquiry *inquiry, const struct verdict 
         for (uint32_t k = 0; k < kept->count && err == TALLY_OK; k++)
             err = add_missed(&evidence, &kept->items[k], i, warnings);
     }
-    return err;
+    return err == TALLY_OK ? stopped_data_warn(&evidence, warnings) : err;
 }
 
 /* ---- the age of results ---------------------------------------------------------------- */
@@ -427,7 +429,9 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
                                  struct warnings *warnings)
 {
     struct requirements requirements = verdict->terms.requirements;
-    enum tally_err err = legacy_stricter_warn(inquiry, verdict, &requirements, warnings);
+    enum tally_err err = terms_have_premises(&verdict->terms)
+                             ? premises_warn(inquiry, verdict, &requirements, warnings)
+                             : legacy_stricter_warn(inquiry, verdict, &requirements, warnings);
 
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);

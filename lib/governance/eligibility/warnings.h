@@ -34,8 +34,8 @@ void warnings_of_relatives(struct inquiry *inquiry, const struct verdict *verdic
 TALLY_NODISCARD enum tally_err warnings_of_history(struct inquiry *inquiry,
                                                    const struct verdict *verdict,
                                                    struct warnings *warnings);
-/* Add a warning for each way in which the approval falls short of the current tier, policy and
- * age limits. */
+/* Add a warning if the policy in force would deny the promotion, or finds its results too
+ * old. */
 TALLY_NODISCARD enum tally_err warnings_of_terms(struct inquiry *inquiry,
                                                  const struct verdict *verdict,
                                                  struct warnings *warnings);

@@ -150,6 +150,7 @@ static bool in_suite(const struct policy_evidence_need *need,
 
 bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result)
 {
+    if (result->stopped_data != NULL) return false;
     if (need == 0) return true;
     return result->training_data == NULL &&
            (need != POLICY_TEST_DATA_DECLARED || result->names_data);

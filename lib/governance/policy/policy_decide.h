@@ -53,6 +53,7 @@ enum policy_lapse {
     POLICY_LAPSE_KEY,      /* its key is revoked or compromised */
     POLICY_LAPSE_EVIDENCE, /* a result has failed or was retracted */
     POLICY_LAPSE_VOTER,    /* no clause counts it with the roles that its voter has kept */
+    POLICY_LAPSE_FACTS,    /* its review showed other inputs, licences or a lower tier */
 };
 
 struct policy_approval {
@@ -95,6 +96,7 @@ struct policy_result {
     uint64_t behind; /* persons on whose behalf, or under whose responsibility, it was given */
     uint64_t time_ms, index;   /* ordered by time, then by record index */
     const char *training_data; /* the training data that it was measured on; NULL: none */
+    const char *stopped_data;  /* likewise, data that are in quarantine or withdrawn */
     bool names_data;           /* the evaluation names a data set that it was measured on */
     /* From feature level 5 on: */
     bool of_other_model;       /* it was recorded under another model */

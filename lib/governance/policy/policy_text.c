@@ -22,6 +22,9 @@ static const char *const lapses[] = {
     [POLICY_LAPSE_KEY] = "the approval is stale, because its key is revoked or compromised",
     [POLICY_LAPSE_EVIDENCE] =
         "the approval is stale, because a result has since failed or been retracted",
+    [POLICY_LAPSE_FACTS] =
+        "the approval is stale, because an input was added, a licence or the kind of the "
+        "environment was corrected, or the risk tier rose after the vote",
     [POLICY_LAPSE_VOTER] = "the voter lost the role or was suspended after voting"};
 
 enum policy_void policy_approval_cause(const struct policy_approvals *clause,
@@ -99,6 +102,7 @@ static const char *refusal_of(const struct policy_evidence_need *need,
     own.of_copy = false;
     if (result->retracted) return "it was retracted";
     if (result->of_other_model) return "it was recorded under another model";
+    if (result->stopped_data != NULL) return "its test data are in quarantine or withdrawn";
     if (!policy_test_data_accepted(need->test_data, result))
         return result->training_data != NULL ? "it was measured on the training data"
                                              : "it names no data set";
@@ -448,7 +452,12 @@ static void put_test_data_lack(struct text *text, const struct policy_evidence_n
     if (refused == NULL) return;
     text_put(text, "; the result%s%s ", refused->suite[0] == '\0' ? "" : " of suite ",
              refused->suite);
-    if (refused->training_data != NULL)
+    if (refused->stopped_data != NULL)
+        text_put(text,
+                 "was measured on %s, which is in quarantine or withdrawn, so evaluate on "
+                 "other data",
+                 refused->stopped_data);
+    else if (refused->training_data != NULL)
         text_put(text, "was measured on the training data (%s), so evaluate on other data",
                  refused->training_data);
     else

@@ -5,6 +5,7 @@
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
+#include "governance/rules/release/approval_premises.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/requests.h"
@@ -133,6 +134,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = policies_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = recipes_gather_match(govern, event, facts);
+    if (err == TALLY_OK) err = approval_premises_gather(govern, event, facts);
     if (err == TALLY_OK) err = approval_terms_gather(govern, event, facts);
     return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
 }
@@ -154,6 +156,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->recheck_text = "";
     facts->failure_text = NULL;
     facts->recipe = NULL;
+    facts->view.reviewed = (struct reviewed){.tier = 0};
     facts->withdraws = WITHDRAWS_VOTE;
     facts->usage = (struct usage){.known = false};
     facts->authority = (struct authority){.count = 0};

@@ -16,6 +16,7 @@
 
 #include "formats/record/batch.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/rules/artifacts/recheck.h"
@@ -48,6 +49,8 @@ struct facts_view {
     uint64_t result_retractions[RESULTS_MAX];     /* the record that retracted each; or 0 */
     bool result_reuses[RESULTS_MAX];              /* so it does not count for a recipe */
     struct principal person;                      /* the one that is being looked up */
+    struct input_licences licences;
+    struct reviewed reviewed; /* of the promotion that the event is or leads to */
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");
 

@@ -21,6 +21,8 @@
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/eligibility/input_licences.h"
+#include "governance/eligibility/premises.h"
+#include "governance/eligibility/stopped_data.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/rules/artifacts/usage.h"
@@ -180,13 +182,18 @@ static enum tally_err gather_baselines(struct view_maker *maker)
 }
 
 /* Add the data of the result that was added last, which has this number. */
-static void put_test_data(struct view_maker *maker, const struct test_data_list *list,
-                          uint32_t number)
+static enum tally_err put_test_data(struct view_maker *maker, const struct test_data_list *list,
+                                    uint32_t number)
 {
+    struct inquiry inquiry =
+        inquiry_of(maker->entries, &maker->facts->governance, maker->to->view.now_ms);
     struct policy_result *to = &maker->to->results[maker->to->view.results_count - 1];
 
     to->training_data = training_data_of(&maker->facts->usage.provenance, list, number);
     to->names_data = number < list->count && list->items[number].named;
+    if (number >= list->count || to->retracted) return TALLY_OK;
+    return stopped_data_of(&inquiry, maker->event->subject, &list->items[number],
+                           &to->stopped_data);
 }
 
 /* Add what feature level 5 asks about the result that was added last. */
@@ -237,8 +244,8 @@ static enum tally_err gather_results(struct view_maker *maker)
         maker->to->result_events[i] = stored.event;
         maker->to->view.results_count++;
         maker->to->view.evaluators |= maker->to->results[i].behind;
-        put_test_data(maker, &tested, number);
-        err = put_origin(maker, &stored, model);
+        err = put_test_data(maker, &tested, number);
+        if (err == TALLY_OK) err = put_origin(maker, &stored, model);
     }
     return err;
 }
@@ -328,14 +335,18 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
         err = votes_kept(maker, approval, position, &kept);
     if (err != TALLY_OK || position == POLICY_NOBODY) return err;
     const bool unsound = compromised || !found || (key.revoked && !key.rotated);
+    const bool outdated = approval->reviewed.tier != 0 &&
+                          (approval->reviewed.tier < to->view.tier ||
+                           !hash_equal(&approval->reviewed.inputs, &to->reviewed.inputs));
+    const enum policy_lapse lapse = outdated ? POLICY_LAPSE_FACTS : POLICY_LAPSE_VOTER;
 
     maker->votes[maker->votes_count++] = approval->index;
     to->approvals[to->view.approvals_count++] =
         (struct policy_approval){.person = position,
                                  .meaning = POLICY_MEANING_APPROVE,
-                                 .stale = unsound || !kept,
+                                 .stale = unsound || outdated || !kept,
                                  .time_ms = approval->time_ms,
-                                 .lapse = unsound ? POLICY_LAPSE_KEY : POLICY_LAPSE_VOTER};
+                                 .lapse = unsound ? POLICY_LAPSE_KEY : lapse};
     return TALLY_OK;
 }
 
@@ -669,11 +680,18 @@ static enum tally_err find_version(struct view_maker *maker, enum event_subject_
     return about_get(maker->entries, maker->version, strlen(maker->version), &maker->judged);
 }
 
+/* From feature level 6 on, a vote is about the facts of the promotion that it saw. */
+static bool is_reviewed(const struct view_maker *maker)
+{
+    return maker->event->type == EVENT_STAGE_TRANSITIONED &&
+           maker->facts->governance.level >= LEVEL_APPLICATIONS;
+}
+
 /* Add the findings about the version or run, and about its inputs. */
 static enum tally_err put_findings(struct view_maker *maker)
 {
     const struct in_force *policy = &maker->govern->policy;
-    struct input_licences licences = {.count = 0};
+    struct input_licences *licences = &maker->to->licences;
     const struct usage *usage = &maker->facts->usage;
     struct policy_view *view = &maker->to->view;
     enum tally_err err = TALLY_OK;
@@ -684,10 +702,10 @@ static enum tally_err put_findings(struct view_maker *maker)
     }
     if (asks(policy->inputs, view->event) || asks(policy->states, view->event))
         err = usage_gather_subject(maker->govern, maker->event, maker->facts);
-    if (err == TALLY_OK && asks(policy->licences, view->event))
-        err = input_licences_find(maker->entries, &usage->provenance, &licences);
-    view->licences = licences.items;
-    view->licences_count = licences.count;
+    if (err == TALLY_OK && (asks(policy->licences, view->event) || is_reviewed(maker)))
+        err = input_licences_find(maker->entries, &usage->provenance, licences);
+    view->licences = licences->items;
+    view->licences_count = licences->count;
     view->base = usage->base;
     view->data = usage->data;
     view->states |= usage->states;
@@ -807,8 +825,13 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
         to->view.report_metrics = event->metrics;
         to->view.report_metrics.exact_names = to->view.below_level_5;
     }
+    to->licences = (struct input_licences){.count = 0};
     err = gather_subject(&maker);
     if (err == TALLY_OK) err = gather_persons(&maker, batch);
+    if (err == TALLY_OK && is_reviewed(&maker)) {
+        to->reviewed.tier = (uint8_t)to->view.tier;
+        premises_digest(&facts->usage.provenance, &to->view, true, &to->reviewed.inputs);
+    }
     if (err == TALLY_OK && (asks(govern->policy.evidence, to->view.event) ||
                             event->type == EVENT_STAGE_TRANSITIONED))
         err = gather_results(&maker);

@@ -42,6 +42,8 @@ uint32_t shown_since(struct bytes key)
     switch (key.data[0]) {
     case 'E':
         return LEVEL_ENDPOINTS;
+    case 'K':
+        return key.data[1] != 0 || key.size == 1 + HASH ? LEVEL_APPLICATIONS : 0;
     case 'N':
     case 'O':
     case 'T':
@@ -62,6 +64,7 @@ uint32_t shown_since(struct bytes key)
 
 bool shown_added_above(char tag, uint32_t level)
 {
+    if (tag == 'K') return level < LEVEL_APPLICATIONS;
     return level < (tag == 'E' ? LEVEL_ENDPOINTS : LEVEL_ELIGIBILITY);
 }
 
@@ -114,6 +117,9 @@ static struct bytes group_of(struct bytes key)
     case 'O':
         if (bytes_begin_with(name, text_bytes("model/"))) return owning_subject(name);
         return text_bytes(ledger);
+    case 'K':
+        if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
+        return text_bytes(ledger);
     case 'x':
         if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
         return owning_subject(name);
@@ -134,14 +140,14 @@ static struct bytes group_of(struct bytes key)
     }
 }
 
-/* The hash of the subgroup of an N, O or T; false for a key that has none. */
+/* The hash of the subgroup of a K, N, O or T; false for a key that has none. */
 static bool subgroup_of(struct bytes key, struct tally_hash *ret_hash)
 {
     const struct bytes name = bytes_of(key.data + 1, key.size - 1);
     uint8_t subject[1 + LIMIT_SUBJECT_SIZE] = {'s'};
     size_t size = 1;
 
-    if (key.data[0] != 'N' && key.data[0] != 'O' && key.data[0] != 'T') return false;
+    if (memchr("KNOT", key.data[0], 4) == NULL) return false;
     if (!bytes_begin_with(name, text_bytes("model/"))) {
         hash_sha256(key.data, 1, ret_hash);
         return true;

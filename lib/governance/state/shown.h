@@ -11,12 +11,12 @@
  * SHA-256(group). Entries that are read together are then neighbours, and their proof is short.
  *
  *   group           entries
- *   the 32 bytes    a, f, l, v, M, P, S, U, W, and the x of an artifact
+ *   the 32 bytes    a, f, l, v, M, P, S, U, W, the x of an artifact and the K of content
  *   model/<m> etc.  E, s, V, x, X, T, and the N and O of a model: the first two path segments
- *   "ledger"        g, r, every other N and O, and the y of key compromises and policies
+ *   "ledger"        g, r, every other K, N and O, and the y of key compromises and policies
  *   the key         every other
  *
- * N, O and T also take their next 3 bytes from SHA-256(subgroup). For a model or a subject
+ * K, N, O and T also take their next 3 bytes from SHA-256(subgroup). For a model or a subject
  * below it, the subgroup is the key of that subject's s. For any other it is the entry's
  * tag. */
 #ifndef ENTRY_SHOWN_H
@@ -26,7 +26,7 @@
 #include "governance/state/entry.h"
 
 /* The tags with which the keys of these entries begin. */
-static const char shown_tags[] = "EMNOPSTUVWXYafglrsvxy";
+static const char shown_tags[] = "EKMNOPSTUVWXYafglrsvxy";
 /* The feature level from which the state tree has the entry with this key; 0: it never has. */
 uint32_t shown_since(struct bytes key);
 /* Can a level above `level` add entries with this tag to the state tree? */

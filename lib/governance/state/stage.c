@@ -109,6 +109,11 @@ static bool decode_approval(struct bytes value, void *ret)
     approval->time_ms = bytes_get_u64(&reader);
     approval->index = bytes_get_u64(&reader);
     approval->by = entry_text_get(&reader);
+    approval->reviewed = (struct reviewed){.tier = 0};
+    if (!bytes_reader_done(&reader)) {
+        approval->reviewed.tier = bytes_get_u8(&reader);
+        bytes_get_copy(&reader, approval->reviewed.inputs.bytes, 32);
+    }
     return bytes_reader_done(&reader) && version == APPROVAL_VERSION;
 }
 
@@ -152,7 +157,7 @@ enum tally_err approval_get(const struct entries *entries, const struct tally_ha
 enum tally_err approval_put(const struct entries *entries, const struct tally_hash *request,
                             uint32_t number, const struct approval *approval)
 {
-    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], position[32 + 2];
+    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE + 1 + 32], position[32 + 2];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct bytes_writer position_writer = bytes_writer(position, sizeof position);
     enum tally_err err;
@@ -163,6 +168,10 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     bytes_put_u64(&writer, approval->time_ms);
     bytes_put_u64(&writer, approval->index);
     entry_text_put(&writer, approval->by);
+    if (approval->reviewed.tier != 0) {
+        bytes_put_u8(&writer, approval->reviewed.tier);
+        bytes_put(&writer, approval->reviewed.inputs.bytes, 32);
+    }
     ASSERT(!writer.bad);
     err = entry_put(entries, KEY_OF_HASH_AND('q', request, number, 2),
                     bytes_of(value, writer.at));

@@ -44,10 +44,17 @@ TALLY_NODISCARD enum tally_err repetition_put(const struct entries *entries,
                                               const struct tally_hash *event,
                                               const struct request *request);
 
+/* What the review of a request shows about the version, apart from its results. */
+struct reviewed {
+    uint8_t tier;             /* 0: it was not kept, as below feature level 6 */
+    struct tally_hash inputs; /* premises_digest() */
+};
+
 struct approval {
     struct tally_hash event, key_id; /* the key that the approver signed with */
     uint64_t time_ms, index;
     struct bytes by; /* principal/<id> */
+    struct reviewed reviewed;
 };
 /* Read vote `number` of a request. A missing vote is TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err approval_at(const struct entries *entries,

@@ -73,6 +73,76 @@ static void encode_completion(struct bytes_writer *writer, const struct terms *t
     }
 }
 
+static void decode_premises(struct value_reader *reader, struct premises *premises)
+{
+    struct bytes_reader *bytes = &reader->bytes;
+
+    value_hash(reader, &premises->inputs);
+    premises->licensed = value_flag(reader);
+    premises->had_predecessor = value_flag(reader);
+    premises->unreviewed_breakglass = value_flag(reader);
+    premises->tier_max = bytes_get_u8(bytes);
+    premises->data_class = bytes_get_u8(bytes);
+    premises->states = bytes_get_u32(bytes);
+    premises->incidents = bytes_get_u32(bytes);
+    premises->requesters = bytes_get_u64(bytes);
+    premises->authors = bytes_get_u64(bytes);
+    premises->evaluators = bytes_get_u64(bytes);
+    premises->deployers = bytes_get_u64(bytes);
+    premises->owners = bytes_get_u64(bytes);
+    premises->requested_ms = bytes_get_u64(bytes);
+    premises->signers = value_list(reader, sizeof *premises->signers, &premises->signers_count);
+    for (uint32_t i = 0; i < premises->signers_count; i++) {
+        premises->signers[i].principal = value_string(reader);
+        value_names(reader, &premises->signers[i].roles);
+        premises->signers[i].kind = bytes_get_u8(bytes);
+        premises->signers[i].unit = bytes_get_u8(bytes);
+        premises->signers[i].site = bytes_get_u8(bytes);
+        premises->signers[i].active = value_flag(reader);
+    }
+    premises->consents =
+        value_list(reader, sizeof *premises->consents, &premises->consents_count);
+    for (uint32_t i = 0; i < premises->consents_count; i++) {
+        premises->consents[i].signer = bytes_get_u8(bytes);
+        premises->consents[i].meaning = bytes_get_u8(bytes);
+        premises->consents[i].time_ms = bytes_get_u64(bytes);
+        if (premises->consents[i].signer >= premises->signers_count) bytes->bad = true;
+    }
+}
+
+static void encode_premises(struct bytes_writer *writer, const struct premises *premises)
+{
+    value_put_hash(writer, &premises->inputs);
+    bytes_put_u8(writer, premises->licensed);
+    bytes_put_u8(writer, premises->had_predecessor);
+    bytes_put_u8(writer, premises->unreviewed_breakglass);
+    bytes_put_u8(writer, premises->tier_max);
+    bytes_put_u8(writer, premises->data_class);
+    bytes_put_u32(writer, premises->states);
+    bytes_put_u32(writer, premises->incidents);
+    bytes_put_u64(writer, premises->requesters);
+    bytes_put_u64(writer, premises->authors);
+    bytes_put_u64(writer, premises->evaluators);
+    bytes_put_u64(writer, premises->deployers);
+    bytes_put_u64(writer, premises->owners);
+    bytes_put_u64(writer, premises->requested_ms);
+    value_put_count(writer, premises->signers_count);
+    for (uint32_t i = 0; i < premises->signers_count; i++) {
+        value_put_string(writer, premises->signers[i].principal);
+        value_put_names(writer, &premises->signers[i].roles);
+        bytes_put_u8(writer, premises->signers[i].kind);
+        bytes_put_u8(writer, premises->signers[i].unit);
+        bytes_put_u8(writer, premises->signers[i].site);
+        bytes_put_u8(writer, premises->signers[i].active);
+    }
+    value_put_count(writer, premises->consents_count);
+    for (uint32_t i = 0; i < premises->consents_count; i++) {
+        bytes_put_u8(writer, premises->consents[i].signer);
+        bytes_put_u8(writer, premises->consents[i].meaning);
+        bytes_put_u64(writer, premises->consents[i].time_ms);
+    }
+}
+
 static void decode_terms(struct value_reader *reader, void *ret)
 {
     struct bytes_reader *bytes = &reader->bytes;
@@ -111,6 +181,7 @@ static void decode_terms(struct value_reader *reader, void *ret)
     for (uint32_t i = 0; i < terms->passes_count; i++)
         if (terms->passes[i].requirement > required->count) bytes->bad = true;
     if (!value_ends(reader)) decode_completion(reader, terms);
+    if (!value_ends(reader)) decode_premises(reader, &terms->premises);
 }
 
 static void encode_terms(struct bytes_writer *writer, const void *from)
@@ -148,6 +219,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         value_put_thresholds(writer, &required->items[i].thresholds);
     }
     if (terms->complete) encode_completion(writer, terms);
+    if (terms_have_premises(terms)) encode_premises(writer, &terms->premises);
 }
 
 enum tally_err terms_get(const struct entries *entries, const char *version,

@@ -36,6 +36,36 @@ struct requirements {
     struct requirement *items;
 };
 
+/* The circumstances of a promotion from feature level 6 on, as far as a policy can ask about
+ * them and they cannot be read later (eligibility/premises.h). */
+struct premises {
+    struct tally_hash inputs; /* premises_digest() */
+    bool licensed;            /* the policy asked for licences, so the digest covers them */
+    bool had_predecessor;     /* a version was in use */
+    bool unreviewed_breakglass;
+    uint8_t tier_max; /* of its recipe; 0: it has none */
+    uint8_t data_class;
+    uint32_t states, incidents; /* as in struct policy_view, like the next two lines */
+    uint64_t requesters, authors, evaluators, deployers, owners;
+    uint64_t requested_ms;
+    uint32_t signers_count; /* 0: the approval is older, and has no premises */
+    uint32_t consents_count;
+    struct kept_signer { /* the actor comes first */
+        const char *principal;
+        struct names roles; /* over the version */
+        uint8_t kind;       /* enum policy_actor */
+        /* 1 + the position of the first signer with the same unit or site; 0: unknown. A status
+         * proof thus does not disclose their names. */
+        uint8_t unit, site;
+        bool active;
+    } *signers;
+    struct kept_consent { /* a signature or a vote that had not lapsed */
+        uint8_t signer;
+        uint8_t meaning; /* enum policy_meaning; 0: it approved the recipe */
+        uint64_t time_ms;
+    } *consents;
+};
+
 struct terms {
     uint64_t changed_index; /* record of the last approval or withdrawal; 0: there is none */
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
@@ -65,7 +95,12 @@ struct terms {
         struct metrics baseline;
     } *passes;
     struct requirements requirements; /* that the approval met */
+    struct premises premises;
 };
+static inline bool terms_have_premises(const struct terms *terms)
+{
+    return terms->premises.signers_count > 0;
+}
 static inline bool terms_automatic(const struct terms *terms)
 {
     return terms->recipe != NULL && terms->recipe[0] != '\0';

@@ -1,5 +1,7 @@
 #include "governance/state/test_data.h"
 
+enum { NAMED = 1, HAS_SETS = 2 };
+
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
     struct bytes_reader reader = bytes_reader(hash->bytes, sizeof hash->bytes);
@@ -32,7 +34,11 @@ enum tally_err test_data_add(struct arena *arena, struct test_data *data,
 
 void value_test_data(struct value_reader *reader, struct test_data *ret_data)
 {
-    ret_data->named = value_flag(reader);
+    const uint8_t flags = bytes_get_u8(&reader->bytes);
+
+    if (flags > (NAMED | HAS_SETS)) reader->bytes.bad = true;
+    ret_data->named = (flags & NAMED) != 0;
+    if ((flags & HAS_SETS) != 0) value_names(reader, &ret_data->sets);
     ret_data->truncated = value_flag(reader);
     ret_data->prefixes = value_list(reader, sizeof *ret_data->prefixes, &ret_data->count);
     for (uint32_t i = 0; i < ret_data->count; i++)
@@ -41,7 +47,8 @@ void value_test_data(struct value_reader *reader, struct test_data *ret_data)
 
 void value_put_test_data(struct bytes_writer *writer, const struct test_data *data)
 {
-    bytes_put_u8(writer, data->named ? 1 : 0);
+    bytes_put_u8(writer, (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0));
+    if (data->sets.count > 0) value_put_names(writer, &data->sets);
     bytes_put_u8(writer, data->truncated ? 1 : 0);
     value_put_count(writer, data->count);
     for (uint32_t i = 0; i < data->count; i++) bytes_put_u64(writer, data->prefixes[i]);

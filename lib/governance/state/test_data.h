@@ -20,6 +20,7 @@ struct test_data {
     bool truncated; /* it has more prefixes than the limit, so it may include any data */
     uint32_t count;
     uint64_t *prefixes; /* of manifest roots and content keys (content.h) */
+    struct names sets;  /* the data sets that it was measured on; from feature level 6 on */
 };
 /* Add a root or a key. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,

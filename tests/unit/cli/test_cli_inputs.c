@@ -177,6 +177,8 @@ START_TEST(a_new_demand_is_a_stricter_policy)
     team_do("eve", EVALUATE "--version=m/1 --tests=report");
     team_do("ops", PROMOTE "m/1");
     require("{evidence: {kind: quality, test_data: not_training}}");
+    team_answer("a", "yes");
+    require("{evidence: {kind: quality, test_data: declared}}");
     team_answer("a", "yes stricter_policy");
 }
 END_TEST
@@ -222,7 +224,8 @@ END_TEST
 static const char *const later_licences[][2] = {
     {"{licences: {data: [CC-BY-4.0, mit]}}", "yes"},
     {"{licences: {data: [apache-2.0, cc-by-4.0, mit]}}", "yes"},
-    {"{licences: {data: [cc-by-4.0, mit-0]}}", "yes stricter_policy"},
+    {"{licences: {data: [cc-by-4.0, mit-0]}}", "yes"},
+    {"{licences: {data: [mit]}}", "yes stricter_policy"},
     {"{licences: {data: [cc-by-4.0, mit], base: [cc-by-4.0, mit]}}", "yes stricter_policy"},
 };
 

@@ -43,6 +43,7 @@ const CONCERNS = new Map([
   ['monitoring_breach', 'monitoring breach'],
   ['data_withdrawal', 'data withdrawn'],
   ['missed_other_tests', 'limit missed on other tests'],
+  ['tested_on_stopped_data', 'test data stopped'],
   ['reused_report', 'reused report'],
   ['closed_incident', 'earlier incident'], // added by the pages of models
   ['closed_incident', 'past incident'], // added by version-state.js

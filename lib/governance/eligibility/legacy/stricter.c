@@ -6,6 +6,8 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_licences.h"
+#include "governance/eligibility/premises.h"
 #include "governance/eligibility/requirements.h"
 
 /* ---- comparing clauses ----------------------------------------------------------------- */
@@ -257,15 +259,87 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     return TALLY_OK;
 }
 
+/* ---- at feature level 6 ---------------------------------------------------------------- */
+
+static bool is_about_inputs(const struct policy_clause *clause)
+{
+    return clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_BASE_OK ||
+           clause->type == POLICY_CLAUSE_DATA_OK ||
+           (clause->type == POLICY_CLAUSE_STATE &&
+            clause->state.states == 1U << POLICY_STATE_UNTRACED);
+}
+
+enum tally_err legacy_stricter_relax(struct arena *arena, struct policy *policy)
+{
+    struct policy_rule *rules = arena_zalloc(arena, policy->rules_count, sizeof *rules);
+    uint32_t count = 0;
+
+    if (rules == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *whole = &policy->rules[i];
+        struct policy_clause *left = arena_zalloc(arena, whole->clauses_count, sizeof *left);
+        struct policy_rule rule = *whole;
+
+        if (left == NULL) return TALLY_E_NO_MEMORY;
+        rule.clauses = left;
+        rule.clauses_count = rule.match.actors = rule.match.classes = 0;
+        for (uint32_t k = 0; k < whole->clauses_count; k++)
+            if (is_about_inputs(&whole->clauses[k]))
+                left[rule.clauses_count++] = whole->clauses[k];
+        if (rule.effect != POLICY_EFFECT_PERMIT &&
+            (whole->match.actors != 0 || whole->match.classes != 0))
+            continue;
+        if (rule.effect != POLICY_EFFECT_FORBID || rule.clauses_count == whole->clauses_count)
+            rules[count++] = rule;
+    }
+    policy->rules = rules;
+    policy->rules_count = count;
+    return TALLY_OK;
+}
+
+/* Can the policy in force judge the inputs differently than the approval did? */
+static enum tally_err may_differ(const struct inquiry *inquiry, const struct verdict *verdict,
+                                 const struct setting *environment, bool *ret_may)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    const struct requirements *met = &verdict->terms.requirements;
+    struct input_licences licences = {.count = 0};
+    uint64_t version = 0;
+    uint8_t tier = 0;
+    bool licensed = false;
+    enum tally_err err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
+
+    if (err == TALLY_OK)
+        err = ancestry_provable_tier(inquiry, &verdict->concerns, verdict->terms.tier, &tier);
+    *ret_may = version != verdict->stage.policy || tier != verdict->terms.tier ||
+               gained_rules(verdict, environment) || inherited_rules(inquiry, verdict) ||
+               gained_input(provenance->items, verdict->stage.index);
+    for (uint32_t i = 0; i < met->count; i++)
+        licensed = licensed || met->items[i].type == POLICY_CLAUSE_LICENCES;
+    if (err == TALLY_OK && licensed && !*ret_may) {
+        err = input_licences_find(inquiry->entries, provenance, &licences);
+        *ret_may = inquiry->compromises.from != 0;
+    }
+    for (uint32_t i = 0; i < licences.former_count; i++)
+        *ret_may = *ret_may || licences.former[i].index > verdict->stage.index;
+    *ret_may = *ret_may && version != 0;
+    return err;
+}
+
 enum tally_err legacy_stricter_warn(struct inquiry *inquiry, const struct verdict *verdict,
                                     struct requirements *requirements,
                                     struct warnings *warnings)
 {
+    const uint32_t count = warnings->count;
     struct setting environment;
+    bool may = false;
     enum tally_err err =
         setting_of_environment(inquiry->entries, verdict->environment, &environment);
 
     if (err == TALLY_OK) err = add_tier(inquiry, verdict, warnings);
-    return err == TALLY_OK ? add_policy(inquiry, verdict, &environment, requirements, warnings)
-                           : err;
+    if (err == TALLY_OK)
+        err = add_policy(inquiry, verdict, &environment, requirements, warnings);
+    if (err == TALLY_OK && inquiry_at_level_6(inquiry) && warnings->count == count)
+        err = may_differ(inquiry, verdict, &environment, &may);
+    return err == TALLY_OK && may ? premises_warn_of_inputs(inquiry, verdict, warnings) : err;
 }

@@ -12,5 +12,9 @@ TALLY_NODISCARD enum tally_err legacy_stricter_warn(struct inquiry *inquiry,
                                                     const struct verdict *verdict,
                                                     struct requirements *requirements,
                                                     struct warnings *warnings);
+/* Remove everything from a decoded policy that asks about more than the inputs of a promotion,
+ * so that it denies only what the whole policy certainly would. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err legacy_stricter_relax(struct arena *arena,
+                                                     struct policy *policy);
 
 #endif

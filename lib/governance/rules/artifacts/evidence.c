@@ -73,8 +73,33 @@ static enum tally_err add_shared(const struct entries *entries, const struct eve
     return err;
 }
 
+/* The data sets that it names, and the first one that its test digest identifies. */
+static enum tally_err add_sets(const struct entries *entries, const struct event *event,
+                               struct names *sets)
+{
+    struct tally_hash keys[2] = {event->judged.suite_digest};
+    enum tally_err err = TALLY_OK;
+
+    content_key(&keys[0], &keys[1]);
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
+        const char *path = NULL;
+
+        if (event->refs[i].rel == REL_TESTED_ON)
+            err = registered_path_get(entries, &event->refs[i].event_hash, &path);
+        if (err == TALLY_OK && path != NULL) err = names_add(entries->arena, sets, path);
+    }
+    for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &keys[i], &content);
+        if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
+            err = names_add(entries->arena, sets, content.first);
+    }
+    return err;
+}
+
 enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
-                              struct test_data *ret_data)
+                              uint32_t level, struct test_data *ret_data)
 {
     *ret_data = (struct test_data){.count = 0};
     if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
@@ -86,7 +111,8 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
             err = add_shared(entries, &event->refs[i], ret_data);
-    return err;
+    if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
+    return add_sets(entries, event, &ret_data->sets);
 }
 
 /* ---- kinds and verdicts ---------------------------------------------------------------- */
@@ -389,7 +415,7 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
         err = measurement_put(entries, &result.list, facts->result_slot,
                               &(struct measurement){govern->index, event->judged.suite_digest,
                                                     false, event->metrics});
-    if (err == TALLY_OK) err = tested_data_of(entries, event, &data);
+    if (err == TALLY_OK) err = tested_data_of(entries, event, facts->governance.level, &data);
     if (err == TALLY_OK) err = test_data_put(entries, &result.list, facts->result_slot, &data);
     if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
         err = first_report_put(entries, &event->judged.report_digest,

@@ -41,7 +41,7 @@ TALLY_NODISCARD enum tally_err evidence_retract(const struct govern *govern,
 
 /* Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err tested_data_of(const struct entries *entries,
-                                              const struct event *event,
+                                              const struct event *event, uint32_t level,
                                               struct test_data *ret_data);
 
 #endif

@@ -430,7 +430,7 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     if (err == TALLY_OK && facts->result.has_roles) {
         pass.result = facts->result;
         pass.metrics = event->metrics;
-        err = tested_data_of(entries, event, &pass.data);
+        err = tested_data_of(entries, event, facts->governance.level, &pass.data);
     }
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < passes.count; i++)

@@ -448,6 +448,11 @@ static const char *judge_result(struct match *match, const struct recipe_suite *
                             policy_deciding_view(&need, view, result).version_in_use);
     if (miss.outcome != THRESHOLD_MET)
         return inquiry_text(&match->inquiry, "%s", threshold_miss_text(&miss, text));
+    if (result->stopped_data != NULL)
+        return inquiry_text(
+            &match->inquiry,
+            "the result was measured on %s, which is in quarantine or withdrawn",
+            result->stopped_data);
     if (result->training_data != NULL)
         return inquiry_text(&match->inquiry, "the result was measured on the training data %s",
                             result->training_data);
@@ -888,6 +893,7 @@ enum tally_err recipes_terms(const struct govern *govern, const struct facts *fa
 
     if (recipe == NULL) return TALLY_OK;
     terms->recipe = recipe->path;
+    terms->premises.tier_max = (uint8_t)recipe->proposal.recipe.tier;
     terms->voters =
         arena_zalloc(govern->entries.arena, RECIPE_APPROVALS_MAX, sizeof *terms->voters);
     if (terms->voters == NULL) return TALLY_E_NO_MEMORY;

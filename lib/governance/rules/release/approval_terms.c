@@ -16,6 +16,7 @@
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/legacy/listed_passes.h"
+#include "governance/rules/release/approval_premises.h"
 #include "governance/state/hosted_index.h"
 #include "governance/state/in_use.h"
 
@@ -214,6 +215,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
     if (lifetime_ms != 0) terms.expires_ms = time_after(govern->time_ms, lifetime_ms);
     if (err == TALLY_OK && !hash_is_zero(&event->transition.request))
         err = add_voters(entries, event, &facts->request, &terms);
+    if (err == TALLY_OK) err = approval_premises_make(govern, facts, &terms.premises);
     if (err == TALLY_OK) err = transition_environment_put(entries, &event->hash, environment);
     if (err == TALLY_OK) err = terms_put(entries, event->subject, environment, &terms);
     if (err != TALLY_OK) return err;

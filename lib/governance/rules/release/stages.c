@@ -341,7 +341,8 @@ static enum tally_err add_approval(struct govern *govern, const struct event *ev
                                       .key_id = facts->actor_key,
                                       .time_ms = govern->time_ms,
                                       .index = govern->index,
-                                      .by = text_bytes(event->actor)};
+                                      .by = text_bytes(event->actor),
+                                      .reviewed = facts->view.reviewed};
     const struct tally_hash *request = &facts->request.name;
     const uint32_t number = facts->approval_position;
     const enum tally_err err = approval_put(&govern->entries, request, number, &approval);

@@ -49,6 +49,7 @@ static const char *const warnings[][2] = {
     {"model_archived", "The model is archived"},
     {"untraced", "The version names none of the versions that it was made from"},
     {"tested_on_training_data", "An evaluation used the version's own training data"},
+    {"tested_on_stopped_data", "An evaluation used data that are in quarantine or withdrawn"},
     {"reused_report", "An evaluation names a report that was recorded for another model"},
     {"missed_other_tests", "An evaluation on other tests missed a threshold of its approval"},
     {"recipe_withdrawn", "The recipe by which it was approved has since been withdrawn"},

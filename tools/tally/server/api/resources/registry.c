@@ -195,7 +195,7 @@ static enum tally_err describe_input(struct view *view, const struct item *item)
 {
     struct registration registration;
     struct stated_licence stated;
-    struct names licences = {.count = 0};
+    struct corrected_licences licences = {.index = 0};
     struct concerns concerns;
     const char *state = NULL;
     enum tally_err err = registration_get(&view->entries, item->subject, &registration);
@@ -205,8 +205,9 @@ static enum tally_err describe_input(struct view *view, const struct item *item)
     if (err != TALLY_OK || !view_wants(view, "state", state)) return err;
     err = licence_of_subject(&view->entries, item->subject, &stated);
     if (err == TALLY_OK) err = corrected_licences(&view->entries, &stated, &licences);
-    if (licences.count == 1 && licences.items[0][0] == '\0') licences.count = 0;
-    json_t *members = json_pack("{s:o}", "licences", json_names(&licences, &err));
+    if (licences.texts.count == 1 && licences.texts.items[0][0] == '\0')
+        licences.texts.count = 0;
+    json_t *members = json_pack("{s:o}", "licences", json_names(&licences.texts, &err));
 
     return accept_artifact(view, &concerns, state, members, err);
 }

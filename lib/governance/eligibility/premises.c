@@ -1,0 +1,463 @@
+/* Decides the promotion of an approved version again (premises.h).
+ *
+ * The policy is neither read nor decoded while it is the one that decided the promotion, and the
+ * tier and the digest of the inputs are the same. Findings, deprecations and archiving have
+ * warnings of their own, so the policy does not see newer ones.
+ *
+ * After an approval, evidence_counts() decides which results a clause counts. The evidence
+ * clauses that hold in that way are removed from the decoded policy. The view has no results,
+ * so the others fail. */
+#include "governance/eligibility/premises.h"
+
+#include <inttypes.h>
+
+#include "crypto/hash.h"
+#include "formats/event/event_types.h"
+#include "governance/authority/in_force.h"
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_licences.h"
+#include "governance/eligibility/legacy/stricter.h"
+#include "governance/eligibility/requirements.h"
+#include "governance/eligibility/training_data.h"
+#include "governance/policy/policy_text.h"
+#include "governance/policy/policy_thresholds.h"
+
+struct retrial {
+    struct inquiry *inquiry;
+    const struct verdict *verdict;
+    struct evidence evidence;
+    uint64_t version; /* of the policy */
+    struct policy policy;
+    struct policy_view view;
+    struct policy_field fields[4];
+    uint64_t corrected_index; /* the newest correction that was read; or 0 */
+};
+
+static void hash_text(struct hash_state *state, const char *text)
+{
+    hash_update(state, text, strlen(text) + 1);
+}
+
+void premises_digest(const struct provenance *provenance, const struct policy_view *view,
+                     bool licensed, struct tally_hash *ret_digest)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    hash_text(&state, view->environment_kind == NULL ? "" : view->environment_kind);
+    for (uint32_t i = 0; i < provenance->count; i++)
+        if (provenance_by_makers(&provenance->items[i]))
+            hash_text(&state, provenance->items[i].subject);
+    hash_text(&state, "");
+    for (uint32_t i = 0; licensed && i < view->licences_count; i++) {
+        hash_text(&state, view->licences[i].input);
+        hash_text(&state, view->licences[i].text);
+    }
+    hash_finish(&state, ret_digest);
+}
+
+/* ---- today's facts --------------------------------------------------------------------- */
+
+static void note_correction(struct retrial *retrial, uint64_t index)
+{
+    inquiry_note(retrial->inquiry, index);
+    if (index > retrial->corrected_index) retrial->corrected_index = index;
+}
+
+static enum tally_err put_licences(struct retrial *retrial)
+{
+    struct input_licences licences;
+    const enum tally_err err = input_licences_find(
+        retrial->inquiry->entries, &retrial->verdict->concerns.provenance, &licences);
+
+    retrial->view.licences = licences.items;
+    retrial->view.licences_count = licences.count;
+    for (uint32_t i = 0; i < licences.former_count; i++)
+        note_correction(retrial, licences.former[i].index);
+    return err;
+}
+
+/* Read what tells whether anything has changed. */
+static enum tally_err begin(struct inquiry *inquiry, const struct verdict *verdict,
+                            struct retrial *ret_retrial)
+{
+    const struct entries *entries = inquiry->entries;
+    struct setting environment;
+    uint8_t kind = 0, tier = 0;
+    enum tally_err err = setting_of_environment(entries, verdict->environment, &environment);
+
+    *ret_retrial = (struct retrial){.inquiry = inquiry, .verdict = verdict};
+    if (err == TALLY_OK) err = corrected_kind(entries, &environment, UINT64_MAX, &kind);
+    for (uint32_t i = 0; err == TALLY_OK && i < environment.corrections.count; i++)
+        note_correction(ret_retrial, environment.corrections.items[i].index);
+    if (err == TALLY_OK)
+        err = ancestry_provable_tier(inquiry, &verdict->concerns, verdict->terms.tier, &tier);
+    ret_retrial->view.environment_kind = environment_kind_word(kind);
+    ret_retrial->view.tier = (enum policy_tier)tier;
+    inquiry_expect(inquiry, inquiry->governance.effective_ms);
+    return err == TALLY_OK ? in_force_version(entries, inquiry->time_ms, &ret_retrial->version)
+                           : err;
+}
+
+static enum tally_err put_subject(struct retrial *retrial)
+{
+    const struct verdict *verdict = retrial->verdict;
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    const char *recipe =
+        terms_automatic(&verdict->terms) ? strchr(verdict->terms.recipe, '/') : NULL;
+    const uint8_t kind = verdict->registration.kind;
+    struct policy_view *view = &retrial->view;
+
+    view->event = policy_event_of(EVENT_STAGE_TRANSITIONED);
+    view->subject = verdict->version;
+    view->environment = inquiry_text(retrial->inquiry, "%.*s", (int)verdict->environment.size,
+                                     (const char *)verdict->environment.data);
+    view->kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind);
+    view->unknown = view->kind == 0 ? FACT_KIND : 0;
+    view->states = verdict->terms.premises.states;
+    if (ancestry_untraced(retrial->inquiry, provenance) != NULL)
+        view->states |= 1U << POLICY_STATE_UNTRACED;
+    for (uint32_t i = 1; i < provenance->declared_count; i++)
+        *(provenance->items[i].what == ITEM_DATA ? &view->data : &view->base) =
+            POLICY_INPUT_FINE;
+    retrial->fields[0] = (struct policy_field){"environment", view->environment, 0};
+    retrial->fields[1] = (struct policy_field){"from_stage", "registered", 0};
+    retrial->fields[2] = (struct policy_field){"to_stage", "approved", 0};
+    retrial->fields[3] = (struct policy_field){"recipe", recipe == NULL ? "" : recipe + 1, 0};
+    view->fields = retrial->fields;
+    view->by_recipe = recipe != NULL;
+    view->fields_count = view->by_recipe ? 4 : 3;
+    return ancestry_view(retrial->inquiry, provenance, view);
+}
+
+/* ---- the circumstances of the promotion ------------------------------------------------ */
+
+static struct policy_person person_of(const struct retrial *retrial,
+                                      const struct kept_signer *signer)
+{
+    struct policy_person person = {
+        .id = signer->principal,
+        .unit = signer->unit == 0 ? "" : inquiry_text(retrial->inquiry, "%u", signer->unit),
+        .site = signer->site == 0 ? "" : inquiry_text(retrial->inquiry, "%u", signer->site),
+        .kind = (enum policy_actor)signer->kind,
+        .active = signer->active};
+
+    for (uint32_t i = 0; i < signer->roles.count; i++)
+        person.roles |= policy_role_bit(&retrial->policy, signer->roles.items[i]);
+    return person;
+}
+
+static enum tally_err put_circumstances(struct retrial *retrial)
+{
+    const struct premises *then = &retrial->verdict->terms.premises;
+    struct arena *arena = retrial->inquiry->entries->arena;
+    struct policy_person *persons = arena_zalloc(arena, then->signers_count, sizeof *persons);
+    struct policy_approval *votes = arena_zalloc(arena, then->consents_count, sizeof *votes);
+    struct policy_recipe_approval *of_recipe =
+        arena_zalloc(arena, then->consents_count, sizeof *of_recipe);
+    struct policy_view *view = &retrial->view;
+
+    if (persons == NULL || votes == NULL || of_recipe == NULL) return TALLY_E_NO_MEMORY;
+    view->authors = then->authors;
+    for (uint32_t i = 0; i < then->signers_count && i < POLICY_PERSONS_MAX; i++) {
+        persons[i] = person_of(retrial, &then->signers[i]);
+        if (evidence_is_author(&retrial->evidence, text_bytes(persons[i].id)))
+            view->authors |= UINT64_C(1) << i;
+    }
+    for (uint32_t i = 0; i < then->consents_count; i++) {
+        const struct kept_consent *given = &then->consents[i];
+
+        if (given->meaning == 0)
+            of_recipe[view->recipe_approvals_count++] = (struct policy_recipe_approval){
+                given->signer, persons[given->signer].roles, given->time_ms};
+        else
+            votes[view->approvals_count++] =
+                (struct policy_approval){.person = given->signer,
+                                         .meaning = (enum policy_meaning)given->meaning,
+                                         .time_ms = given->time_ms};
+    }
+    view->persons = persons;
+    view->persons_count = then->signers_count;
+    view->approvals = votes;
+    view->recipe_approvals = of_recipe;
+    view->requesters = then->requesters;
+    view->evaluators = then->evaluators;
+    view->deployers = then->deployers;
+    view->owners = then->owners;
+    view->data_class = (enum policy_class)then->data_class;
+    view->incidents = then->incidents;
+    view->unreviewed_breakglass = then->unreviewed_breakglass;
+    view->requested_ms = then->requested_ms;
+    view->now_ms = retrial->verdict->stage.time_ms;
+    return TALLY_OK;
+}
+
+/* ---- evidence -------------------------------------------------------------------------- */
+
+/* Does a valid result that is not a finding miss a limit of the clause? */
+static enum tally_err misses(const struct retrial *retrial, const struct requirement *clause,
+                             const struct policy_view *baselines, uint32_t number,
+                             bool *ret_misses)
+{
+    const struct result *result = &retrial->evidence.results.items[number];
+    const struct policy_evidence_need need = {.thresholds = clause->thresholds};
+    struct measurement measurement;
+
+    if (clause->thresholds.count == 0 ||
+        !(result->verdict == POLICY_VERDICT_PASSED || result->measured))
+        return TALLY_OK;
+    const enum tally_err err =
+        measurement_get(retrial->inquiry->entries, result, number, &measurement);
+    const struct policy_result facts = {.kind = (enum policy_evidence_kind)result->kind,
+                                        .suite = inquiry_text(retrial->inquiry, "%.*s",
+                                                              (int)result->suite.size,
+                                                              (const char *)result->suite.data),
+                                        .test_digest = measurement.test_digest,
+                                        .metrics = measurement.metrics};
+
+    if (err != TALLY_OK ||
+        policy_thresholds_judge(&need, baselines, &facts, NULL) != THRESHOLD_MISSED)
+        return err;
+    return inquiry_pass_counts(retrial->inquiry, &result->event, result->index, ret_misses);
+}
+
+static bool has_relative_limit(const struct requirement *clause)
+{
+    for (uint32_t i = 0; i < clause->thresholds.count; i++)
+        if (threshold_is_relative(clause->thresholds.items[i].kind)) return true;
+    return false;
+}
+
+/* Does the clause count results of enough suites, whatever their age, and does no suite end
+ * with a miss? */
+static enum tally_err evidence_holds(const struct retrial *retrial,
+                                     const struct requirement *clause, bool *ret_holds)
+{
+    const struct evidence *evidence = &retrial->evidence;
+    const struct result *results = evidence->results.items;
+    const struct entries *entries = retrial->inquiry->entries;
+    enum { NOTHING, PASS, MISS } readings[RESULTS_MAX] = {NOTHING};
+    struct policy_view baselines = {.event = 0};
+    struct test_data_list data = {.count = 0};
+    uint32_t suites = 0;
+    enum tally_err err =
+        evidence_baselines(entries->arena, evidence->terms, clause, &baselines);
+
+    *ret_holds = evidence->results.count <= RESULTS_MAX &&
+                 (baselines.version_in_use != NULL || !has_relative_limit(clause) ||
+                  !evidence->terms->premises.had_predecessor);
+    if (err == TALLY_OK && clause->test_data != 0 && evidence->results.count > 0)
+        err = test_data_get(entries, &results[0].list, &data);
+    for (uint32_t i = 0; i < evidence->results.count && *ret_holds && err == TALLY_OK; i++) {
+        bool counts = false, missed = false;
+
+        if (!requirement_about(clause, results[i].kind, results[i].suite)) continue;
+        err = evidence_counts(evidence, clause, i, &counts);
+        if (err == TALLY_OK && !counts) err = misses(retrial, clause, &baselines, i, &missed);
+        if (counts && training_data_of(evidence->provenance, &data, i) == NULL)
+            readings[i] = PASS;
+        if (missed) readings[i] = MISS;
+    }
+    for (uint32_t i = 0; i < evidence->results.count && *ret_holds; i++) {
+        bool newest = readings[i] != NOTHING;
+
+        for (uint32_t k = 0; k < evidence->results.count && newest; k++)
+            newest = readings[k] == NOTHING || results[k].index <= results[i].index ||
+                     !bytes_equal(results[k].suite, results[i].suite);
+        suites += newest;
+        *ret_holds = !newest || readings[i] == PASS;
+    }
+    *ret_holds = *ret_holds && suites >= clause->count;
+    return err;
+}
+
+/* ---- the decision ---------------------------------------------------------------------- */
+
+/* Remove the evidence clauses that hold from a rule, and read the licences if it needs them. */
+static enum tally_err settle(struct retrial *retrial, struct policy_rule *rule)
+{
+    struct arena *arena = retrial->inquiry->entries->arena;
+    const struct policy_rule whole = *rule;
+    struct policy_clause *left = arena_zalloc(arena, whole.clauses_count, sizeof *left);
+    enum tally_err err = left == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    rule->clauses = left;
+    rule->clauses_count = 0;
+    for (uint32_t i = 0; i < whole.clauses_count && err == TALLY_OK; i++) {
+        const struct policy_clause *clause = &whole.clauses[i];
+        struct requirements wanted = {.count = 0};
+        bool holds = false;
+
+        if (clause->type == POLICY_CLAUSE_LICENCES && retrial->view.licences == NULL)
+            err = put_licences(retrial);
+        if (clause->type == POLICY_CLAUSE_EVIDENCE)
+            err = requirements_add(&retrial->policy, clause, arena, &wanted);
+        if (wanted.count > 0) err = evidence_holds(retrial, wanted.items, &holds);
+        if (!holds) left[rule->clauses_count++] = *clause;
+    }
+    return err;
+}
+
+/* Word the first rule that fails, as what the policy does. */
+static const char *denial_text(const struct retrial *retrial, const struct policy *settled,
+                               const struct policy_decision *decision,
+                               const struct policy_misses *found)
+{
+    const struct policy_rule *rule = policy_rule_of(settled, decision->failed[0]);
+    char text[POLICY_TEXT_SIZE];
+
+    if (rule == NULL) return "no rule permits it";
+    for (uint32_t i = 0; i < found->count; i++) {
+        const struct policy_miss *miss = &found->items[i];
+
+        if (&settled->rules[miss->rule] != rule) continue;
+        const struct policy_clause *clause = &rule->clauses[miss->clause];
+
+        if (miss->lack == POLICY_LACK_LICENCE)
+            return inquiry_text(retrial->inquiry, "for the rule %s, %s", rule->name,
+                                policy_text_lack(clause, &retrial->view, miss, text));
+        return inquiry_text(retrial->inquiry, "the rule %s requires %s", rule->name,
+                            policy_text_clause(settled, clause, text));
+    }
+    return inquiry_text(retrial->inquiry, "the rule %s forbids it", rule->name);
+}
+
+/* *ret_why is NULL if the promotion is allowed. */
+static enum tally_err decide_again(struct retrial *retrial, uint16_t *ret_permit,
+                                   const char **ret_why)
+{
+    struct arena *arena = retrial->inquiry->entries->arena;
+    struct policy settled = retrial->policy;
+    struct policy_rule *rules = arena_zalloc(arena, settled.rules_count, sizeof *rules);
+    struct policy_decision decision;
+    enum tally_err err = rules == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (!policy_view_valid(&retrial->view))
+        return entry_damaged(retrial->inquiry->entries, "entry with the terms of an approval");
+    settled.rules = rules;
+    settled.rules_count = 0;
+    for (uint32_t i = 0; i < retrial->policy.rules_count && err == TALLY_OK; i++) {
+        struct policy_rule rule = retrial->policy.rules[i];
+
+        if (!policy_matches(&settled, &rule, &retrial->view)) continue;
+        err = settle(retrial, &rule);
+        rules[settled.rules_count++] = rule;
+    }
+    if (err != TALLY_OK) return err;
+    policy_decide(&settled, &retrial->view, &decision, NULL);
+    *ret_permit = decision.permitted_by;
+    *ret_why = NULL;
+    if (decision.allowed) return TALLY_OK;
+    struct policy_misses *found = arena_alloc(arena, sizeof *found);
+
+    if (found == NULL) return TALLY_E_NO_MEMORY;
+    policy_decide(&settled, &retrial->view, &decision, found);
+    *ret_why = denial_text(retrial, &settled, &decision, found);
+    return TALLY_OK;
+}
+
+static enum tally_err read_policy(struct retrial *retrial)
+{
+    const struct entries *entries = retrial->inquiry->entries;
+    struct tally_hash digest;
+    struct bytes encoded;
+    enum tally_err err = policy_get(entries, retrial->version, &digest, &encoded);
+
+    if (err != TALLY_OK) return err;
+    err = policy_decode(encoded, entries->arena, &retrial->policy, NULL);
+    if (err == TALLY_OK) return put_subject(retrial);
+    return err == TALLY_E_NO_MEMORY ? err : entry_damaged(entries, "policy");
+}
+
+/* The warning names the newer policy, or else a newer correction. */
+static enum tally_err warn(const struct retrial *retrial, const char *why,
+                           struct warnings *warnings)
+{
+    const struct verdict *verdict = retrial->verdict;
+    struct inquiry *inquiry = retrial->inquiry;
+    const bool riskier = retrial->view.tier > verdict->terms.tier;
+    const char *change = "";
+    struct policy_note note = {.index = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (retrial->corrected_index > verdict->stage.index) {
+        note.index = retrial->corrected_index;
+        change = inquiry_text(inquiry, " after the correction in record %" PRIu64, note.index);
+    }
+    if (retrial->version != verdict->stage.policy)
+        err = policy_note_get(inquiry->entries, retrial->version, &note);
+    if (riskier)
+        change = inquiry_text(inquiry, " now that the risk tier is %s and not %s",
+                              policy_word_text(POLICY_WORD_TIER, retrial->view.tier),
+                              policy_word_text(POLICY_WORD_TIER, verdict->terms.tier));
+    WARNINGS_PRINTF(
+        inquiry, warnings, riskier ? "stricter_tier" : "stricter_policy", note.index,
+        "the policy in force (version %" PRIu64 ") would not give this approval%s: %s",
+        retrial->version, change, why);
+    return err;
+}
+
+static enum tally_err read_requirements(const struct retrial *retrial, uint16_t permit,
+                                        struct requirements *ret_requirements)
+{
+    struct arena *arena = retrial->inquiry->entries->arena;
+    const struct policy_rule *rule = policy_rule_of(&retrial->policy, permit);
+    enum tally_err err =
+        requirements_of(&retrial->policy, &retrial->view, arena, ret_requirements);
+
+    for (uint32_t i = 0; rule != NULL && i < rule->clauses_count && err == TALLY_OK; i++)
+        err = requirements_add(&retrial->policy, &rule->clauses[i], arena, ret_requirements);
+    return err;
+}
+
+enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verdict,
+                             struct requirements *requirements, struct warnings *warnings)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    const struct terms *terms = &verdict->terms;
+    struct retrial retrial;
+    struct tally_hash inputs;
+    const char *why = NULL;
+    uint16_t permit = 0;
+    enum tally_err err = begin(inquiry, verdict, &retrial);
+
+    if (err == TALLY_OK && retrial.version == verdict->stage.policy) {
+        if (terms->premises.licensed) err = put_licences(&retrial);
+        premises_digest(provenance, &retrial.view, terms->premises.licensed, &inputs);
+        if (retrial.view.tier == terms->tier && hash_equal(&inputs, &terms->premises.inputs))
+            return err;
+    }
+    if (err == TALLY_OK) err = read_policy(&retrial);
+    if (err == TALLY_OK) err = evidence_open(inquiry, provenance, terms, &retrial.evidence);
+    if (err == TALLY_OK) err = put_circumstances(&retrial);
+    if (err == TALLY_OK) err = decide_again(&retrial, &permit, &why);
+    if (err == TALLY_OK) err = read_requirements(&retrial, permit, requirements);
+    if (err != TALLY_OK) return err;
+    const uint64_t lifetime_ms = requirements_lifetime_ms(requirements);
+
+    if (why == NULL && lifetime_ms != 0 &&
+        time_earlier(terms->expires_ms, time_after(verdict->stage.time_ms, lifetime_ms)) !=
+            terms->expires_ms)
+        why = "it requires a shorter approval lifetime";
+    if (why == NULL && terms_automatic(terms) && retrial.view.tier > terms->premises.tier_max)
+        why = "the recipe does not cover that tier";
+    return why == NULL ? TALLY_OK : warn(&retrial, why, warnings);
+}
+
+enum tally_err premises_warn_of_inputs(struct inquiry *inquiry, const struct verdict *verdict,
+                                       struct warnings *warnings)
+{
+    static const struct policy_person somebody = {"", "", "", 0, POLICY_ACTOR_HUMAN, true};
+    struct retrial retrial;
+    const char *why = NULL;
+    uint16_t permit = 0;
+    enum tally_err err = begin(inquiry, verdict, &retrial);
+
+    retrial.view.persons = &somebody;
+    retrial.view.persons_count = 1;
+    if (err == TALLY_OK) err = read_policy(&retrial);
+    if (err == TALLY_OK) err = legacy_stricter_relax(inquiry->entries->arena, &retrial.policy);
+    if (err == TALLY_OK) err = decide_again(&retrial, &permit, &why);
+    return err != TALLY_OK || why == NULL ? err : warn(&retrial, why, warnings);
+}

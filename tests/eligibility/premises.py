@@ -1,0 +1,234 @@
+"""The reference model: "Premises" and "Stopped test data" in docs/reference/eligibility.md.
+
+Only votes, approvals and results of feature level 6 have premises, so the rules of older ones stay in force beside
+these.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from evidence import is_about, is_for, is_under, suite_of
+from history import SERVICE, Clause, Policy, Step
+from licences import accepts, licences, statements
+from lineage import Subject
+from rules import Rules
+from state import Approval, Record, finding_of, holds
+from thresholds import RELATIVE
+
+
+class Circumstances(NamedTuple):
+    voters: set[str]  # of the request or of the recipe
+    authors: frozenset[str]
+    had_predecessor: bool
+
+
+def is_alike(one: Clause, other: Clause) -> bool:
+    """Do two clauses have the same baselines?"""
+    return len({(each.category, each.suite, each.by, each.exclude_author, each.digest) for each in (one, other)}) == 1
+
+
+class Premises(Rules):
+    def __init__(self, level: int, policy: Policy) -> None:
+        super().__init__(level, policy)
+        self.reviewed: dict[int, tuple[int, object]] = {}  # the tier and the facts that each vote saw
+        self.circumstances: dict[int, Circumstances] = {}  # of each promotion
+        self.assumes_production = False
+
+    def apply(self, step: Step) -> None:
+        if self.level > 5 and step.command == "approve":
+            self.reviewed[step.id] = self.tier(self.lineage.subjects[step.subject]), self.facts(step)
+        if self.level > 5 and step.command == "promote":
+            version = self.lineage.subjects[step.subject]
+            in_use = self.versions_in_use(version, step.environment)
+            self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
+        super().apply(step)
+
+    # ---- Votes ----
+
+    def facts(self, step: Step) -> object:
+        version = self.lineage.subjects[step.subject]
+        inputs = {each.name for each in self.lineage.attested_inputs(version)}
+        return self.is_production(step.environment), inputs, set(licences(self, version))
+
+    def is_outdated(self, vote: Step) -> bool:
+        if vote.id in self.reviewed:
+            tier, facts = self.reviewed[vote.id]
+            if tier < self.tier(self.lineage.subjects[vote.subject]) or facts != self.facts(vote):
+                return True
+        return super().is_outdated(vote)
+
+    def consenting(self, step: Step) -> set[str]:
+        if step.other:
+            return {each.step.by[0] for each in self.recipe_votes(step)}
+        if self.is_production(step.environment):
+            return self.voters(step)
+        votes = (self.records[each] for each in step.listed)
+        people = (each.step.by[0] for each in votes if not self.has_lost_key(each) and not self.is_outdated(each.step))
+        approvers = (each for each in people if holds(self.roles, each, ("approver",), step.subject))
+        return {each for each in approvers if not self.is_suspended(each)}
+
+    # ---- The corrections that an approval needs ----
+
+    def is_production(self, environment: str, before: int = 0) -> bool:
+        return self.assumes_production or super().is_production(environment, before)
+
+    def is_allowed_in_production(self, step: Step, version: Subject) -> bool:
+        voters = self.circumstances[step.id].voters - (self.authors(version) if self.policy.independent else set())
+        self.assumes_production = True
+        clauses = self.clauses(version, step.environment, self.tier(version))
+        has_evidence = all(self.meets(each, version, step.environment, clauses) for each in clauses)
+        self.assumes_production = False
+        return has_evidence and self.has_consent(step, voters, version) and self.accepts_inputs(version)
+
+    def needed_corrections(self, step: Step, version: Subject) -> Iterator[Record]:
+        if not self.is_production(step.environment):
+            kinds = self.corrections("environment/" + step.environment)
+            was_production = any(self.is_production(step.environment, each.step.id - 1) for each in kinds[:1])
+            was_production |= any(each.step.word == "production" for each in kinds)
+            if was_production and not self.is_allowed_in_production(step, version):
+                yield kinds[-1]
+            return
+        lists = {"base": self.policy.base_licences, "dataset": self.policy.data_licences}
+        for _, kind, stating in statements(self, version):
+            corrections = self.corrections(stating.name) if stating and lists[kind] else []
+            for last in [each for each in corrections if self.trusted(each)][-1:]:
+                assert stating
+                former = [stating.licence, *(each.step.licence for each in corrections if each.step.id < last.step.id)]
+                if not all(accepts(lists[kind], each) for each in former):
+                    yield last
+
+    def approval(self, record: Record) -> Approval:
+        approval = super().approval(record)
+        if self.records.get(record.step.id) is record and record.step.id in self.circumstances:
+            record.chain += self.needed_corrections(record.step, self.lineage.subjects[record.step.subject])
+        return approval
+
+    # ---- The same promotion under the policy in force ----
+
+    def has_consent(self, step: Step, voters: set[str], version: Subject) -> bool:
+        policy = self.policy
+        if policy.recipe_votes and step.by[0] == SERVICE:
+            return bool(step.other) and len(voters) >= policy.recipe_votes
+        return not step.other and len(voters) >= policy.votes[self.tier(version)]
+
+    def accepts_inputs(self, version: Subject) -> bool:
+        is_merge = any(each.kind == "merge" for each in self.ancestors(version))
+        return self.is_licensed(version) and not (self.policy.traced_merges and is_merge and self.is_untraced(version))
+
+    def as_of_today(self, version: Subject, environment: str) -> Approval:
+        """Return the approval with today's tier, and with its baselines for the clauses in force."""
+        approval, tier = self.approvals[version.name, environment], self.tier(version)
+        baselines = {
+            (clause, limit, test): found
+            for clause in self.clauses(version, environment, tier)
+            for limit in clause.limits
+            for (met, kept, test), found in approval.baselines.items()
+            if limit.kind in RELATIVE and is_alike(clause, met) and limit[:2] == kept[:2]
+        }
+        return approval._replace(tier=tier, baselines=baselines | approval.baselines)
+
+    def still_meets(self, clause: Clause, version: Subject, approval: Approval) -> bool:
+        compared = {limit for (each, limit, _), found in approval.baselines.items() if each == clause and found}
+        if self.circumstances[approval.record.step.id].had_predecessor:
+            if any(each.kind in RELATIVE and each not in compared for each in clause.limits):
+                return False
+        passed: dict[tuple[str, ...], bool] = {}
+        for each in self.results(version):
+            if not is_about(clause, each.step) or each.step.word not in ("passed", "measured"):
+                continue
+            if is_for(clause, each, version) and self.counts(clause, each, version, approval):
+                if not self.refuses_data(clause, each, version):
+                    passed[suite_of(each)] = True
+            elif self.is_valid(each) and self.misses_kept(clause, each.step, approval.baselines):
+                passed[suite_of(each)] = False
+        return len(passed) >= clause.suites and all(passed.values())
+
+    def would_be_approved(self, version: Subject, environment: str) -> bool:
+        approval = self.as_of_today(version, environment)
+        step, then = approval.record.step, self.circumstances[approval.record.step.id]
+        proposal = self.proposal(step.other)
+        if proposal and proposal.step.recipe and approval.tier > proposal.step.recipe.tier:
+            return False
+        if not all(self.still_meets(each, version, approval) for each in self.clauses(version, environment, approval.tier)):
+            return False
+        if not self.is_production(environment):
+            return True
+        lifetime = self.policy.valid_for[approval.tier]
+        if lifetime and not 0 < approval.valid_until <= approval.record.time + lifetime:
+            return False
+        authors = then.authors | self.authors(version, approved=True) if self.policy.independent else frozenset()
+        return self.has_consent(step, then.voters - authors, version) and self.accepts_inputs(version)
+
+    def stale_time(self, version: Subject, environment: str) -> int:
+        approval = self.approvals[version.name, environment]
+        if approval.record.step.id in self.circumstances:
+            self.approvals[version.name, environment] = self.as_of_today(version, environment)
+        time = super().stale_time(version, environment)
+        self.approvals[version.name, environment] = approval
+        return time
+
+    def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
+        approval = self.approvals[version.name, environment]
+        if approval.record.step.id in self.circumstances:
+            if 0 < self.stale_time(version, environment) <= self.now:
+                yield "stale_evaluation"
+            holding = self.reach("premises hold", self.would_be_approved(version, environment))
+        else:
+            older = set(super().policy_warnings(version, environment))
+            yield from older
+            is_examined = self.level > 5 and not older - {"stale_evaluation"} and self.is_production(environment)
+            holding = not is_examined or self.accepts_inputs(version)
+        if not holding:
+            yield "stricter_tier" if self.tier(version) > approval.tier else "stricter_policy"
+
+    # ---- Stopped test data ----
+
+    def test_sets(self, result: Record) -> list[Subject]:
+        if result.level < 6 or result.step.command != "evaluate":
+            return []
+        assert result.step.test
+        digest, subjects = result.step.test.digest, self.lineage.subjects
+        earlier = (each for each in subjects.values() if each.index < result.step.id)
+        first = next((each for each in earlier if digest == each.root or digest in each.own), None)
+        return [subjects[name] for name in result.step.tested_on] + [first] * bool(first and first.kind == "dataset")
+
+    def is_on_stopped_data(self, result: Record, version: Subject, for_warning: bool = False) -> bool:
+        for data in self.test_sets(result):
+            for finding in self.all("dataset quarantine") + self.all("dataset withdraw"):
+                modes = self.overrides(finding, version) | self.overrides(finding, data)
+                for target, binding in self.targets(finding, data):
+                    if finding_of(finding.step) == "quarantine":
+                        if not modes and not self.is_released(finding, target, data, binding):
+                            return True
+                    elif not modes if for_warning else modes <= {"plain"} and finding.step.time <= self.now:
+                        return True
+        return False
+
+    def accepts(self, clause: Clause, result: Record, version: Subject, approved: bool = False) -> bool:
+        if not approved and self.reach("test data are stopped", self.is_on_stopped_data(result, version)):
+            return False
+        return super().accepts(clause, result, version, approved)
+
+    def is_cleared(
+        self, failure: Record, passes: list[Record], target: Subject, version: Subject, approval: Approval | None
+    ) -> bool:
+        usable = [each for each in passes if approval or not self.is_on_stopped_data(each, version)]
+        return super().is_cleared(failure, usable, target, version, approval)
+
+    def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
+        yield from super().evaluation_warnings(version, approval)
+
+        def is_counted(clause: Clause, result: Record) -> bool:
+            return is_for(clause, result, version) and self.counts(clause, result, version, approval)
+
+        own = (each for each in self.results(version) if is_under(each, version) and self.is_valid(each))
+        passes = [each for each in own if each.step.word in ("passed", "measured")]
+        for position, each in enumerate(passes):
+            if self.is_on_stopped_data(each, version, for_warning=True) and not any(
+                all(is_counted(clause, newer) for clause in approval.kept if is_counted(clause, each))
+                for newer in passes[position + 1 :]
+                if suite_of(newer) == suite_of(each)
+            ):
+                yield "tested_on_stopped_data"

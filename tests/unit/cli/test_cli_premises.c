@@ -1,0 +1,213 @@
+/* Goal: a yes has a warning exactly if the policy in force would deny the same promotion, a pass
+ * on stopped data supports no new approval, and votes and approvals follow corrections.
+ * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
+ * give each answer, and an audit replays it. */
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "base/count.h"
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+
+#define CORRECT  "correct --file=report --subject="
+#define EVALUATE "evaluate --version=m/1 --category=quality --suite=s --result=passed "
+#define PROMOTE  "promote --environment=production --version=m/1"
+#define PERMIT   "{id: 1101, permit: promotions, events: [stage.transitioned]}"
+#define REQUIRE(clause)                                                                        \
+    PERMIT ", {id: 1200, require: gate, events: [stage.transitioned], clauses: [" clause "]}"
+#define FORBID(match)                                                                          \
+    PERMIT ", {id: 1200, forbid: gate, events: [stage.transitioned], " match "}"
+#define ONLY_MIT REQUIRE("{licences: {data: [mit]}}")
+#define ONE_VOTE REQUIRE("{approvals: {role: [approver], count: 1}}")
+#define STRICTER "yes stricter_policy"
+
+static void publish(const char *rules)
+{
+    char text[2048];
+
+    (void)snprintf(text, sizeof text,
+                   "name: own\nroles: [admin, approver, owner, reviewer, validator]\n"
+                   "rules: [{id: 1100, permit: others, events: [policy.published, "
+                   "ledger.upgraded, key.revoked, role.revoked, version.registered, "
+                   "model.updated, approval.requested, approval.granted, evaluation.recorded, "
+                   "correction.recorded, version.revoked, dataset.quarantined, "
+                   "dataset.released]}, %s]\n",
+                   rules);
+    cli_run_write_text("own.yaml", text);
+    team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
+    team_wait(2 * TEAM_DAY_MS);
+}
+
+static void data_set(const char *name, const char *options)
+{
+    char path[64];
+
+    ck_assert_int_eq(mkdir(name, 0755), 0);
+    (void)snprintf(path, sizeof path, "%s/rows.csv", name);
+    cli_run_write_text(path, name);
+    team_do("ria", "dataset register --dataset=%s %s %s", name, options, name);
+}
+
+static void begin(uint32_t level, const char *rules)
+{
+    team_open(level);
+    data_set("train", "--licence=mit");
+    data_set("exam", "");
+    data_set("sample", "--derived-from=exam");
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "--trained-on=train");
+    publish(rules);
+}
+
+static const struct {
+    const char *rules, *answer, *of_level_5;
+} policies[] = {
+    {ONLY_MIT, "yes", STRICTER},
+    {REQUIRE("{approvals: {role: [validator], count: 1, exclude: [author]}}"), "yes", STRICTER},
+    {REQUIRE("{approvals: {role: [approver], count: 2}}"), STRICTER, STRICTER},
+    {REQUIRE("{actor_role: [owner]}"), STRICTER, "yes"},
+    {REQUIRE("{delay: 1d}"), STRICTER, STRICTER},
+    {REQUIRE("{valid_for: 300d}"), STRICTER, STRICTER},
+    {FORBID("kinds: [adapter]"), STRICTER, STRICTER},
+    {FORBID("kinds: [merge]"), "yes", "yes"},
+    {"{id: 1101, permit: promotions, events: [stage.transitioned], subjects: [model/other]}",
+     STRICTER, STRICTER},
+};
+
+START_TEST(the_policy_in_force_decides_again)
+{
+    begin(LEVEL_NEWEST, ONE_VOTE);
+    team_approve("m/1");
+    team_do("admin+everyone", "role revoke --principal=val --role=validator");
+    publish(policies[_i].rules);
+    team_answer("a", policies[_i].answer);
+}
+END_TEST
+
+START_TEST(an_older_approval_keeps_its_warnings)
+{
+    begin(LEVEL_EVIDENCE, ONE_VOTE);
+    team_approve("m/1");
+    team_do("admin+everyone", "cluster upgrade");
+    publish(policies[_i].rules);
+    team_answer("a", policies[_i].of_level_5);
+}
+END_TEST
+
+START_TEST(a_forbidden_licence_gives_a_warning)
+{
+    begin((uint32_t)_i, ONLY_MIT);
+    team_do("ops", PROMOTE);
+    team_do("ria+rob", CORRECT "dataset/train --licence=proprietary");
+    if (_i == LEVEL_EVIDENCE) {
+        team_answer("a", "yes");
+        team_do("admin+everyone", "cluster upgrade");
+    }
+    team_answer("a", STRICTER);
+    team_do("ria+rob", CORRECT "dataset/train --licence=mit");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(a_higher_tier_warns_only_if_it_demands_more)
+{
+    begin(LEVEL_NEWEST, FORBID("tiers: [high]"));
+    team_do("ops", PROMOTE);
+    team_do("ann", "model update --model=m --risk-tier=medium");
+    team_answer("a", "yes");
+    team_do("ann", "model update --model=m --risk-tier=high");
+    team_answer("a", "yes stricter_tier");
+}
+END_TEST
+
+static const char *const on_exam[] = {"--tests=report --tested-on=exam", "--tests=exam",
+                                      "--tests=exam/rows.csv",
+                                      "--tests=report --tested-on=sample"};
+
+START_TEST(a_pass_on_stopped_data_supports_no_new_approval)
+{
+    begin(LEVEL_NEWEST, REQUIRE("{evidence: {kind: quality}}"));
+    team_do("eve", EVALUATE "%s", on_exam[_i]);
+    team_do("ops", PROMOTE);
+    team_do("ria", "dataset quarantine --dataset=exam --cause=integrity");
+    team_answer("a", "yes tested_on_stopped_data");
+    team_denied("ops", "in quarantine or withdrawn", PROMOTE);
+    team_do("eve", EVALUATE "--tests=bytes");
+    team_answer("a", "yes");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
+START_TEST(a_failure_on_stopped_data_stands)
+{
+    begin(LEVEL_NEWEST, PERMIT);
+    team_do("eve", "evaluate --version=m/1 --category=quality --suite=s --result=failed "
+                   "--tests=exam");
+    team_do("ria", "dataset quarantine --dataset=exam --cause=integrity");
+    team_do("eve", EVALUATE "--tests=exam");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
+static const char *const changes[][2] = {
+    {"ria+rob", CORRECT "dataset/train --licence=proprietary"},
+    {"ria+rob", CORRECT "environment/production --kind=staging"},
+    {"ann", "model update --model=m --risk-tier=high"},
+    {"ann", "register --version=m/2 --base=b --trained-on=exam a"},
+};
+
+START_TEST(a_vote_is_about_the_facts_of_its_review)
+{
+    begin(LEVEL_NEWEST, ONE_VOTE);
+    team_do("ann", "request --version=m/1 --environment=production");
+    team_do("val", "approve --version=m/1");
+    team_do(changes[_i][0], "%s", changes[_i][1]);
+    team_denied("ops", "gate", PROMOTE);
+    team_do("val", "approve --version=m/1");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
+static const char *const corrected_to_mit[][2] = {
+    {ONLY_MIT, "key_compromised"},
+    {REQUIRE("{licences: {data: [gpl-3.0, mit]}}"), "yes"},
+};
+
+START_TEST(an_approval_depends_on_the_corrections_that_it_needed)
+{
+    begin(LEVEL_NEWEST, corrected_to_mit[_i][0]);
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("ria+rob", CORRECT "dataset/train --licence=gpl-3.0");
+    team_do("ria+rob", CORRECT "dataset/train --licence=mit");
+    team_do("ops", PROMOTE);
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu", since);
+    team_answer("a", corrected_to_mit[_i][1]);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli premises");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, NULL, team_close);
+    tcase_add_loop_test(all, the_policy_in_force_decides_again, 0, COUNT(policies));
+    tcase_add_loop_test(all, an_older_approval_keeps_its_warnings, 0, COUNT(policies));
+    tcase_add_loop_test(all, a_forbidden_licence_gives_a_warning, LEVEL_EVIDENCE,
+                        LEVEL_APPLICATIONS + 1);
+    tcase_add_test(all, a_higher_tier_warns_only_if_it_demands_more);
+    tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
+                        COUNT(on_exam));
+    tcase_add_test(all, a_failure_on_stopped_data_stands);
+    tcase_add_loop_test(all, a_vote_is_about_the_facts_of_its_review, 0, COUNT(changes));
+    tcase_add_loop_test(all, an_approval_depends_on_the_corrections_that_it_needed, 0,
+                        COUNT(corrected_to_mit));
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
