@@ -151,7 +151,8 @@ class Premises(Rules):
         proposal = self.proposal(step.other)
         if proposal and proposal.step.recipe and approval.tier > proposal.step.recipe.tier:
             return False
-        if not all(self.still_meets(each, version, approval) for each in self.clauses(version, environment, approval.tier)):
+        clauses = self.clauses(version, environment, approval.tier)
+        if not all(self.still_meets(each, version, approval) for each in clauses):
             return False
         if not self.is_production(environment):
             return True

@@ -15,10 +15,10 @@ def is_comparable(trial: Trial, promotion: Step) -> bool:
     """Would a new promotion have the same signers, results and baselines?"""
     steps = [each.step for each in trial.before]
     later = [each for each in steps if each.id > promotion.id]
-    results = (each for each in later if each.command in ABOUT_RESULTS)
+    judged = (each.subject for each in later if each.command in ABOUT_RESULTS)
     return (
         not any(each.command in ABOUT_PEOPLE or (each.command == "role grant" and each.time) for each in steps)
-        and not any(each.subject == promotion.subject or trial.share_weights(each.subject, promotion.subject) for each in results)
+        and not any(trial.share_weights(each, promotion.subject) for each in judged)
         and not any(each.command == "set aside" and each.word == "plain" for each in steps)
         and not any(limit.kind in RELATIVE for each in trial.at.policy.quality for limit in each.limits)
     )
@@ -44,15 +44,17 @@ def premises(trial: Trial) -> bool | None:
     """Try each approval by people again, after a step that may have changed what it rests on."""
     if trial.at.step.id not in trial.session.denied:
         trial.before.append(trial.at)
-    newest = {(each.step.subject, each.step.environment): each for each in trial.before if each.step.command == "promote"}
-    tried = [each.step for each in newest.values() if each.level > 5 and not each.step.other]
-    tried = [each for each in tried if each.by[0] != SERVICE and is_comparable(trial, each)]
+    promotions = (each for each in trial.before if each.step.command == "promote")
+    newest = {(each.step.subject, each.step.environment): each for each in promotions}
+    tried = [each.step for each in newest.values() if each.level > 5 and each.step.by[0] != SERVICE]
+    tried = [each for each in tried if not each.other and is_comparable(trial, each)]
     if not tried:
         return None
     trial.open(trial.before)
-    answers = [trial.answer(Question(trial.subjects[each.subject].root, each.environment, version=each.subject)) for each in tried]
+    questions = (Question(trial.subjects[each.subject].root, each.environment, version=each.subject) for each in tried)
+    answers = map(trial.answer, questions)
     clean = [step for step, answer in zip(tried, answers) if not answer.reason and not answer.warnings]
-    for promotion in clean:
-        if (decision := approve_again(trial, promotion)) != "allowed":
-            raise trial.violation("a yes without warnings would not be approved again", f"{promotion.subject}: {decision}")
+    for step in clean:
+        if (decision := approve_again(trial, step)) != "allowed":
+            raise trial.violation("a yes without warnings would not be approved again", f"{step.subject}: {decision}")
     return bool(clean)

@@ -1,7 +1,7 @@
 /* Decides the promotion of an approved version again (premises.h).
  *
- * The policy is neither read nor decoded while it is the one that decided the promotion, and the
- * tier and the digest of the inputs are the same. Findings, deprecations and archiving have
+ * The policy is neither read nor decoded while it is the one that decided the promotion, and
+ * the tier and the digest of the inputs are the same. Findings, deprecations and archiving have
  * warnings of their own, so the policy does not see newer ones.
  *
  * After an approval, evidence_counts() decides which results a clause counts. The evidence

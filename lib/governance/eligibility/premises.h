@@ -1,6 +1,6 @@
-/* premises - Decides the promotion of an approved version again, by the policy in force and with
- * today's facts about its inputs. Its signers, its baselines and its moment stay as they were.
- * Results live in the inquiry's arena; errors are those of the entries. */
+/* premises - Decides the promotion of an approved version again, by the policy in force and
+ * with today's facts about its inputs. Its signers, its baselines and its moment stay as they
+ * were. Results live in the inquiry's arena; errors are those of the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_PREMISES_H
 #define GOVERNANCE_ELIGIBILITY_PREMISES_H
 

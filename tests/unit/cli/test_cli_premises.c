@@ -1,5 +1,5 @@
-/* Goal: a yes has a warning exactly if the policy in force would deny the same promotion, a pass
- * on stopped data supports no new approval, and votes and approvals follow corrections.
+/* Goal: a yes has a warning exactly if the policy in force would deny the same promotion, a
+ * pass on stopped data supports no new approval, and votes and approvals follow corrections.
  * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
  * give each answer, and an audit replays it. */
 #include <stdio.h>
@@ -12,6 +12,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
 #define CORRECT  "correct --file=report --subject="
 #define EVALUATE "evaluate --version=m/1 --category=quality --suite=s --result=passed "
@@ -92,7 +93,7 @@ START_TEST(an_older_approval_keeps_its_warnings)
 {
     begin(LEVEL_EVIDENCE, ONE_VOTE);
     team_approve("m/1");
-    team_do("admin+everyone", "cluster upgrade");
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
     publish(policies[_i].rules);
     team_answer("a", policies[_i].of_level_5);
 }
@@ -105,7 +106,7 @@ START_TEST(a_forbidden_licence_gives_a_warning)
     team_do("ria+rob", CORRECT "dataset/train --licence=proprietary");
     if (_i == LEVEL_EVIDENCE) {
         team_answer("a", "yes");
-        team_do("admin+everyone", "cluster upgrade");
+        policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
     }
     team_answer("a", STRICTER);
     team_do("ria+rob", CORRECT "dataset/train --licence=mit");
@@ -157,7 +158,7 @@ static const char *const changes[][2] = {
     {"ria+rob", CORRECT "dataset/train --licence=proprietary"},
     {"ria+rob", CORRECT "environment/production --kind=staging"},
     {"ann", "model update --model=m --risk-tier=high"},
-    {"ann", "register --version=m/2 --base=b --trained-on=exam a"},
+    {"ann", "register --model=m --version=2 --base=base/b --trained-on=exam a"},
 };
 
 START_TEST(a_vote_is_about_the_facts_of_its_review)

@@ -1,6 +1,6 @@
-/* stricter - Compares the clauses and the tier of an approval that was given below feature level
- * 6 with those in force. Such an approval does not keep its signers, so the policy cannot decide
- * its promotion again. Errors are those of the entries. */
+/* stricter - Compares the clauses and the tier of an approval from below feature level 6 with
+ * those in force. Such an approval does not keep its signers, so the policy cannot decide all
+ * of its promotion again. Errors are those of the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_LEGACY_STRICTER_H
 #define GOVERNANCE_ELIGIBILITY_LEGACY_STRICTER_H
 
