@@ -35,7 +35,7 @@ WARNINGS = (
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
     "reused_report", "missed_other_tests", "missed_small_run", "not_deployed",
-    "weights_retired", "approval_withdrawn", "stopped_application",
+    "weights_retired", "approval_withdrawn", "stopped_application", "tested_on_stopped_data",
 )  # fmt: skip
 
 

@@ -44,7 +44,7 @@ static enum tally_err add_tests(const struct entries *entries, const struct tall
 }
 
 static enum tally_err add_named(const struct entries *entries, const struct event_ref *ref,
-                                struct test_data *data, struct names *sources)
+                                struct test_data *data)
 {
     struct registration registration;
     const char *path = NULL;
@@ -53,7 +53,6 @@ static enum tally_err add_named(const struct entries *entries, const struct even
     if (err != TALLY_OK || path == NULL) return err;
     data->named = true;
     err = registration_get(entries, path, &registration);
-    if (err == TALLY_OK) err = names_add_all(entries->arena, sources, &registration.inputs);
     return err == TALLY_OK ? add_keys(entries->arena, &registration.keys, data) : err;
 }
 
@@ -74,37 +73,45 @@ static enum tally_err add_shared(const struct entries *entries, const struct eve
     return err;
 }
 
-/* Add the sources of the data set that the test digest identifies as a folder or as a file. */
-static enum tally_err find_sources(const struct entries *entries,
-                                   const struct tally_hash *digest, struct names *sources)
+/* The data sets that it names, and the first one that its test digest identifies. */
+static enum tally_err add_sets(const struct entries *entries, const struct event *event,
+                               struct names *sets)
 {
-    struct registration data;
-    struct tally_hash key;
-    struct content content;
-    enum tally_err err = content_get(entries, digest, &content);
+    struct tally_hash keys[2] = {event->judged.suite_digest};
+    enum tally_err err = TALLY_OK;
 
-    content_key(digest, &key);
-    if (err == TALLY_OK && content.first[0] == '\0') err = content_get(entries, &key, &content);
-    if (err != TALLY_OK || event_subject_kind(content.first, NULL) != SUBJECT_DATASET)
-        return err;
-    err = registration_get(entries, content.first, &data);
-    return err == TALLY_OK ? names_add_all(entries->arena, sources, &data.inputs) : err;
+    content_key(&keys[0], &keys[1]);
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
+        const char *path = NULL;
+
+        if (event->refs[i].rel == REL_TESTED_ON)
+            err = registered_path_get(entries, &event->refs[i].event_hash, &path);
+        if (err == TALLY_OK && path != NULL) err = names_add(entries->arena, sets, path);
+    }
+    for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &keys[i], &content);
+        if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
+            err = names_add(entries->arena, sets, content.first);
+    }
+    return err;
 }
 
 /* What a model generated is not derived from its training data, so only data sets lead on. */
-static enum tally_err add_sources(const struct entries *entries, struct names *sources,
-                                  struct test_data *data)
+static enum tally_err add_sources(const struct entries *entries, struct test_data *data)
 {
-    enum tally_err err = TALLY_OK;
+    struct names sets = {.count = 0};
+    enum tally_err err = names_add_all(entries->arena, &sets, &data->sets);
 
-    for (uint32_t i = 0; i < sources->count && err == TALLY_OK && !data->truncated; i++) {
-        struct registration source;
+    for (uint32_t i = 0; i < sets.count && err == TALLY_OK && !data->truncated; i++) {
+        struct registration set;
 
-        if (event_subject_kind(sources->items[i], NULL) != SUBJECT_DATASET) continue;
-        err = registration_get(entries, sources->items[i], &source);
-        for (uint32_t k = 0; err == TALLY_OK && k < source.own_count; k++)
-            err = test_data_add_source(entries->arena, data, &source.keys.items[k]);
-        if (err == TALLY_OK) err = names_add_all(entries->arena, sources, &source.inputs);
+        if (event_subject_kind(sets.items[i], NULL) != SUBJECT_DATASET) continue;
+        err = registration_get(entries, sets.items[i], &set);
+        for (uint32_t k = 0; err == TALLY_OK && i >= data->sets.count && k < set.own_count; k++)
+            err = test_data_add_source(entries->arena, data, &set.keys.items[k]);
+        if (err == TALLY_OK) err = names_add_all(entries->arena, &sets, &set.inputs);
     }
     return err;
 }
@@ -112,21 +119,19 @@ static enum tally_err add_sources(const struct entries *entries, struct names *s
 enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
                               uint32_t level, struct test_data *ret_data)
 {
-    struct names sources = {.count = 0};
-
     *ret_data = (struct test_data){.count = 0};
     if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
     enum tally_err err = add_tests(entries, &event->judged.suite_digest, ret_data);
 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
-            err = add_named(entries, &event->refs[i], ret_data, &sources);
+            err = add_named(entries, &event->refs[i], ret_data);
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
             err = add_shared(entries, &event->refs[i], ret_data);
     if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
-    err = find_sources(entries, &event->judged.suite_digest, &sources);
-    return err == TALLY_OK ? add_sources(entries, &sources, ret_data) : err;
+    err = add_sets(entries, event, &ret_data->sets);
+    return err == TALLY_OK ? add_sources(entries, ret_data) : err;
 }
 
 /* ---- kinds and verdicts ---------------------------------------------------------------- */
