@@ -115,10 +115,8 @@ static bool was_for(const struct terms *terms, const struct approval_pass *pass,
            terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
 }
 
-/* Give the view the baselines that the terms keep for a clause. */
-static enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
-                                         const struct requirement *clause,
-                                         struct policy_view *view)
+enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
+                                  const struct requirement *clause, struct policy_view *view)
 {
     struct policy_result *baselines = NULL;
 
@@ -847,8 +845,8 @@ enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_s
 
     *ret_concerns = (struct concerns){.count = 0};
     if (err == TALLY_OK)
-        err = provenance_read(inquiry->entries, data_set, &registration, NULL,
-                              &ret_concerns->provenance);
+        err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
+                              &registration, NULL, &ret_concerns->provenance);
     search.version = provenance->items;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         if (provenance->items[i].what == ITEM_DATA)

@@ -76,6 +76,12 @@ TALLY_NODISCARD enum tally_err evidence_compare(const struct inquiry *inquiry,
                                                 struct policy_result result,
                                                 struct threshold_miss *ret_miss);
 
+/* Give the view the baselines that the terms keep for a clause. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err evidence_baselines(struct arena *arena,
+                                                  const struct terms *terms,
+                                                  const struct requirement *clause,
+                                                  struct policy_view *view);
+
 /* ---- concerns -------------------------------------------------------------------------- */
 
 /* In the order of their precedence; docs/reference/eligibility.md defines them. */

@@ -255,7 +255,8 @@ static enum tally_err evidence_holds(const struct retrial *retrial,
         if (!requirement_about(clause, results[i].kind, results[i].suite)) continue;
         err = evidence_counts(evidence, clause, i, &counts);
         if (err == TALLY_OK && !counts) err = misses(retrial, clause, &baselines, i, &missed);
-        if (counts && training_data_of(evidence->provenance, &data, i) == NULL)
+        if (counts &&
+            training_data_of(LEVEL_APPLICATIONS, evidence->provenance, &data, i) == NULL)
             readings[i] = PASS;
         if (missed) readings[i] = MISS;
     }
