@@ -27,6 +27,7 @@ struct hosted_form {
     char id[HOSTED_TEXT_SIZE];
     char model[HOSTED_TEXT_SIZE]; /* gives the weight digest, in lower case; "": `id` does */
     char wider[HOSTED_TEXT_SIZE]; /* or "" */
+    struct tally_hash common;     /* zeros: it is the weight digest */
     const char *movable;
     bool is_tuned;
 };
@@ -87,6 +88,15 @@ static bool consists_of(const char *text, const char *characters)
 static bool is(const char *text, const char *word)
 {
     return strcmp(text, word) == 0;
+}
+
+static void weights_of(const char *provider, const char *name, struct tally_hash *ret_digest)
+{
+    char text[2 * HOSTED_TEXT_SIZE];
+
+    (void)snprintf(text, sizeof text, "%s:%s", provider, name);
+    lower(text, strlen(text));
+    hosted_digest(text, ret_digest);
 }
 
 /* A path, split at its slashes. The parts after the last one are "". */
@@ -358,23 +368,68 @@ static const char *read_vertex(struct hosted_form *form)
 
 /* ---- the provider ---------------------------------------------------------------------- */
 
+/* Removes what providers and their clients add to a name without selecting other weights, and
+ * returns the provider's usual name. The rows are applied in their order. */
+static const char *shorten(const char *provider, char *name)
+{
+    static const struct {
+        const char *provider, *same_as, *prefix, *suffix;
+    } rows[] = {
+        {"anthropic_text", .same_as = "anthropic"},
+        {"cohere_chat", .same_as = "cohere"},
+        {"ollama_chat", .same_as = "ollama"},
+        {"sagemaker_chat", .same_as = "sagemaker"},
+        {"text-completion-codestral", .same_as = "codestral"},
+        {"watsonx_text", .same_as = "watsonx"},
+        {"fireworks", .same_as = "fireworks_ai"},
+        {"google_genai", .same_as = "gemini"},
+        {"mistralai", .same_as = "mistral"},
+        {"together", .same_as = "together_ai"},
+        {"fireworks_ai", .prefix = "accounts/fireworks/models/"},
+        {"gemini", .prefix = "models/"},
+        {"ollama", .prefix = "registry.ollama.ai/"},
+        {"ollama", .prefix = "library/", .suffix = ":latest"},
+        {"openrouter", .suffix = ":online"},
+        {"openrouter", .suffix = ":nitro"},
+        {"openrouter", .suffix = ":floor"},
+        {"openrouter", .suffix = ":exacto"},
+        {"openrouter", .suffix = ":free"},
+    };
+
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        if (!is(provider, rows[i].provider)) continue;
+        if (rows[i].same_as != NULL) provider = rows[i].same_as;
+        if (rows[i].prefix != NULL) (void)drop_prefix(name, rows[i].prefix);
+        if (rows[i].suffix != NULL && text_ends(name, rows[i].suffix))
+            name[strlen(name) - strlen(rows[i].suffix)] = '\0';
+    }
+    return provider;
+}
+
 static const char *read_other(struct hosted_form *form)
 {
     static const char *const publishers[] = {"anthropic",  "cerebras",   "deepseek",
                                              "gemini",     "groq",       "mistral",
                                              "openrouter", "perplexity", "xai"};
     const size_t size = strlen(form->provider);
+    char name[HOSTED_TEXT_SIZE];
 
     if (begins(form->id, form->provider) && form->id[size] == '/')
         copy_text(form->model, form->id + size + 1);
     if (find_pattern(form->id, "20##") == NULL)
         form->movable = "it has no date, and Tally does not know whether this provider can "
                         "point it to another model";
-    /* A fixed name is taken for a fine-tune, unless the provider marks its fine-tunes. */
+    copy_text(name, form->model[0] != '\0' ? form->model : form->id);
+    lower(name, strlen(name));
+    const char *provider = shorten(form->provider, name);
+
+    weights_of(provider, name, &form->common);
+    /* A fixed name is taken for a fine-tune, unless the provider marks its fine-tunes. All
+     * spellings must agree on this, because they share their findings. */
     form->is_tuned = form->movable == NULL;
     for (size_t i = 0; i < COUNT(publishers); i++)
-        if (is(form->provider, publishers[i])) form->is_tuned = false;
-    if (begins(form->id, "ft:") || begins(form->id, "tunedmodels/")) form->is_tuned = true;
+        if (is(provider, publishers[i])) form->is_tuned = false;
+    if (begins(name, "ft:") || begins(name, "tunedmodels/")) form->is_tuned = true;
     return NULL;
 }
 
@@ -535,57 +590,6 @@ static const char *trim(const char *text, char to[HOSTED_TEXT_SIZE])
     return NULL;
 }
 
-static void weights_of(const char *provider, const char *name, struct tally_hash *ret_digest)
-{
-    char text[2 * HOSTED_TEXT_SIZE];
-
-    (void)snprintf(text, sizeof text, "%s:%s", provider, name);
-    lower(text, strlen(text));
-    hosted_digest(text, ret_digest);
-}
-
-/* What providers and their clients add to a name without selecting other weights. The rows are
- * applied in their order. */
-static void common_weights(const struct hosted_form *form, struct tally_hash *ret_digest)
-{
-    static const struct {
-        const char *provider, *same_as, *prefix, *suffix;
-    } rows[] = {
-        {"anthropic_text", .same_as = "anthropic"},
-        {"cohere_chat", .same_as = "cohere"},
-        {"ollama_chat", .same_as = "ollama"},
-        {"sagemaker_chat", .same_as = "sagemaker"},
-        {"text-completion-codestral", .same_as = "codestral"},
-        {"watsonx_text", .same_as = "watsonx"},
-        {"fireworks", .same_as = "fireworks_ai"},
-        {"google_genai", .same_as = "gemini"},
-        {"mistralai", .same_as = "mistral"},
-        {"together", .same_as = "together_ai"},
-        {"fireworks_ai", .prefix = "accounts/fireworks/models/"},
-        {"gemini", .prefix = "models/"},
-        {"ollama", .prefix = "registry.ollama.ai/"},
-        {"ollama", .prefix = "library/", .suffix = ":latest"},
-        {"openrouter", .suffix = ":online"},
-        {"openrouter", .suffix = ":nitro"},
-        {"openrouter", .suffix = ":floor"},
-        {"openrouter", .suffix = ":exacto"},
-        {"openrouter", .suffix = ":free"},
-    };
-    const char *provider = form->provider;
-    char name[HOSTED_TEXT_SIZE];
-
-    copy_text(name, form->model[0] != '\0' ? form->model : form->id);
-    lower(name, strlen(name));
-    for (size_t i = 0; i < COUNT(rows); i++) {
-        if (!is(provider, rows[i].provider)) continue;
-        if (rows[i].same_as != NULL) provider = rows[i].same_as;
-        if (rows[i].prefix != NULL) (void)drop_prefix(name, rows[i].prefix);
-        if (rows[i].suffix != NULL && text_ends(name, rows[i].suffix))
-            name[strlen(name) - strlen(rows[i].suffix)] = '\0';
-    }
-    weights_of(provider, name, ret_digest);
-}
-
 /* Reading the result again must not change it, or nodes would refuse it. */
 static const char *spell(const char *text, struct hosted_form *form, struct hosted *hosted)
 {
@@ -617,7 +621,7 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                     trimmed[0] == '\0' ? "" : " '", trimmed,
                     trimmed[0] == '\0' ? "'s identifier" : "'", why);
     weights_of(form.provider, form.model[0] != '\0' ? form.model : form.id, &hosted.weights);
-    common_weights(&form, &hosted.common);
+    hosted.common = hash_is_zero(&form.common) ? hosted.weights : form.common;
     if (form.wider[0] != '\0') weights_of(form.provider, form.wider, &hosted.wider);
     hosted.movable = form.movable;
     hosted.is_tuned = form.is_tuned;

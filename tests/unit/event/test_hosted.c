@@ -159,6 +159,10 @@ static const struct {
     {"fireworks:accounts/fireworks/models/glm", "fireworks_ai:glm", true},
     {"openrouter:acme/large:free:online", "openrouter:acme/large", true},
     {"sagemaker_chat/support", "sagemaker:support", true},
+    {"anthropic_text:claude-3-5-haiku-20241022", "anthropic:claude-3-5-haiku-20241022", true},
+    {"google_genai:gemini-2.5-pro-2025-06", "gemini:gemini-2.5-pro-2025-06", true},
+    {"gemini:gemini/tunedModels/support", "gemini:tunedModels/support", true},
+    {"mistral:mistral/ft:small:a:20240514:b", "mistral:ft:small:a:20240514:b", true},
     {"bedrock:eu." NOVA, "bedrock:" NOVA, true},
     {"ollama:support:3b", "ollama:support", false},
     {"ollama:acme/support", "ollama:support", false},
@@ -172,6 +176,7 @@ START_TEST(spellings_have_a_common_digest)
 
     ck_assert(hash_equal(&b.common, &b.weights));
     ck_assert_int_eq(hash_equal(&a.common, &b.common), common[_i].same);
+    if (common[_i].same) ck_assert_int_eq(a.is_tuned, b.is_tuned);
 }
 END_TEST
 
