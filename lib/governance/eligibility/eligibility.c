@@ -17,10 +17,10 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
+#include "governance/eligibility/candidate.h"
 #include "governance/eligibility/hosted.h"
 #include "governance/eligibility/legacy/bridge.h"
 #include "governance/eligibility/warnings.h"
-#include "governance/state/legacy/weights.h"
 
 /* ---- weight digests that were not registered ------------------------------------------- */
 
@@ -180,16 +180,6 @@ static const struct {
     [REASON_NONE] = {"", TALLY_OK},
 };
 
-/* The answer for the artifact as one version. */
-struct candidate {
-    struct verdict verdict; /* its version is NULL if no version has the artifact */
-    bool fits;              /* the version matches the question */
-    enum reason reason;
-    const char *why;
-    struct warnings warnings;
-    struct tally_check_result check; /* only the fields that describe the approval are set */
-};
-
 /* ---- one version ----------------------------------------------------------------------- */
 
 /* The first input of a version is its base, or the weights that its prompts are for. NULL if it
@@ -264,19 +254,22 @@ static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict
     return err;
 }
 
-/* The question's weight digests, too, can only turn a yes into a no. */
-static enum tally_err apply_weights(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *candidate)
+enum tally_err candidate_qualify(struct inquiry *inquiry,
+                                 const struct eligibility_question *question,
+                                 struct candidate *candidate)
 {
+    struct verdict *verdict = &candidate->verdict;
     struct unlisted unlisted;
-    const enum tally_err err =
-        judge_unlisted(inquiry, question, &candidate->verdict, &candidate->warnings, &unlisted);
+    enum tally_err err = warnings_of_history(inquiry, verdict, &candidate->warnings);
 
+    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
+    /* The question's weight digests, too, can only turn a yes into a no. */
+    if (err == TALLY_OK)
+        err = judge_unlisted(inquiry, question, verdict, &candidate->warnings, &unlisted);
     if (err != TALLY_OK) return err;
-    candidate->verdict.valid_until_ms =
-        time_earlier(candidate->verdict.valid_until_ms, unlisted.valid_until_ms);
+    verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, unlisted.valid_until_ms);
     if (unlisted.reason != REASON_NONE) turn_down(candidate, unlisted.reason, unlisted.why);
+    apply_conditions(inquiry, question, candidate);
     return TALLY_OK;
 }
 
@@ -306,11 +299,7 @@ static enum tally_err judge_version(struct inquiry *inquiry,
     ASSERT(verdict->reasons == 0 && candidate->fits);
     warnings_of_recovery(inquiry, &candidate->warnings);
     warnings_of_findings(inquiry, verdict, &candidate->warnings);
-    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
-    apply_conditions(inquiry, question, candidate);
-    return err;
+    return candidate_qualify(inquiry, question, candidate);
 }
 
 /* ---- the choice among versions --------------------------------------------------------- */
@@ -424,9 +413,9 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
     return relatives.first[0] == '\0' ? TALLY_OK : judge_other(inquiry, relatives.first, best);
 }
 
-static enum tally_err choose(struct inquiry *inquiry,
-                             const struct eligibility_question *question,
-                             struct candidate *ret_best)
+enum tally_err candidate_choose(struct inquiry *inquiry,
+                                const struct eligibility_question *question,
+                                struct candidate *ret_best)
 {
     struct names approved = {.count = 0};
     struct content artifact;
@@ -443,92 +432,6 @@ static enum tally_err choose(struct inquiry *inquiry,
     if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, NULL, ret_best);
     if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
     return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
-}
-
-/* ---- levels 1 to 3 --------------------------------------------------------------------- */
-
-/* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
- * it. */
-static enum tally_err enrich_legacy(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *candidate)
-{
-    struct eligibility_question plain = *question;
-    struct verdict *verdict = &candidate->verdict;
-    const uint64_t valid_until_ms = verdict->valid_until_ms;
-    struct candidate next;
-    enum tally_err err;
-
-    plain.base_root = NULL;
-    plain.strict = false;
-    plain.weights_count = 0;
-    err = choose(inquiry, &plain, &next);
-    if (err != TALLY_OK || verdict->version == NULL) return err;
-    err = verdict_find(inquiry, verdict->version, question->environment, verdict);
-    verdict->valid_until_ms = valid_until_ms;
-    if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
-    if (next.reason != REASON_NONE)
-        WARNINGS_PRINTF(inquiry, &candidate->warnings, "next_level", 0,
-                        "after an upgrade to feature level %d the answer would be no: %s",
-                        LEVEL_ELIGIBILITY, next.why);
-    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
-    apply_conditions(inquiry, question, candidate);
-    return err;
-}
-
-/* A proof of level 3 shows whether an approved artifact has a digest, but nothing about other
- * digests. */
-static enum tally_err prove_legacy(struct inquiry *inquiry,
-                                   const struct eligibility_question *question,
-                                   struct candidate *candidate)
-{
-    struct tally_hash weights;
-
-    if (candidate->reason != REASON_NONE) return TALLY_OK;
-    const enum tally_err err = weights_in(inquiry->entries, &question->root, &weights);
-
-    if (err != TALLY_OK || !hash_equal(&weights, &question->root)) return err;
-    if (question->weights_count == 0)
-        return hashes_add(inquiry->entries->arena, &candidate->verdict.registration.keys,
-                          &weights);
-    return fail(inquiry->entries->diag, TALLY_E_LEVEL,
-                "a status proof for weight digests that the registration does not list "
-                "requires feature level %d; upgrade the ledger",
-                LEVEL_ELIGIBILITY);
-}
-
-static enum tally_err choose_legacy(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *ret_candidate,
-                                    struct tally_check_result *ret_check)
-{
-    struct bridge_answer old;
-    enum tally_err err;
-
-    if (question->provable && (question->base_root != NULL || question->strict))
-        return fail(
-            inquiry->entries->diag, TALLY_E_LEVEL,
-            "a status proof for a strict check or a given base requires feature level %d; "
-            "upgrade the ledger, or query a node without requesting a proof",
-            LEVEL_ELIGIBILITY);
-    err = bridge_answer(inquiry->entries, question, &old);
-    if (err != TALLY_OK) return err;
-    *ret_check = old.check;
-    *ret_candidate = (struct candidate){
-        .verdict = {.version = old.check.version[0] == '\0' ? NULL : old.check.version,
-                    .valid_until_ms = old.valid_until_ms},
-        .fits = true,
-        .reason = old.reason,
-        .why = old.check.why};
-    inquiry_expect(inquiry, old.valid_until_ms);
-    if (old.check.warning[0] != '\0')
-        warnings_add(inquiry, &ret_candidate->warnings,
-                     old.valid_until_ms != 0 ? "data_withdrawal" : "outside_finding", 0,
-                     old.check.warning);
-    return question->provable ? prove_legacy(inquiry, question, ret_candidate)
-                              : enrich_legacy(inquiry, question, ret_candidate);
 }
 
 /* ---- the answer ------------------------------------------------------------------------ */
@@ -580,6 +483,7 @@ static enum tally_err put_answer(struct inquiry *inquiry,
     const struct verdict *verdict = &candidate->verdict;
     struct tally_check_result *check = &answer->check;
 
+    *check = candidate->check;
     check->answer = outcomes[candidate->reason].code;
     check->why = candidate->why;
     check->warning = join_warnings(inquiry, &candidate->warnings);
@@ -645,12 +549,9 @@ enum tally_err eligibility_answer(const struct entries *entries,
 
     if (err != TALLY_OK) return err;
     if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
-    if (inquiry.governance.level < LEVEL_ELIGIBILITY) {
-        err = choose_legacy(&inquiry, question, &best, &found.answer.check);
-    } else {
-        err = choose(&inquiry, question, &best);
-        found.answer.check = best.check;
-    }
+    err = inquiry.governance.level < LEVEL_ELIGIBILITY
+              ? bridge_choose(&inquiry, question, &best)
+              : candidate_choose(&inquiry, question, &best);
     if (err == TALLY_OK) err = put_answer(&inquiry, question, &best, &found.answer);
     if (err != TALLY_OK) return err;
     put_records(&inquiry, &found);

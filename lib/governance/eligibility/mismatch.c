@@ -2,12 +2,10 @@
 
 #include <stdio.h>
 
-#include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/hosted.h"
+#include "governance/eligibility/legacy/hosted.h"
 #include "governance/state/governance.h"
-#include "governance/state/hosted_index.h"
-#include "governance/state/registration.h"
 #include "governance/state/serving.h"
 
 bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const struct served *item)
@@ -15,25 +13,6 @@ bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const stru
     return ever_deployed && item->how == SERVED_OBSERVED &&
            endpoint_find(endpoint, SERVED_LIVE, &item->manifest_root) == NULL &&
            endpoint_find(endpoint, SERVED_ROLLOUT, &item->manifest_root) == NULL;
-}
-
-/* At level 5, any prompt stands for all approved versions of its hosted model. */
-static enum tally_err find_deployed_prompt(const struct entries *entries,
-                                           const struct eligibility_question *question,
-                                           const char **ret_model)
-{
-    struct names versions = {.count = 0};
-    enum tally_err err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
-                                          question->environment, &versions);
-
-    for (uint32_t i = 0; i < versions.count && err == TALLY_OK && *ret_model == NULL; i++) {
-        struct registration version;
-
-        err = registration_get(entries, versions.items[i], &version);
-        if (err == TALLY_OK)
-            err = endpoint_index_model(entries, question->endpoint, &version.root, ret_model);
-    }
-    return err;
 }
 
 enum tally_err mismatch_would_be(const struct entries *entries,
@@ -64,7 +43,7 @@ enum tally_err mismatch_would_be(const struct entries *entries,
         return err;
     }
     /* The index has a model exactly for the artifacts that are live or being rolled out. */
-    err = read.any_prompt ? find_deployed_prompt(entries, &read, &model)
+    err = read.any_prompt ? legacy_hosted_deployed(entries, &read, &model)
                           : endpoint_index_model(entries, read.endpoint, &read.root, &model);
     *ret_mismatch = err == TALLY_OK && model == NULL;
     return err;

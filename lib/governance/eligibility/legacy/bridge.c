@@ -1,5 +1,8 @@
 #include "governance/eligibility/legacy/bridge.h"
 
+#include "base/fail.h"
+#include "governance/state/legacy/weights.h"
+
 enum reason bridge_reason(enum legacy_answer answer)
 {
     static const enum reason reasons[LEGACY_ANSWERS] = {
@@ -19,24 +22,93 @@ enum reason bridge_reason(enum legacy_answer answer)
     return reasons[answer];
 }
 
-enum tally_err bridge_answer(const struct entries *entries,
+/* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
+ * it. */
+static enum tally_err enrich(struct inquiry *inquiry,
                              const struct eligibility_question *question,
-                             struct bridge_answer *ret_answer)
+                             struct candidate *candidate)
 {
+    struct eligibility_question plain = *question;
+    struct verdict *verdict = &candidate->verdict;
+    const uint64_t valid_until_ms = verdict->valid_until_ms;
+    struct candidate next;
+    enum tally_err err;
+
+    plain.base_root = NULL;
+    plain.strict = false;
+    plain.weights_count = 0;
+    err = candidate_choose(inquiry, &plain, &next);
+    if (err != TALLY_OK || verdict->version == NULL) return err;
+    err = verdict_find(inquiry, verdict->version, question->environment, verdict);
+    verdict->valid_until_ms = valid_until_ms;
+    if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
+    if (next.reason != REASON_NONE)
+        WARNINGS_PRINTF(inquiry, &candidate->warnings, "next_level", 0,
+                        "after an upgrade to feature level %d the answer would be no: %s",
+                        LEVEL_ELIGIBILITY, next.why);
+    return candidate_qualify(inquiry, question, candidate);
+}
+
+/* A proof of level 3 shows whether an approved artifact has a digest, but nothing about other
+ * digests. */
+static enum tally_err prove(struct inquiry *inquiry,
+                            const struct eligibility_question *question,
+                            struct candidate *candidate)
+{
+    struct tally_hash weights;
+
+    if (candidate->reason != REASON_NONE) return TALLY_OK;
+    const enum tally_err err = weights_in(inquiry->entries, &question->root, &weights);
+
+    if (err != TALLY_OK || !hash_equal(&weights, &question->root)) return err;
+    if (question->weights_count == 0)
+        return hashes_add(inquiry->entries->arena, &candidate->verdict.registration.keys,
+                          &weights);
+    return fail(inquiry->entries->diag, TALLY_E_LEVEL,
+                "a status proof for weight digests that the registration does not list "
+                "requires feature level %d; upgrade the ledger",
+                LEVEL_ELIGIBILITY);
+}
+
+enum tally_err bridge_choose(struct inquiry *inquiry,
+                             const struct eligibility_question *question,
+                             struct candidate *ret_candidate)
+{
+    const struct entries *entries = inquiry->entries;
     const struct legacy_question asked = {.root = question->root,
                                           .environment = question->environment,
                                           .version = question->version,
                                           .model = question->model,
                                           .time_ms = question->time_ms};
-    struct legacy_result *legacy_result = arena_alloc(entries->arena, sizeof *legacy_result);
-    const enum tally_err err =
-        legacy_result == NULL ? TALLY_E_NO_MEMORY : legacy_find(entries, &asked, legacy_result);
+    struct legacy_result *result = arena_alloc(entries->arena, sizeof *result);
+    struct tally_check_result check;
 
+    if (question->provable && (question->base_root != NULL || question->strict))
+        return fail(
+            entries->diag, TALLY_E_LEVEL,
+            "a status proof for a strict check or a given base requires feature level %d; "
+            "upgrade the ledger, or query a node without requesting a proof",
+            LEVEL_ELIGIBILITY);
+    enum tally_err err =
+        result == NULL ? TALLY_E_NO_MEMORY : legacy_find(entries, &asked, result);
+
+    if (err == TALLY_OK) err = legacy_to_answer(entries, &asked, result, &check);
     if (err != TALLY_OK) return err;
-    ret_answer->reason = bridge_reason(legacy_result->answer);
-    ret_answer->valid_until_ms =
-        legacy_result->answer == LEGACY_APPROVED ? legacy_result->end_ms : 0;
-    return legacy_to_answer(entries, &asked, legacy_result, &ret_answer->check);
+    const uint64_t end_ms = result->answer == LEGACY_APPROVED ? result->end_ms : 0;
+
+    *ret_candidate = (struct candidate){
+        .verdict = {.version = check.version[0] == '\0' ? NULL : check.version,
+                    .valid_until_ms = end_ms},
+        .fits = true,
+        .reason = bridge_reason(result->answer),
+        .why = check.why,
+        .check = check};
+    inquiry_expect(inquiry, end_ms);
+    if (check.warning[0] != '\0')
+        warnings_add(inquiry, &ret_candidate->warnings,
+                     end_ms != 0 ? "data_withdrawal" : "outside_finding", 0, check.warning);
+    return question->provable ? prove(inquiry, question, ret_candidate)
+                              : enrich(inquiry, question, ret_candidate);
 }
 
 /* Find a revocation, which blocks a new approval at every level. *ret_text is NULL if there is

@@ -3,19 +3,14 @@
 #ifndef GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 #define GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 
-#include "governance/eligibility/concerns.h"
-#include "governance/eligibility/eligibility.h"
+#include "governance/eligibility/candidate.h"
 #include "governance/eligibility/legacy/legacy.h"
 
-struct bridge_answer {
-    struct tally_check_result check;
-    enum reason reason;
-    uint64_t valid_until_ms; /* of a yes; 0: no end is known */
-};
-/* Reads exactly the entries that a released verifier reads for the same question. */
-TALLY_NODISCARD enum tally_err bridge_answer(const struct entries *entries,
+/* As candidate_choose(). For a provable question, it reads exactly the entries that a released
+ * verifier reads. */
+TALLY_NODISCARD enum tally_err bridge_choose(struct inquiry *inquiry,
                                              const struct eligibility_question *question,
-                                             struct bridge_answer *ret_answer);
+                                             struct candidate *ret_candidate);
 /* As eligibility_obstacle(), for the artifact with this root. */
 TALLY_NODISCARD enum tally_err bridge_obstacle(const struct entries *entries,
                                                const struct tally_hash *root,

@@ -1,5 +1,7 @@
 #include "governance/eligibility/legacy/hosted.h"
 
+#include "governance/state/hosted_index.h"
+#include "governance/state/serving.h"
 #include "governance/state/subject.h"
 
 enum tally_err legacy_hosted_contain(const struct entries *entries, const struct identifier *id,
@@ -33,4 +35,22 @@ void legacy_hosted_drop_claims(struct provenance_item *application)
                 content->claims[kept++] = content->claims[k];
         content->claims_count = kept;
     }
+}
+
+enum tally_err legacy_hosted_deployed(const struct entries *entries,
+                                      const struct eligibility_question *question,
+                                      const char **ret_model)
+{
+    struct names versions = {.count = 0};
+    enum tally_err err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
+                                          question->environment, &versions);
+
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK && *ret_model == NULL; i++) {
+        struct registration version;
+
+        err = registration_get(entries, versions.items[i], &version);
+        if (err == TALLY_OK)
+            err = endpoint_index_model(entries, question->endpoint, &version.root, ret_model);
+    }
+    return err;
 }

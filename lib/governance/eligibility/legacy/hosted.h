@@ -4,6 +4,7 @@
 #ifndef ELIGIBILITY_LEGACY_HOSTED_H
 #define ELIGIBILITY_LEGACY_HOSTED_H
 
+#include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/state/application.h"
 
@@ -15,5 +16,10 @@ TALLY_NODISCARD enum tally_err legacy_hosted_contain(const struct entries *entri
 /* Of the inputs and tiers that come with what a hosted application only contains, keep those of
  * the model that first registered its artifact. */
 void legacy_hosted_drop_claims(struct provenance_item *application);
+/* At level 5, any prompt stands for all approved versions of its hosted model. Sets *ret_model,
+ * which must be NULL, if one of them is deployed at the question's endpoint. */
+TALLY_NODISCARD enum tally_err
+legacy_hosted_deployed(const struct entries *entries,
+                       const struct eligibility_question *question, const char **ret_model);
 
 #endif
