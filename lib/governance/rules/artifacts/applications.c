@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/applications.h"
 
 #include "formats/event/prompts.h"
+#include "governance/eligibility/concerns.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/application.h"
@@ -77,9 +78,12 @@ enum tally_err applications_gather(const struct entries *entries, const struct e
     return err;
 }
 
-enum tally_err applications_weights(const struct entries *entries,
-                                    const struct registration *application,
-                                    struct hashes *ret_keys)
+/* ---- findings against other applications ----------------------------------------------- */
+
+/* The content keys of the identifier of an application and of its first input. */
+static enum tally_err find_weights(const struct entries *entries,
+                                   const struct registration *application,
+                                   struct hashes *ret_keys)
 {
     const struct identifier id = identifier_of(application);
     struct registration weights = {.index = 0};
@@ -92,6 +96,46 @@ enum tally_err applications_weights(const struct entries *entries,
     return hashes_add(entries->arena, ret_keys, &id.keys[0]);
 }
 
+static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
+                                const char **ret_text)
+{
+    struct registration registration;
+    struct concerns concerns = {.count = 0};
+    enum tally_err err = registration_get(inquiry->entries, sibling, &registration);
+
+    if (err == TALLY_OK) err = concerns_find(inquiry, sibling, &registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count && *ret_text == NULL; i++)
+        if (concerns.items[i].reason != REASON_NONE &&
+            strcmp(concerns.items[i].finding->subject, sibling) == 0)
+            *ret_text = inquiry_text(
+                inquiry, "%s runs on the same weights, and has an open finding (record %llu)",
+                sibling, (unsigned long long)concerns.items[i].finding->index);
+    return err;
+}
+
+enum tally_err applications_faulted(struct inquiry *inquiry, const char *version,
+                                    const struct registration *registration,
+                                    const char **ret_text)
+{
+    struct hashes weights;
+    enum tally_err err = find_weights(inquiry->entries, registration, &weights);
+
+    *ret_text = NULL;
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK && *ret_text == NULL; i++) {
+        struct names siblings;
+
+        err = faulted_get(inquiry->entries, version, &weights.items[i], &siblings);
+        if (siblings.count == APPLICATIONS_FAULTED_MAX)
+            *ret_text = inquiry_text(
+                inquiry, "%d applications of the model on these weights have had findings",
+                APPLICATIONS_FAULTED_MAX);
+        for (uint32_t k = 0; k < siblings.count && err == TALLY_OK && *ret_text == NULL; k++)
+            if (strcmp(siblings.items[k], version) != 0)
+                err = find_open(inquiry, siblings.items[k], ret_text);
+    }
+    return err;
+}
+
 /* ---- state changes --------------------------------------------------------------------- */
 
 static enum tally_err put_faulted(const struct entries *entries, const char *subject)
@@ -100,7 +144,7 @@ static enum tally_err put_faulted(const struct entries *entries, const char *sub
     struct hashes weights = {.count = 0};
     enum tally_err err = registration_get(entries, subject, &version);
 
-    if (err == TALLY_OK) err = applications_weights(entries, &version, &weights);
+    if (err == TALLY_OK) err = find_weights(entries, &version, &weights);
     for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++)
         err = faulted_add(entries, subject, &weights.items[i]);
     return err;

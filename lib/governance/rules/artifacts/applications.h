@@ -6,6 +6,7 @@
 #ifndef ARTIFACTS_APPLICATIONS_H
 #define ARTIFACTS_APPLICATIONS_H
 
+#include "governance/eligibility/inquiry.h"
 #include "governance/rules/govern.h"
 
 /* Set `is_application` of a version whose inputs are complete. An application gets its pairs as
@@ -19,9 +20,11 @@ TALLY_NODISCARD enum tally_err applications_gather(const struct entries *entries
 TALLY_NODISCARD enum tally_err applications_change(const struct govern *govern,
                                                    const struct event *event,
                                                    const struct facts *facts);
-/* The content keys of the identifier of an application and of its first input. */
-TALLY_NODISCARD enum tally_err applications_weights(const struct entries *entries,
-                                                    const struct registration *application,
-                                                    struct hashes *ret_keys);
+/* Has another application of the version's model, on the same weights, an open finding? If so,
+ * or if that cannot be known, set *ret_text to a sentence about it; otherwise to NULL. */
+TALLY_NODISCARD enum tally_err applications_faulted(struct inquiry *inquiry,
+                                                    const char *version,
+                                                    const struct registration *registration,
+                                                    const char **ret_text);
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/hosted.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/requirements.h"
@@ -27,7 +28,6 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
-#include "governance/state/application.h"
 #include "governance/state/data_files.h"
 #include "governance/state/recipe.h"
 #include "governance/state/terms.h"
@@ -866,50 +866,12 @@ static enum tally_err check_history(struct match *match, const struct registrati
     return err;
 }
 
-static enum tally_err check_sibling(struct match *match, const char *sibling)
-{
-    struct registration registration;
-    struct concerns concerns = {.count = 0};
-    enum tally_err err = registration_get(match->entries, sibling, &registration);
-
-    if (err == TALLY_OK)
-        err = concerns_find(&match->inquiry, sibling, &registration, &concerns);
-    for (uint32_t i = 0; i < concerns.count; i++)
-        if (concerns.items[i].reason != REASON_NONE &&
-            strcmp(concerns.items[i].finding->subject, sibling) == 0)
-            MATCH_FAULT(match, RULE_RECIPE_HISTORY,
-                        "%s runs on the same weights, and has an open finding (record %" PRIu64
-                        ")",
-                        sibling, concerns.items[i].finding->index);
-    return err;
-}
-
-/* One changed byte makes another application, so people must judge whether it is a remedy. */
-static enum tally_err check_siblings(struct match *match, const struct registration *version)
-{
-    struct hashes weights;
-    enum tally_err err = applications_weights(match->entries, version, &weights);
-
-    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++) {
-        struct names siblings;
-
-        err = faulted_get(match->entries, match->event->subject, &weights.items[i], &siblings);
-        if (siblings.count == APPLICATIONS_FAULTED_MAX)
-            MATCH_FAULT(match, RULE_RECIPE_HISTORY,
-                        "%d applications of the model on these weights have had findings",
-                        APPLICATIONS_FAULTED_MAX);
-        for (uint32_t k = 0; k < siblings.count && err == TALLY_OK; k++)
-            if (strcmp(siblings.items[k], match->event->subject) != 0)
-                err = check_sibling(match, siblings.items[k]);
-    }
-    return err;
-}
-
 static enum tally_err check_version(struct match *match, const struct decide_governed *governed)
 {
     const char *version = match->event->subject, *model = version + strlen("model/");
     struct registration registration;
     struct concerns concerns = {.count = 0};
+    const char *sibling = NULL;
     enum tally_err err = registration_get(match->entries, version, &registration);
 
     (void)snprintf(match->model, sizeof match->model, "%.*s", (int)strcspn(model, "/"), model);
@@ -920,7 +882,10 @@ static enum tally_err check_version(struct match *match, const struct decide_gov
     if (err == TALLY_OK) err = match_origin(match, concerns.provenance.items);
     if (err == TALLY_OK) check_identifier(match, &concerns.provenance);
     if (err == TALLY_OK) err = match_results(match);
-    if (err == TALLY_OK) err = check_siblings(match, &registration);
+    /* One changed byte makes another application, so people must judge if it is a remedy. */
+    if (err == TALLY_OK)
+        err = applications_faulted(&match->inquiry, version, &registration, &sibling);
+    if (sibling != NULL) match_fault(match, RULE_RECIPE_HISTORY, sibling);
     return err == TALLY_OK ? check_history(match, &registration, &concerns) : err;
 }
 
