@@ -134,16 +134,25 @@ class Premises(Rules):
         if self.circumstances[approval.record.step.id].had_predecessor:
             if any(each.kind in RELATIVE and each not in compared for each in clause.limits):
                 return False
-        passed: dict[tuple[str, ...], bool] = {}
+        passed: set[tuple[str, ...]] = set()
+        missed: list[Record] = []
+        authors = self.authors(version, approved=True)
+
+        def ends(result: Record, miss: Record) -> bool:
+            is_accepted = self.accepts_recorder(clause, miss, version, approved=True)
+            is_replaced = not is_accepted or self.replaces_miss(result, miss, clause, authors)
+            return suite_of(result) == suite_of(miss) and is_replaced
+
         for each in self.results(version):
             if not is_about(clause, each.step) or each.step.word not in ("passed", "measured"):
                 continue
-            if is_for(clause, each, version) and self.counts(clause, each, version, approval):
-                if not self.refuses_data(clause, each, version):
-                    passed[suite_of(each)] = True
-            elif self.is_valid(each) and self.misses_kept(clause, each.step, approval.baselines):
-                passed[suite_of(each)] = False
-        return len(passed) >= clause.suites and all(passed.values())
+            counts = is_for(clause, each, version) and self.counts(clause, each, version, approval)
+            if counts and not self.refuses_data(clause, each, version):
+                passed.add(suite_of(each))
+                missed = [miss for miss in missed if not ends(each, miss)]
+            elif (self.is_valid(each) or self.is_contested(each)) and not self.is_small(clause, each.step):
+                missed += [each] * self.misses_kept(clause, each.step, approval.baselines)
+        return len(passed) >= clause.suites and not missed
 
     def would_be_approved(self, version: Subject, environment: str) -> bool:
         approval = self.as_of_today(version, environment)

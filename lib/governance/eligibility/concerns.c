@@ -56,7 +56,7 @@ static struct bytes id_of(struct bytes party)
     return slash == NULL ? party : bytes_of(slash, party.size - (size_t)(slash - party.data));
 }
 
-static bool is_author(const struct evidence *evidence, struct bytes party)
+bool evidence_is_author(const struct evidence *evidence, struct bytes party)
 {
     for (uint32_t i = 0; i < evidence->authors.count; i++)
         if (bytes_equal(id_of(text_bytes(evidence->authors.items[i])), id_of(party)))
@@ -64,15 +64,10 @@ static bool is_author(const struct evidence *evidence, struct bytes party)
     return false;
 }
 
-bool evidence_is_author(const struct evidence *evidence, struct bytes party)
-{
-    return is_author(evidence, party);
-}
-
 static bool has_author(const struct evidence *evidence, const struct parties *parties)
 {
     for (uint32_t i = 0; i < parties->count; i++)
-        if (is_author(evidence, parties->items[i])) return true;
+        if (evidence_is_author(evidence, parties->items[i])) return true;
     return false;
 }
 
@@ -270,6 +265,60 @@ enum tally_err evidence_counts(const struct evidence *evidence,
     return err == TALLY_OK ? clause_counts(evidence, clause, result, facts, ret_counts) : err;
 }
 
+enum tally_err evidence_misses(const struct evidence *evidence,
+                               const struct requirement *clause, uint32_t number,
+                               struct threshold_miss *ret_miss)
+{
+    const struct result *result = &evidence->results.items[number];
+    struct inquiry *inquiry = evidence->inquiry;
+    struct measurement measurement;
+    bool valid = false;
+
+    *ret_miss = (struct threshold_miss){.outcome = THRESHOLD_MET};
+    if (!result_may_pass(result) || !requirement_limits(clause, result->kind, result->suite))
+        return TALLY_OK;
+    enum tally_err err = measurement_get(inquiry->entries, result, number, &measurement);
+
+    if (err != TALLY_OK || !requirement_accepts_tests(clause, &measurement.test_digest))
+        return err;
+    const struct policy_result facts = {.kind = (enum policy_evidence_kind)result->kind,
+                                        .suite = inquiry_text(inquiry, "%.*s",
+                                                              (int)result->suite.size,
+                                                              (const char *)result->suite.data),
+                                        .test_digest = measurement.test_digest,
+                                        .metrics = measurement.metrics};
+
+    err = evidence_compare(inquiry, evidence->terms, clause, facts, ret_miss);
+    if (err != TALLY_OK || ret_miss->outcome == THRESHOLD_MET) return err;
+    err = inquiry_pass_counts(inquiry, &result->event, result->index, &valid);
+    if (!valid && !measurement.contested) ret_miss->outcome = THRESHOLD_MET;
+    return err;
+}
+
+/* This is policy_miss_persists() and policy_miss_replaced() for stored results. */
+enum tally_err evidence_ends_miss(const struct evidence *evidence,
+                                  const struct requirement *clause, uint32_t pass_number,
+                                  uint32_t miss_number, bool *ret_ends)
+{
+    const struct entries *entries = evidence->inquiry->entries;
+    const struct result *pass = &evidence->results.items[pass_number],
+                        *miss = &evidence->results.items[miss_number];
+    struct measurement passed, missed;
+
+    *ret_ends = pass->index > miss->index && result_same_suite(pass, miss);
+    if (!*ret_ends || (clause->by.count > 0 && !had_role(miss, &clause->by)) ||
+        (clause->exclude_author && has_author(evidence, &miss->by)))
+        return TALLY_OK;
+    enum tally_err err = measurement_get(entries, pass, pass_number, &passed);
+
+    if (err == TALLY_OK) err = measurement_get(entries, miss, miss_number, &missed);
+    *ret_ends =
+        err == TALLY_OK && hash_equal(&passed.test_digest, &missed.test_digest) &&
+        (!has_author(evidence, &pass->by) || evidence_is_author(evidence, miss->by.items[0]) ||
+         bytes_equal(pass->by.items[0], miss->by.items[0]));
+    return err;
+}
+
 /* ---- remedies -------------------------------------------------------------------------- */
 
 const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
@@ -306,8 +355,8 @@ static enum tally_err lost_by_author(const struct evidence *evidence,
         const struct result *result = &evidence->results.items[i];
 
         if (result->index != lost->index) continue;
-        *ret_by_author =
-            result->retractor[0] == '\0' || is_author(evidence, text_bytes(result->retractor));
+        *ret_by_author = result->retractor[0] == '\0' ||
+                         evidence_is_author(evidence, text_bytes(result->retractor));
     }
     return err;
 }
@@ -360,9 +409,9 @@ static enum tally_err pass_clears(const struct evidence *evidence,
                                   const struct evidence_pass *found, struct remedy *remedy)
 {
     const struct pass *pass = found->pass;
-    const bool by_author =
-        is_author(evidence, text_bytes(pass->actor)) || has_author(evidence, &pass->result.by);
-    const bool authors_may = is_author(evidence, text_bytes(failure->actor)) ||
+    const bool by_author = evidence_is_author(evidence, text_bytes(pass->actor)) ||
+                           has_author(evidence, &pass->result.by);
+    const bool authors_may = evidence_is_author(evidence, text_bytes(failure->actor)) ||
                              strcmp(failure->actor, pass->actor) == 0;
     struct policy_result facts = {.test_digest = failure->test_digest,
                                   .metrics = pass->metrics,
@@ -405,7 +454,7 @@ static bool needs_an_author(const struct evidence *evidence, const struct findin
         const struct bytes recorder = text_bytes(clause->recorder);
 
         if (recorder.size > 0 && is_about_failure(clause, failure) &&
-            is_author(evidence, recorder))
+            evidence_is_author(evidence, recorder))
             return true;
     }
     return false;
@@ -431,7 +480,7 @@ static enum tally_err passes_clear(const struct evidence *evidence,
             err = pass_clears(evidence, clause, failure, &passes[k], ret_remedy);
     }
     ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
-                             !is_author(evidence, text_bytes(failure->actor));
+                             !evidence_is_author(evidence, text_bytes(failure->actor));
     return err;
 }
 

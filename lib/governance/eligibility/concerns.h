@@ -18,6 +18,15 @@
  * entries that a status proof can contain. docs/reference/eligibility.md defines the terms.
  * Results live in the inquiry's arena; errors are those of the entries. */
 
+static inline bool result_may_pass(const struct result *result)
+{
+    return result->verdict == POLICY_VERDICT_PASSED || result->measured;
+}
+static inline bool result_same_suite(const struct result *a, const struct result *b)
+{
+    return a->kind == b->kind && bytes_equal(a->suite, b->suite);
+}
+
 /* The results of a version, in the order of their slots. */
 struct evidence_results {
     uint32_t count;
@@ -45,6 +54,19 @@ bool evidence_is_author(const struct evidence *evidence, struct bytes party);
 TALLY_NODISCARD enum tally_err evidence_counts(const struct evidence *evidence,
                                                const struct requirement *clause,
                                                uint32_t number, bool *ret_counts);
+
+/* Compare that result with the thresholds of the clause. The outcome is THRESHOLD_MET if it is
+ * no possible pass for the clause, if its own recorder retracted it, or if it depends on a
+ * compromised key. */
+TALLY_NODISCARD enum tally_err evidence_misses(const struct evidence *evidence,
+                                               const struct requirement *clause,
+                                               uint32_t number,
+                                               struct threshold_miss *ret_miss);
+/* Does a result that the clause counts take the place of one that misses a limit? */
+TALLY_NODISCARD enum tally_err evidence_ends_miss(const struct evidence *evidence,
+                                                  const struct requirement *clause,
+                                                  uint32_t pass_number, uint32_t miss_number,
+                                                  bool *ret_ends);
 
 /* The outcome of a search for a pass that makes up for a failure or for a lost result. */
 struct remedy {

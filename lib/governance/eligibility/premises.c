@@ -21,7 +21,6 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_text.h"
-#include "governance/policy/policy_thresholds.h"
 
 struct retrial {
     struct inquiry *inquiry;
@@ -195,33 +194,6 @@ static enum tally_err put_circumstances(struct retrial *retrial)
 
 /* ---- evidence -------------------------------------------------------------------------- */
 
-/* Does a valid result that is not a finding miss a limit of the clause? */
-static enum tally_err misses(const struct retrial *retrial, const struct requirement *clause,
-                             const struct policy_view *baselines, uint32_t number,
-                             bool *ret_misses)
-{
-    const struct result *result = &retrial->evidence.results.items[number];
-    const struct policy_evidence_need need = {.thresholds = clause->thresholds};
-    struct measurement measurement;
-
-    if (clause->thresholds.count == 0 ||
-        !(result->verdict == POLICY_VERDICT_PASSED || result->measured))
-        return TALLY_OK;
-    const enum tally_err err =
-        measurement_get(retrial->inquiry->entries, result, number, &measurement);
-    const struct policy_result facts = {.kind = (enum policy_evidence_kind)result->kind,
-                                        .suite = inquiry_text(retrial->inquiry, "%.*s",
-                                                              (int)result->suite.size,
-                                                              (const char *)result->suite.data),
-                                        .test_digest = measurement.test_digest,
-                                        .metrics = measurement.metrics};
-
-    if (err != TALLY_OK ||
-        policy_thresholds_judge(&need, baselines, &facts, NULL) != THRESHOLD_MISSED)
-        return err;
-    return inquiry_pass_counts(retrial->inquiry, &result->event, result->index, ret_misses);
-}
-
 static bool has_relative_limit(const struct requirement *clause)
 {
     for (uint32_t i = 0; i < clause->thresholds.count; i++)
@@ -229,47 +201,56 @@ static bool has_relative_limit(const struct requirement *clause)
     return false;
 }
 
-/* Does the clause count results of enough suites, whatever their age, and does no suite end
- * with a miss? */
-static enum tally_err evidence_holds(const struct retrial *retrial,
+/* Mark the results that the clause counts, whatever their age, and count their suites. The
+ * approval may have counted one on data that were declared as training data only later. */
+static enum tally_err find_passes(const struct evidence *evidence,
+                                  const struct requirement *clause, bool *passes,
+                                  uint32_t *ret_suites)
+{
+    const struct result *results = evidence->results.items;
+    struct test_data_list data = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (clause->test_data != 0 && evidence->results.count > 0)
+        err = test_data_get(evidence->inquiry->entries, &results[0].list, &data);
+    for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK; i++) {
+        if (training_data_of(LEVEL_APPLICATIONS, evidence->provenance, &data, i) == NULL)
+            err = evidence_counts(evidence, clause, i, &passes[i]);
+        bool first = passes[i];
+
+        for (uint32_t k = 0; k < i && first; k++)
+            first = !passes[k] || !result_same_suite(&results[k], &results[i]);
+        *ret_suites += first;
+    }
+    return err;
+}
+
+/* Does the clause count results of enough suites, and has a pass ended every miss? */
+static enum tally_err evidence_holds(const struct evidence *evidence,
                                      const struct requirement *clause, bool *ret_holds)
 {
-    const struct evidence *evidence = &retrial->evidence;
-    const struct result *results = evidence->results.items;
-    const struct entries *entries = retrial->inquiry->entries;
-    enum { NOTHING, PASS, MISS } readings[RESULTS_MAX] = {NOTHING};
+    struct arena *arena = evidence->inquiry->entries->arena;
+    const uint32_t count = evidence->results.count;
+    bool *passes = arena_zalloc(arena, count, sizeof *passes);
     struct policy_view baselines = {.event = 0};
-    struct test_data_list data = {.count = 0};
     uint32_t suites = 0;
-    enum tally_err err =
-        evidence_baselines(entries->arena, evidence->terms, clause, &baselines);
 
-    *ret_holds = evidence->results.count <= RESULTS_MAX &&
+    if (passes == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = evidence_baselines(arena, evidence->terms, clause, &baselines);
+
+    if (err == TALLY_OK) err = find_passes(evidence, clause, passes, &suites);
+    *ret_holds = suites >= clause->count &&
                  (baselines.version_in_use != NULL || !has_relative_limit(clause) ||
                   !evidence->terms->premises.had_predecessor);
-    if (err == TALLY_OK && clause->test_data != 0 && evidence->results.count > 0)
-        err = test_data_get(entries, &results[0].list, &data);
-    for (uint32_t i = 0; i < evidence->results.count && *ret_holds && err == TALLY_OK; i++) {
-        bool counts = false, missed = false;
+    for (uint32_t i = 0; i < count && *ret_holds && err == TALLY_OK; i++) {
+        struct threshold_miss miss;
 
-        if (!requirement_about(clause, results[i].kind, results[i].suite)) continue;
-        err = evidence_counts(evidence, clause, i, &counts);
-        if (err == TALLY_OK && !counts) err = misses(retrial, clause, &baselines, i, &missed);
-        if (counts &&
-            training_data_of(LEVEL_APPLICATIONS, evidence->provenance, &data, i) == NULL)
-            readings[i] = PASS;
-        if (missed) readings[i] = MISS;
+        if (passes[i]) continue;
+        err = evidence_misses(evidence, clause, i, &miss);
+        *ret_holds = miss.outcome != THRESHOLD_MISSED;
+        for (uint32_t k = 0; k < count && !*ret_holds && err == TALLY_OK; k++)
+            if (passes[k]) err = evidence_ends_miss(evidence, clause, k, i, ret_holds);
     }
-    for (uint32_t i = 0; i < evidence->results.count && *ret_holds; i++) {
-        bool newest = readings[i] != NOTHING;
-
-        for (uint32_t k = 0; k < evidence->results.count && newest; k++)
-            newest = readings[k] == NOTHING || results[k].index <= results[i].index ||
-                     !bytes_equal(results[k].suite, results[i].suite);
-        suites += newest;
-        *ret_holds = !newest || readings[i] == PASS;
-    }
-    *ret_holds = *ret_holds && suites >= clause->count;
     return err;
 }
 
@@ -294,7 +275,7 @@ static enum tally_err settle(struct retrial *retrial, struct policy_rule *rule)
             err = put_licences(retrial);
         if (clause->type == POLICY_CLAUSE_EVIDENCE)
             err = requirements_add(&retrial->policy, clause, arena, &wanted);
-        if (wanted.count > 0) err = evidence_holds(retrial, wanted.items, &holds);
+        if (wanted.count > 0) err = evidence_holds(&retrial->evidence, wanted.items, &holds);
         if (!holds) left[rule->clauses_count++] = *clause;
     }
     return err;

@@ -42,11 +42,6 @@ void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char
 
 /* ---- results --------------------------------------------------------------------------- */
 
-static bool same_suite(const struct result *a, const struct result *b)
-{
-    return a->kind == b->kind && bytes_equal(a->suite, b->suite);
-}
-
 static bool is_incomplete(const struct result *result)
 {
     return result->verdict == POLICY_VERDICT_INCONCLUSIVE && !result->measured;
@@ -67,7 +62,7 @@ static enum tally_err is_current(const struct evidence *evidence, const struct r
         bool valid = false;
 
         if (newer->index <= result->index || newer->owning_subject != result->owning_subject ||
-            !same_suite(newer, result))
+            !result_same_suite(newer, result))
             continue;
         if (tests != NULL) {
             err = measurement_get(inquiry->entries, newer, i - 1, &measurement);
@@ -143,33 +138,19 @@ static enum tally_err add_small(const struct evidence *evidence,
     struct inquiry *inquiry = evidence->inquiry;
     const struct result *result = &evidence->results.items[number];
     char text[THRESHOLD_TEXT_SIZE];
-    struct measurement measurement;
     struct threshold_miss miss;
-    bool valid = false, replaced = false;
+    bool replaced = false;
 
-    if (!inquiry_at_level_6(inquiry) || thresholds_min_samples(&clause->thresholds) == 0 ||
-        is_incomplete(result) || !requirement_about(clause, result->kind, result->suite))
+    if (!inquiry_at_level_6(inquiry) || thresholds_min_samples(&clause->thresholds) == 0)
         return TALLY_OK;
-    enum tally_err err = measurement_get(inquiry->entries, result, number, &measurement);
+    enum tally_err err = evidence_misses(evidence, clause, number, &miss);
 
-    if (err != TALLY_OK || !requirement_accepts_tests(clause, &measurement.test_digest))
-        return err;
-    err = evidence_compare(
-        inquiry, evidence->terms, clause,
-        (struct policy_result){.kind = (enum policy_evidence_kind)result->kind,
-                               .suite = inquiry_text(inquiry, "%.*s", (int)result->suite.size,
-                                                     (const char *)result->suite.data),
-                               .verdict = (enum policy_verdict)result->verdict,
-                               .test_digest = measurement.test_digest,
-                               .metrics = measurement.metrics},
-        &miss);
     if (err != TALLY_OK || miss.outcome != THRESHOLD_TOO_FEW || miss.metric == NULL) return err;
-    err = inquiry_pass_counts(inquiry, &result->event, result->index, &valid);
     for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK && !replaced; i++)
         if (evidence->results.items[i].index > result->index &&
-            same_suite(&evidence->results.items[i], result))
+            result_same_suite(&evidence->results.items[i], result))
             err = evidence_counts(evidence, clause, i, &replaced);
-    if (err == TALLY_OK && !replaced && (valid || measurement.contested))
+    if (err == TALLY_OK && !replaced)
         add_about_result(evidence, result, "missed_small_run",
                          inquiry_text(inquiry, "should be repeated in full: %s",
                                       threshold_miss_text(&miss, text)),
@@ -214,7 +195,7 @@ static enum tally_err find_newest(const struct evidence *evidence,
         bool counts = *ret_newest == NULL || result->index > (*ret_newest)->index;
 
         for (uint32_t k = 0; k < found_count; k++)
-            counts = counts && !same_suite(found[k], result);
+            counts = counts && !result_same_suite(found[k], result);
         if (counts) err = evidence_counts(evidence, clause, i - 1, &counts);
         if (counts) *ret_newest = result;
     }

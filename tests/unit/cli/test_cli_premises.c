@@ -125,6 +125,44 @@ START_TEST(a_higher_tier_warns_only_if_it_demands_more)
 }
 END_TEST
 
+#define AUC(limit)                                                                             \
+    REQUIRE("{evidence: {kind: quality, min_samples: 100, metrics: [{name: auc, " limit "}]}"  \
+                                                                                        "}")
+#define MEASURE "evaluate --version=m/1 --category=quality --suite=s --result=measured "
+
+/* What follows a result that misses the new limit. */
+static const struct {
+    const char *by, *command, *answer;
+} after_a_miss[] = {
+    {"eve", MEASURE "--tests=report --samples=100 --metrics=auc=0.99", "yes"},
+    {"eve", MEASURE "--tests=report --samples=10 --metrics=auc=0.99", STRICTER},
+    {"eve", MEASURE "--tests=bytes --samples=100 --metrics=auc=0.99", STRICTER},
+    {"ann", MEASURE "--tests=report --samples=100 --metrics=auc=0.99", STRICTER},
+};
+
+START_TEST(a_miss_of_a_new_limit_persists_as_in_a_promotion)
+{
+    begin(LEVEL_NEWEST, AUC("at_least: 0.8"));
+    team_do("eve", MEASURE "--tests=report --samples=100 --metrics=auc=0.9");
+    team_do("ops", PROMOTE);
+    publish(AUC("at_least: 0.95"));
+    team_do(after_a_miss[_i].by, "%s", after_a_miss[_i].command);
+    team_answer("a", after_a_miss[_i].answer);
+    if (_i > 0) team_denied("ops", "gate", PROMOTE);
+}
+END_TEST
+
+START_TEST(a_small_miss_of_a_new_limit_leaves_the_premises)
+{
+    begin(LEVEL_NEWEST, AUC("at_least: 0.8"));
+    team_do("eve", MEASURE "--tests=report --samples=100 --metrics=auc=0.99");
+    team_do("ops", PROMOTE);
+    team_do("eve", MEASURE "--tests=report --samples=10 --metrics=auc=0.9");
+    publish(AUC("at_least: 0.95"));
+    team_answer("a", "yes");
+}
+END_TEST
+
 static const char *const on_exam[] = {"--tests=report --tested-on=exam", "--tests=exam",
                                       "--tests=exam/rows.csv",
                                       "--tests=report --tested-on=sample"};
@@ -203,6 +241,9 @@ int main(void)
     tcase_add_loop_test(all, a_forbidden_licence_gives_a_warning, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
     tcase_add_test(all, a_higher_tier_warns_only_if_it_demands_more);
+    tcase_add_loop_test(all, a_miss_of_a_new_limit_persists_as_in_a_promotion, 0,
+                        COUNT(after_a_miss));
+    tcase_add_test(all, a_small_miss_of_a_new_limit_leaves_the_premises);
     tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
                         COUNT(on_exam));
     tcase_add_test(all, a_failure_on_stopped_data_stands);
