@@ -148,6 +148,18 @@ enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
     return err == TALLY_OK ? in_force_stand_in(entries, &compromises, ret_version) : err;
 }
 
+enum tally_err in_force_decode(const struct entries *entries, uint64_t version,
+                               struct policy *ret_policy)
+{
+    struct tally_hash digest;
+    struct bytes encoded;
+    enum tally_err err = policy_get(entries, version, &digest, &encoded);
+
+    if (err != TALLY_OK) return err;
+    err = policy_decode(encoded, entries->arena, ret_policy, NULL);
+    return err == TALLY_OK || err == TALLY_E_NO_MEMORY ? err : entry_damaged(entries, "policy");
+}
+
 enum tally_err in_force_grace(const struct entries *entries, uint64_t time_ms,
                               uint64_t *ret_grace_ms)
 {

@@ -36,7 +36,10 @@ TALLY_NODISCARD enum tally_err in_force_find(const struct entries *entries,
 /* Find only the version of that policy. */
 TALLY_NODISCARD enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
                                                 uint64_t *ret_version);
-/* Find that policy's grace period for withdrawn data. */
+/* Decode the policy with this version into the arena of the entries, without a cache. */
+TALLY_NODISCARD enum tally_err in_force_decode(const struct entries *entries, uint64_t version,
+                                               struct policy *ret_policy);
+/* Find the grace period for withdrawn data of the policy in force. */
 TALLY_NODISCARD enum tally_err in_force_grace(const struct entries *entries, uint64_t time_ms,
                                               uint64_t *ret_grace_ms);
 /* If policy *version depends on a compromised key, replace it with the newest earlier version

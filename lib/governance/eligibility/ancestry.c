@@ -178,3 +178,16 @@ enum tally_err ancestry_view(const struct inquiry *inquiry, const struct provena
     view->ancestors_count = sources.count;
     return err;
 }
+
+enum tally_err ancestry_view_promotion(const struct inquiry *inquiry,
+                                       const struct provenance *provenance,
+                                       struct policy_view *view)
+{
+    const uint8_t kind = provenance->items[0].registration.kind;
+
+    view->event = policy_event_of(EVENT_STAGE_TRANSITIONED);
+    view->subject = provenance->items[0].subject;
+    view->kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind);
+    view->unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0;
+    return ancestry_view(inquiry, provenance, view);
+}

@@ -12,6 +12,10 @@
 TALLY_NODISCARD enum tally_err ancestry_view(const struct inquiry *inquiry,
                                              const struct provenance *provenance,
                                              struct policy_view *view);
+/* The same, and the event, the subject and the kind of a promotion of the version. */
+TALLY_NODISCARD enum tally_err ancestry_view_promotion(const struct inquiry *inquiry,
+                                                       const struct provenance *provenance,
+                                                       struct policy_view *view);
 /* The highest RiskTier of a source's model, of an assessment, and of the other models that have
  * the same weights; 0 if there is none. */
 TALLY_NODISCARD enum tally_err ancestry_tier(const struct inquiry *inquiry,

@@ -418,13 +418,15 @@ static enum tally_err pass_clears(const struct evidence *evidence,
                                   .of_copy = !hash_equal(&pass->result.root, &found->root),
                                   .limits = POLICY_LIMITS_MET};
     struct test_data data = pass->data;
+    struct stopped_data stop = {.set = NULL};
     enum tally_err err = TALLY_OK;
 
     put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
     if (evidence->terms->tier == 0) /* an existing approval gets a warning instead */
-        err = stopped_data_of(evidence->inquiry, evidence->provenance->items[0].subject, &data,
-                              &facts.stopped_data);
+        err = stopped_data_find(evidence->inquiry, evidence->provenance->items[0].subject,
+                                &data.sets, false, &stop);
     if (err != TALLY_OK) return err;
+    facts.stopped_data = stop.set;
     if (by_author && !authors_may)
         remedy->found = false;
     else if (!pass->result.has_roles) /* only its recorder is known */

@@ -66,3 +66,12 @@ enum tally_err corrected_kind(const struct entries *entries, const struct settin
         if (corrections.items[i].kind > *ret_kind) *ret_kind = corrections.items[i].kind;
     return err;
 }
+
+enum tally_err corrected_kind_of(const struct entries *entries, struct bytes environment,
+                                 uint8_t *ret_kind)
+{
+    struct setting setting;
+    const enum tally_err err = setting_of_environment(entries, environment, &setting);
+
+    return err == TALLY_OK ? corrected_kind(entries, &setting, UINT64_MAX, ret_kind) : err;
+}

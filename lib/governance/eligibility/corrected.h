@@ -21,5 +21,8 @@ TALLY_NODISCARD enum tally_err corrected_licences(const struct entries *entries,
 TALLY_NODISCARD enum tally_err corrected_kind(const struct entries *entries,
                                               const struct setting *environment,
                                               uint64_t before, uint8_t *ret_kind);
+/* The same after all corrections, for the environment with this name. */
+TALLY_NODISCARD enum tally_err corrected_kind_of(const struct entries *entries,
+                                                 struct bytes environment, uint8_t *ret_kind);
 
 #endif

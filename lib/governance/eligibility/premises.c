@@ -12,7 +12,6 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
-#include "formats/event/event_types.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
@@ -31,6 +30,8 @@ struct retrial {
     struct policy_view view;
     struct policy_field fields[4];
     uint64_t corrected_index; /* the newest correction that was read; or 0 */
+    struct policy_decision decision;
+    const char *why; /* the promotion would be denied; or NULL */
 };
 
 static void hash_text(struct hash_state *state, const char *text)
@@ -99,21 +100,19 @@ static enum tally_err begin(struct inquiry *inquiry, const struct verdict *verdi
                            : err;
 }
 
-static enum tally_err put_subject(struct retrial *retrial)
+/* Read the policy, and the facts by which its rules match. */
+static enum tally_err read_policy(struct retrial *retrial)
 {
     const struct verdict *verdict = retrial->verdict;
     const struct provenance *provenance = &verdict->concerns.provenance;
     const char *recipe =
         terms_automatic(&verdict->terms) ? strchr(verdict->terms.recipe, '/') : NULL;
-    const uint8_t kind = verdict->registration.kind;
     struct policy_view *view = &retrial->view;
+    const enum tally_err err =
+        in_force_decode(retrial->inquiry->entries, retrial->version, &retrial->policy);
 
-    view->event = policy_event_of(EVENT_STAGE_TRANSITIONED);
-    view->subject = verdict->version;
     view->environment = inquiry_text(retrial->inquiry, "%.*s", (int)verdict->environment.size,
                                      (const char *)verdict->environment.data);
-    view->kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind);
-    view->unknown = view->kind == 0 ? FACT_KIND : 0;
     view->states = verdict->terms.premises.states;
     if (ancestry_untraced(retrial->inquiry, provenance) != NULL)
         view->states |= 1U << POLICY_STATE_UNTRACED;
@@ -127,7 +126,7 @@ static enum tally_err put_subject(struct retrial *retrial)
     view->fields = retrial->fields;
     view->by_recipe = recipe != NULL;
     view->fields_count = view->by_recipe ? 4 : 3;
-    return ancestry_view(retrial->inquiry, provenance, view);
+    return err == TALLY_OK ? ancestry_view_promotion(retrial->inquiry, provenance, view) : err;
 }
 
 /* ---- the circumstances of the promotion ------------------------------------------------ */
@@ -283,10 +282,9 @@ static enum tally_err settle(struct retrial *retrial, struct policy_rule *rule)
 
 /* Word the first rule that fails, as what the policy does. */
 static const char *denial_text(const struct retrial *retrial, const struct policy *settled,
-                               const struct policy_decision *decision,
                                const struct policy_misses *found)
 {
-    const struct policy_rule *rule = policy_rule_of(settled, decision->failed[0]);
+    const struct policy_rule *rule = policy_rule_of(settled, retrial->decision.failed[0]);
     char text[POLICY_TEXT_SIZE];
 
     if (rule == NULL) return "no rule permits it";
@@ -305,16 +303,15 @@ static const char *denial_text(const struct retrial *retrial, const struct polic
     return inquiry_text(retrial->inquiry, "the rule %s forbids it", rule->name);
 }
 
-/* *ret_why is NULL if the promotion is allowed. */
-static enum tally_err decide_again(struct retrial *retrial, uint16_t *ret_permit,
-                                   const char **ret_why)
+static enum tally_err decide_again(struct retrial *retrial)
 {
     struct arena *arena = retrial->inquiry->entries->arena;
     struct policy settled = retrial->policy;
     struct policy_rule *rules = arena_zalloc(arena, settled.rules_count, sizeof *rules);
-    struct policy_decision decision;
-    enum tally_err err = rules == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct policy_misses *found = arena_alloc(arena, sizeof *found);
+    enum tally_err err = TALLY_OK;
 
+    if (rules == NULL || found == NULL) return TALLY_E_NO_MEMORY;
     if (!policy_view_valid(&retrial->view))
         return entry_damaged(retrial->inquiry->entries, "entry with the terms of an approval");
     settled.rules = rules;
@@ -327,34 +324,13 @@ static enum tally_err decide_again(struct retrial *retrial, uint16_t *ret_permit
         rules[settled.rules_count++] = rule;
     }
     if (err != TALLY_OK) return err;
-    policy_decide(&settled, &retrial->view, &decision, NULL);
-    *ret_permit = decision.permitted_by;
-    *ret_why = NULL;
-    if (decision.allowed) return TALLY_OK;
-    struct policy_misses *found = arena_alloc(arena, sizeof *found);
-
-    if (found == NULL) return TALLY_E_NO_MEMORY;
-    policy_decide(&settled, &retrial->view, &decision, found);
-    *ret_why = denial_text(retrial, &settled, &decision, found);
+    policy_decide(&settled, &retrial->view, &retrial->decision, found);
+    if (!retrial->decision.allowed) retrial->why = denial_text(retrial, &settled, found);
     return TALLY_OK;
 }
 
-static enum tally_err read_policy(struct retrial *retrial)
-{
-    const struct entries *entries = retrial->inquiry->entries;
-    struct tally_hash digest;
-    struct bytes encoded;
-    enum tally_err err = policy_get(entries, retrial->version, &digest, &encoded);
-
-    if (err != TALLY_OK) return err;
-    err = policy_decode(encoded, entries->arena, &retrial->policy, NULL);
-    if (err == TALLY_OK) return put_subject(retrial);
-    return err == TALLY_E_NO_MEMORY ? err : entry_damaged(entries, "policy");
-}
-
 /* The warning names the newer policy, or else a newer correction. */
-static enum tally_err warn(const struct retrial *retrial, const char *why,
-                           struct warnings *warnings)
+static enum tally_err warn(const struct retrial *retrial, struct warnings *warnings)
 {
     const struct verdict *verdict = retrial->verdict;
     struct inquiry *inquiry = retrial->inquiry;
@@ -363,6 +339,7 @@ static enum tally_err warn(const struct retrial *retrial, const char *why,
     struct policy_note note = {.index = 0};
     enum tally_err err = TALLY_OK;
 
+    if (retrial->why == NULL) return TALLY_OK;
     if (retrial->corrected_index > verdict->stage.index) {
         note.index = retrial->corrected_index;
         change = inquiry_text(inquiry, " after the correction in record %" PRIu64, note.index);
@@ -376,20 +353,7 @@ static enum tally_err warn(const struct retrial *retrial, const char *why,
     WARNINGS_PRINTF(
         inquiry, warnings, riskier ? "stricter_tier" : "stricter_policy", note.index,
         "the policy in force (version %" PRIu64 ") would not give this approval%s: %s",
-        retrial->version, change, why);
-    return err;
-}
-
-static enum tally_err read_requirements(const struct retrial *retrial, uint16_t permit,
-                                        struct requirements *ret_requirements)
-{
-    struct arena *arena = retrial->inquiry->entries->arena;
-    const struct policy_rule *rule = policy_rule_of(&retrial->policy, permit);
-    enum tally_err err =
-        requirements_of(&retrial->policy, &retrial->view, arena, ret_requirements);
-
-    for (uint32_t i = 0; rule != NULL && i < rule->clauses_count && err == TALLY_OK; i++)
-        err = requirements_add(&retrial->policy, &rule->clauses[i], arena, ret_requirements);
+        retrial->version, change, retrial->why);
     return err;
 }
 
@@ -398,10 +362,9 @@ enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verd
 {
     const struct provenance *provenance = &verdict->concerns.provenance;
     const struct terms *terms = &verdict->terms;
+    struct arena *arena = inquiry->entries->arena;
     struct retrial retrial;
     struct tally_hash inputs;
-    const char *why = NULL;
-    uint16_t permit = 0;
     enum tally_err err = begin(inquiry, verdict, &retrial);
 
     if (err == TALLY_OK && retrial.version == verdict->stage.policy) {
@@ -413,18 +376,23 @@ enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verd
     if (err == TALLY_OK) err = read_policy(&retrial);
     if (err == TALLY_OK) err = evidence_open(inquiry, provenance, terms, &retrial.evidence);
     if (err == TALLY_OK) err = put_circumstances(&retrial);
-    if (err == TALLY_OK) err = decide_again(&retrial, &permit, &why);
-    if (err == TALLY_OK) err = read_requirements(&retrial, permit, requirements);
+    if (err == TALLY_OK) err = decide_again(&retrial);
+    if (err == TALLY_OK)
+        err = requirements_of(&retrial.policy, &retrial.view, arena, requirements);
+    if (err == TALLY_OK)
+        err = requirements_add_permit(&retrial.policy, retrial.decision.permitted_by, false,
+                                      arena, requirements);
     if (err != TALLY_OK) return err;
     const uint64_t lifetime_ms = requirements_lifetime_ms(requirements);
 
-    if (why == NULL && lifetime_ms != 0 &&
+    if (retrial.why == NULL && lifetime_ms != 0 &&
         time_earlier(terms->expires_ms, time_after(verdict->stage.time_ms, lifetime_ms)) !=
             terms->expires_ms)
-        why = "it requires a shorter approval lifetime";
-    if (why == NULL && terms_automatic(terms) && retrial.view.tier > terms->premises.tier_max)
-        why = "the recipe does not cover that tier";
-    return why == NULL ? TALLY_OK : warn(&retrial, why, warnings);
+        retrial.why = "it requires a shorter approval lifetime";
+    if (retrial.why == NULL && terms_automatic(terms) &&
+        retrial.view.tier > terms->premises.tier_max)
+        retrial.why = "the recipe does not cover that tier";
+    return warn(&retrial, warnings);
 }
 
 enum tally_err premises_warn_of_inputs(struct inquiry *inquiry, const struct verdict *verdict,
@@ -432,14 +400,12 @@ enum tally_err premises_warn_of_inputs(struct inquiry *inquiry, const struct ver
 {
     static const struct policy_person somebody = {"", "", "", 0, POLICY_ACTOR_HUMAN, true};
     struct retrial retrial;
-    const char *why = NULL;
-    uint16_t permit = 0;
     enum tally_err err = begin(inquiry, verdict, &retrial);
 
     retrial.view.persons = &somebody;
     retrial.view.persons_count = 1;
     if (err == TALLY_OK) err = read_policy(&retrial);
     if (err == TALLY_OK) err = legacy_stricter_relax(inquiry->entries->arena, &retrial.policy);
-    if (err == TALLY_OK) err = decide_again(&retrial, &permit, &why);
-    return err != TALLY_OK || why == NULL ? err : warn(&retrial, why, warnings);
+    if (err == TALLY_OK) err = decide_again(&retrial);
+    return err == TALLY_OK ? warn(&retrial, warnings) : err;
 }

@@ -152,14 +152,11 @@ enum tally_err requirements_of(const struct policy *policy, const struct policy_
     return TALLY_OK;
 }
 
-enum tally_err requirements_add_permit(const struct policy *policy,
-                                       const struct policy_view *view, bool only_thresholds,
-                                       struct arena *arena, struct requirements *requirements)
+enum tally_err requirements_add_permit(const struct policy *policy, uint16_t permit,
+                                       bool only_thresholds, struct arena *arena,
+                                       struct requirements *requirements)
 {
-    struct policy_decision decision;
-
-    policy_decide(policy, view, &decision, NULL);
-    const struct policy_rule *rule = policy_rule_of(policy, decision.permitted_by);
+    const struct policy_rule *rule = policy_rule_of(policy, permit);
 
     for (uint32_t i = 0; rule != NULL && i < rule->clauses_count; i++) {
         const struct policy_clause *clause = &rule->clauses[i];

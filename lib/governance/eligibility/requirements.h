@@ -12,11 +12,10 @@ TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
                                                const struct policy_view *view,
                                                struct arena *arena,
                                                struct requirements *ret_requirements);
-/* Add the evidence clauses of the permit rule that allows the view's event, or only those with
- * thresholds. An approval had to meet them, too. Errors: TALLY_E_NO_MEMORY. */
+/* Add the evidence clauses of the permit rule with this id, or only those with thresholds. An
+ * approval had to meet them, too. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err requirements_add_permit(const struct policy *policy,
-                                                       const struct policy_view *view,
-                                                       bool only_thresholds,
+                                                       uint16_t permit, bool only_thresholds,
                                                        struct arena *arena,
                                                        struct requirements *requirements);
 /* Is it an evidence clause about results of this kind and suite? */

@@ -4,15 +4,16 @@
 #ifndef GOVERNANCE_ELIGIBILITY_STOPPED_DATA_H
 #define GOVERNANCE_ELIGIBILITY_STOPPED_DATA_H
 
-#include "governance/eligibility/warnings.h"
-#include "governance/state/test_data.h"
+#include "governance/eligibility/concerns.h"
 
-/* The first data set among these that a new approval of the version cannot use; or NULL. */
-TALLY_NODISCARD enum tally_err stopped_data_of(struct inquiry *inquiry, const char *version,
-                                               const struct test_data *data,
-                                               const char **ret_set);
-/* Add the warnings of the type tested_on_stopped_data. */
-TALLY_NODISCARD enum tally_err stopped_data_warn(const struct evidence *evidence,
-                                                 struct warnings *warnings);
+struct stopped_data {
+    const char *set; /* NULL: the data are not stopped */
+    const struct finding *finding;
+};
+/* Find the first of these data sets that a new approval of the version cannot use. For a
+ * warning, a withdrawal counts before it takes effect, and not once it was overridden. */
+TALLY_NODISCARD enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
+                                                 const struct names *sets, bool for_warning,
+                                                 struct stopped_data *ret_stop);
 
 #endif

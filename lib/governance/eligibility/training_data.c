@@ -1,6 +1,6 @@
 #include "governance/eligibility/training_data.h"
 
-#include <inttypes.h>
+#include "formats/event/level.h"
 
 static bool has_one_of(const struct test_data *tested, struct hashes keys)
 {
@@ -61,69 +61,4 @@ const char *training_data_of(uint32_t level, const struct provenance *provenance
             return item->subject;
     }
     return NULL;
-}
-
-/* ---- the warning ---- */
-
-/* Is there a newer result of the same model, category and suite that counts? If that is on
- * training data too, it has its own warning. */
-static enum tally_err is_replaced(struct inquiry *inquiry, const struct test_data_list *list,
-                                  const struct result *older, bool *ret_replaced)
-{
-    enum tally_err err = TALLY_OK;
-
-    *ret_replaced = false;
-    for (uint32_t i = list->count; i > 0 && err == TALLY_OK && !*ret_replaced; i--) {
-        struct result newer;
-
-        err = result_get(inquiry->entries, &older->list, i - 1, &newer);
-        if (err == TALLY_OK && newer.index > older->index && newer.kind == older->kind &&
-            newer.owning_subject == older->owning_subject &&
-            bytes_equal(newer.suite, older->suite))
-            err = inquiry_pass_counts(inquiry, &newer.event, newer.index, ret_replaced);
-    }
-    return err;
-}
-
-static enum tally_err warn_of(struct inquiry *inquiry, const struct verdict *verdict,
-                              const struct test_data_list *list, uint32_t number,
-                              struct warnings *warnings)
-{
-    const char *data = training_data_of(inquiry->governance.level,
-                                        &verdict->concerns.provenance, list, number);
-    bool counts = false, replaced = false;
-    struct result result;
-    enum tally_err err;
-
-    if (data == NULL) return TALLY_OK;
-    err = result_get(inquiry->entries, registration_results(&verdict->registration), number,
-                     &result);
-    if (err == TALLY_OK)
-        err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
-    if (err == TALLY_OK && counts) err = is_replaced(inquiry, list, &result, &replaced);
-    if (err != TALLY_OK || !counts || replaced) return err;
-    WARNINGS_PRINTF(inquiry, warnings, "tested_on_training_data", result.index,
-                    "the %s evaluation %.*s was measured on %s, on which the version "
-                    "was trained (record %" PRIu64 ")",
-                    policy_word_text(POLICY_WORD_EVIDENCE, result.kind), (int)result.suite.size,
-                    (const char *)result.suite.data, data, result.index);
-    return TALLY_OK;
-}
-
-enum tally_err training_data_warn(struct inquiry *inquiry, const struct verdict *verdict,
-                                  struct warnings *warnings)
-{
-    const struct provenance *provenance = &verdict->concerns.provenance;
-    struct test_data_list list = {.count = 0};
-    bool trained = false;
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < provenance->count; i++)
-        trained = trained || provenance_is_training_data(&provenance->items[i]);
-    if (trained)
-        err = test_data_get(inquiry->entries, registration_results(&verdict->registration),
-                            &list);
-    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
-        err = warn_of(inquiry, verdict, &list, i, warnings);
-    return err;
 }

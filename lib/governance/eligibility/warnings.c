@@ -47,42 +47,75 @@ static bool is_incomplete(const struct result *result)
     return result->verdict == POLICY_VERDICT_INCONCLUSIVE && !result->measured;
 }
 
-/* Is the result valid, and is no newer one of its model and suite? With `tests`, only a
- * complete run of these tests counts as newer. */
-static enum tally_err is_current(const struct evidence *evidence, const struct result *result,
-                                 const struct tally_hash *tests, bool *ret_current)
+/* Is the result valid, and is no newer one of its model and suite among the first `count` of
+ * its list? With `tests`, only a complete run of these tests counts as newer. */
+static enum tally_err is_current(struct inquiry *inquiry, const struct result *result,
+                                 uint32_t count, const struct tally_hash *tests,
+                                 bool *ret_current)
 {
-    struct inquiry *inquiry = evidence->inquiry;
     enum tally_err err =
         inquiry_pass_counts(inquiry, &result->event, result->index, ret_current);
 
-    for (uint32_t i = evidence->results.count; i > 0 && err == TALLY_OK && *ret_current; i--) {
-        const struct result *newer = &evidence->results.items[i - 1];
+    for (uint32_t i = count; i > 0 && err == TALLY_OK && *ret_current; i--) {
         struct measurement measurement;
+        struct result newer;
         bool valid = false;
 
-        if (newer->index <= result->index || newer->owning_subject != result->owning_subject ||
-            !result_same_suite(newer, result))
+        err = result_get(inquiry->entries, &result->list, i - 1, &newer);
+        if (err != TALLY_OK || newer.index <= result->index ||
+            newer.owning_subject != result->owning_subject ||
+            !result_same_suite(&newer, result))
             continue;
         if (tests != NULL) {
-            err = measurement_get(inquiry->entries, newer, i - 1, &measurement);
-            if (is_incomplete(newer) || !hash_equal(&measurement.test_digest, tests)) continue;
+            err = measurement_get(inquiry->entries, &newer, i - 1, &measurement);
+            if (is_incomplete(&newer) || !hash_equal(&measurement.test_digest, tests)) continue;
         }
         if (err == TALLY_OK)
-            err = inquiry_pass_counts(inquiry, &newer->event, newer->index, &valid);
+            err = inquiry_pass_counts(inquiry, &newer.event, newer.index, &valid);
         *ret_current = !valid;
     }
     return err;
 }
 
-static void add_about_result(const struct evidence *evidence, const struct result *result,
+static void add_about_result(struct inquiry *inquiry, const struct result *result,
                              const char *type, const char *predicate, struct warnings *warnings)
 {
-    WARNINGS_PRINTF(evidence->inquiry, warnings, type, result->index,
+    WARNINGS_PRINTF(inquiry, warnings, type, result->index,
                     "the %s evaluation %.*s %s (record %" PRIu64 ")",
                     policy_word_text(POLICY_WORD_EVIDENCE, result->kind),
                     (int)result->suite.size, (const char *)result->suite.data, predicate,
                     result->index);
+}
+
+/* A newer evaluation that is on training data too has its own warning. */
+static enum tally_err add_trained(struct inquiry *inquiry, const struct verdict *verdict,
+                                  struct warnings *warnings)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    const struct tally_hash *results = registration_results(&verdict->registration);
+    struct test_data_list list = {.count = 0};
+    bool trained = false;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < provenance->count; i++)
+        trained = trained || provenance_is_training_data(&provenance->items[i]);
+    if (trained) err = test_data_get(inquiry->entries, results, &list);
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++) {
+        const char *data = training_data_of(inquiry->governance.level, provenance, &list, i);
+        bool current = false;
+        struct result result;
+
+        if (data == NULL) continue;
+        err = result_get(inquiry->entries, results, i, &result);
+        if (err == TALLY_OK) err = is_current(inquiry, &result, list.count, NULL, &current);
+        if (err == TALLY_OK && current)
+            add_about_result(
+                inquiry, &result, "tested_on_training_data",
+                inquiry_text(inquiry, "was measured on %s, on which the version was trained",
+                             data),
+                warnings);
+    }
+    return err;
 }
 
 static enum tally_err add_reused(const struct evidence *evidence, const struct result *result,
@@ -91,10 +124,11 @@ static enum tally_err add_reused(const struct evidence *evidence, const struct r
     bool applies = false;
     enum tally_err err = result_reuses_report(evidence->inquiry->entries, result, &applies);
 
-    if (err == TALLY_OK && applies) err = is_current(evidence, result, NULL, &applies);
+    if (err == TALLY_OK && applies)
+        err = is_current(evidence->inquiry, result, evidence->results.count, NULL, &applies);
     if (err == TALLY_OK && applies)
         add_about_result(
-            evidence, result, "reused_report",
+            evidence->inquiry, result, "reused_report",
             "names a report that was already recorded for a model that behaves differently",
             warnings);
     return err;
@@ -120,9 +154,10 @@ static enum tally_err add_missed(const struct evidence *evidence,
         thresholds_judge(&clause->thresholds, &measurement.metrics, NULL, &miss) !=
             THRESHOLD_MISSED)
         return err;
-    err = is_current(evidence, result, &measurement.test_digest, &current);
+    err = is_current(evidence->inquiry, result, evidence->results.count,
+                     &measurement.test_digest, &current);
     if (err == TALLY_OK && current)
-        add_about_result(evidence, result, "missed_other_tests",
+        add_about_result(evidence->inquiry, result, "missed_other_tests",
                          inquiry_text(evidence->inquiry,
                                       "misses a threshold of the approval on other tests: %s",
                                       threshold_miss_text(&miss, text)),
@@ -151,10 +186,67 @@ static enum tally_err add_small(const struct evidence *evidence,
             result_same_suite(&evidence->results.items[i], result))
             err = evidence_counts(evidence, clause, i, &replaced);
     if (err == TALLY_OK && !replaced)
-        add_about_result(evidence, result, "missed_small_run",
+        add_about_result(inquiry, result, "missed_small_run",
                          inquiry_text(inquiry, "should be repeated in full: %s",
                                       threshold_miss_text(&miss, text)),
                          warnings);
+    return err;
+}
+
+/* Is it a valid result under the version's model that may be a pass? */
+static enum tally_err is_own_pass(const struct evidence *evidence, const struct result *result,
+                                  bool *ret_is)
+{
+    *ret_is = result->owning_subject == evidence->model && result_may_pass(result);
+    return *ret_is
+               ? inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_is)
+               : TALLY_OK;
+}
+
+/* Does one pass take the place of another, for each clause of the approval? */
+static enum tally_err replaces(const struct evidence *evidence, uint32_t newer, uint32_t older,
+                               bool *ret_replaces)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+    const struct result *a = &evidence->results.items[newer],
+                        *b = &evidence->results.items[older];
+
+    if (a->index <= b->index || !result_same_suite(a, b)) return TALLY_OK;
+    enum tally_err err = is_own_pass(evidence, a, ret_replaces);
+
+    for (uint32_t i = 0; i < kept->count && *ret_replaces && err == TALLY_OK; i++) {
+        bool counted = false;
+
+        err = evidence_counts(evidence, &kept->items[i], older, &counted);
+        if (err == TALLY_OK && counted)
+            err = evidence_counts(evidence, &kept->items[i], newer, ret_replaces);
+    }
+    return err;
+}
+
+/* A newer pass whose data are stopped too has its own warning. */
+static enum tally_err add_stopped(const struct evidence *evidence, uint32_t number,
+                                  const struct names *sets, struct warnings *warnings)
+{
+    const struct result *result = &evidence->results.items[number];
+    struct inquiry *inquiry = evidence->inquiry;
+    bool passes = false, replaced = false;
+    struct stopped_data stop;
+    enum tally_err err = sets->count == 0 ? TALLY_OK : is_own_pass(evidence, result, &passes);
+
+    for (uint32_t i = evidence->results.count; i > 0 && passes && !replaced && err == TALLY_OK;
+         i--)
+        err = replaces(evidence, i - 1, number, &replaced);
+    if (err != TALLY_OK || !passes || replaced) return err;
+    err = stopped_data_find(inquiry, evidence->provenance->items[0].subject, sets, true, &stop);
+    if (stop.finding != NULL)
+        add_about_result(
+            inquiry, result, "tested_on_stopped_data",
+            inquiry_text(
+                inquiry, "was measured on %s, which has data that record %" PRIu64 " %s",
+                stop.set, stop.finding->index,
+                stop.finding->kind == FINDING_WITHDRAWAL ? "withdrew" : "put in quarantine"),
+            warnings);
     return err;
 }
 
@@ -163,20 +255,25 @@ static enum tally_err add_results(struct inquiry *inquiry, const struct verdict 
                                   struct warnings *warnings)
 {
     const struct requirements *kept = &verdict->terms.requirements;
+    struct test_data_list data = {.count = 0};
     struct evidence evidence;
 
     if (!inquiry_at_level_5(inquiry)) return TALLY_OK;
     enum tally_err err =
         evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
 
+    if (err == TALLY_OK && inquiry_at_level_6(inquiry) && evidence.results.count > 0)
+        err = test_data_get(inquiry->entries, &evidence.results.items[0].list, &data);
     for (uint32_t i = 0; err == TALLY_OK && i < evidence.results.count; i++) {
         err = add_reused(&evidence, &evidence.results.items[i], warnings);
+        if (err == TALLY_OK && i < data.count)
+            err = add_stopped(&evidence, i, &data.items[i].sets, warnings);
         for (uint32_t k = 0; k < kept->count && err == TALLY_OK; k++) {
             err = add_missed(&evidence, &kept->items[k], i, warnings);
             if (err == TALLY_OK) err = add_small(&evidence, &kept->items[k], i, warnings);
         }
     }
-    return err == TALLY_OK ? stopped_data_warn(&evidence, warnings) : err;
+    return err;
 }
 
 /* ---- the age of results ---------------------------------------------------------------- */
@@ -467,7 +564,7 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
                      "the model is archived, so no new deployment of it is allowed");
     add_untraced(inquiry, &verdict->concerns.provenance, warnings);
     err = add_archived(inquiry, &verdict->concerns.provenance, warnings);
-    if (err == TALLY_OK) err = training_data_warn(inquiry, verdict, warnings);
+    if (err == TALLY_OK) err = add_trained(inquiry, verdict, warnings);
     return err == TALLY_OK ? add_results(inquiry, verdict, warnings) : err;
 }
 

@@ -193,8 +193,12 @@ static enum tally_err put_test_data(struct view_maker *maker, const struct test_
                                          &maker->facts->usage.provenance, list, number);
     to->names_data = number < list->count && list->items[number].named;
     if (number >= list->count || to->retracted) return TALLY_OK;
-    return stopped_data_of(&inquiry, maker->event->subject, &list->items[number],
-                           &to->stopped_data);
+    struct stopped_data stop;
+    const enum tally_err err = stopped_data_find(&inquiry, maker->event->subject,
+                                                 &list->items[number].sets, false, &stop);
+
+    to->stopped_data = stop.set;
+    return err;
 }
 
 /* Add what feature level 5 asks about the result that was added last. */
@@ -399,8 +403,7 @@ static bool is_admin(const struct principal *principal, uint64_t time_ms)
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *role = &principal->roles[i];
 
-        if (role->role == ROLE_ADMIN && role->scope.size == 0 &&
-            (role->expires_ms == 0 || time_ms < role->expires_ms))
+        if (role->role == ROLE_ADMIN && role->scope.size == 0 && role_is_live(role, time_ms))
             return true;
     }
     return false;
@@ -735,14 +738,13 @@ static enum tally_err put_states(struct view_maker *maker)
 static enum tally_err put_environment_kind(struct view_maker *maker)
 {
     struct policy_view *view = &maker->to->view;
-    struct setting environment;
     uint8_t kind = 0;
-    enum tally_err err;
 
     if (view->environment[0] == '\0' || maker->facts->governance.level < LEVEL_ELIGIBILITY)
         return TALLY_OK;
-    err = setting_of_environment(maker->entries, text_bytes(view->environment), &environment);
-    if (err == TALLY_OK) err = corrected_kind(maker->entries, &environment, UINT64_MAX, &kind);
+    const enum tally_err err =
+        corrected_kind_of(maker->entries, text_bytes(view->environment), &kind);
+
     view->environment_kind = environment_kind_word(kind);
     return err;
 }

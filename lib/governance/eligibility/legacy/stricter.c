@@ -99,28 +99,19 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
     const struct policy_person somebody = {
         .kind = terms_automatic(&verdict->terms) ? POLICY_ACTOR_SERVICE : POLICY_ACTOR_HUMAN};
     struct arena *arena = inquiry->entries->arena;
-    const uint8_t kind = verdict->registration.kind;
-    struct policy_view view = {
-        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-        .subject = verdict->version,
-        .environment = (const char *)arena_copy(arena, verdict->environment).data,
-        .environment_kind = environment_kind_word(environment_kind),
-        .tier = (enum policy_tier)verdict->terms.tier,
-        .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
-        .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0,
-        .persons = &somebody,
-        .persons_count = 1};
-    struct tally_hash digest;
+    struct policy_view view = {.environment =
+                                   (const char *)arena_copy(arena, verdict->environment).data,
+                               .environment_kind = environment_kind_word(environment_kind),
+                               .tier = (enum policy_tier)verdict->terms.tier,
+                               .persons = &somebody,
+                               .persons_count = 1};
     struct policy policy;
-    struct bytes encoded;
-    enum tally_err err = policy_get(inquiry->entries, policy_version, &digest, &encoded);
+    enum tally_err err = in_force_decode(inquiry->entries, policy_version, &policy);
 
     if (view.environment == NULL) return TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = ancestry_view(inquiry, &verdict->concerns.provenance, &view);
-    if (err != TALLY_OK) return err;
-    err = policy_decode(encoded, arena, &policy, NULL);
-    if (err == TALLY_OK) return requirements_of(&policy, &view, arena, ret_requirements);
-    return err == TALLY_E_NO_MEMORY ? err : entry_damaged(inquiry->entries, "policy");
+    if (err == TALLY_OK)
+        err = ancestry_view_promotion(inquiry, &verdict->concerns.provenance, &view);
+    return err == TALLY_OK ? requirements_of(&policy, &view, arena, ret_requirements) : err;
 }
 
 /* Name the first threshold of a requirement that the approval did not have to meet. */

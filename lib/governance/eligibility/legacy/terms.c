@@ -1,22 +1,17 @@
 #include "governance/eligibility/legacy/terms.h"
 
+#include "governance/authority/in_force.h"
 #include "governance/eligibility/requirements.h"
-#include "governance/state/governance.h"
 
 /* ---- clauses ---- */
 
 static enum tally_err read_clauses(const struct entries *entries, uint64_t version,
                                    struct requirements *clauses)
 {
-    struct tally_hash digest;
     struct policy policy;
-    struct bytes encoded;
-    enum tally_err err = policy_get(entries, version, &digest, &encoded);
+    enum tally_err err = in_force_decode(entries, version, &policy);
 
     if (err != TALLY_OK) return err;
-    err = policy_decode(encoded, entries->arena, &policy, NULL);
-    if (err != TALLY_OK)
-        return err == TALLY_E_NO_MEMORY ? err : entry_damaged(entries, "policy");
     for (uint32_t i = 0; i < policy.rules_count; i++) {
         const struct policy_rule *rule = &policy.rules[i];
 

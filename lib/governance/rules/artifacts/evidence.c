@@ -43,51 +43,49 @@ static enum tally_err add_tests(const struct entries *entries, const struct tall
     return err == TALLY_OK ? add_keys(entries->arena, &keys, data) : err;
 }
 
-static enum tally_err add_named(const struct entries *entries, const struct event_ref *ref,
+/* Add the data sets that the evaluation names, and their keys. */
+static enum tally_err add_named(const struct entries *entries, const struct event *event,
                                 struct test_data *data)
 {
-    struct registration registration;
-    const char *path = NULL;
-    enum tally_err err = registered_path_get(entries, &ref->event_hash, &path);
-
-    if (err != TALLY_OK || path == NULL) return err;
-    data->named = true;
-    err = registration_get(entries, path, &registration);
-    return err == TALLY_OK ? add_keys(entries->arena, &registration.keys, data) : err;
-}
-
-/* The files that a named data set shares with others, as far as they fit. Truncating the list
- * would make the evaluation count as on training data. */
-static enum tally_err add_shared(const struct entries *entries, const struct event_ref *ref,
-                                 struct test_data *data)
-{
-    struct registration registration;
-    const char *path = NULL;
-    enum tally_err err = registered_path_get(entries, &ref->event_hash, &path);
-
-    if (err != TALLY_OK || path == NULL) return err;
-    err = registration_get(entries, path, &registration);
-    for (uint32_t i = 0; i < registration.shared.count && err == TALLY_OK; i++)
-        if (data->count < TEST_DATA_PREFIXES_MAX)
-            err = test_data_add(entries->arena, data, &registration.shared.items[i]);
-    return err;
-}
-
-/* The data sets that it names, and the first one that its test digest identifies. */
-static enum tally_err add_sets(const struct entries *entries, const struct event *event,
-                               struct names *sets)
-{
-    struct tally_hash keys[2] = {event->judged.suite_digest};
     enum tally_err err = TALLY_OK;
 
-    content_key(&keys[0], &keys[1]);
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
+        struct registration set;
         const char *path = NULL;
 
         if (event->refs[i].rel == REL_TESTED_ON)
             err = registered_path_get(entries, &event->refs[i].event_hash, &path);
-        if (err == TALLY_OK && path != NULL) err = names_add(entries->arena, sets, path);
+        if (err != TALLY_OK || path == NULL) continue;
+        data->named = true;
+        err = registration_get(entries, path, &set);
+        if (err == TALLY_OK) err = add_keys(entries->arena, &set.keys, data);
+        if (err == TALLY_OK) err = names_add(entries->arena, &data->sets, path);
     }
+    return err;
+}
+
+/* The files that a named data set shares with others, as far as they fit. Truncating the list
+ * would make the evaluation count as on training data. */
+static enum tally_err add_shared(const struct entries *entries, const char *path,
+                                 struct test_data *data)
+{
+    struct registration set;
+    enum tally_err err = registration_get(entries, path, &set);
+
+    for (uint32_t i = 0; i < set.shared.count && err == TALLY_OK; i++)
+        if (data->count < TEST_DATA_PREFIXES_MAX)
+            err = test_data_add(entries->arena, data, &set.shared.items[i]);
+    return err;
+}
+
+/* Add the first data set that the test digest identifies, as its root or as its only file. */
+static enum tally_err add_identified(const struct entries *entries,
+                                     const struct tally_hash *digest, struct names *sets)
+{
+    struct tally_hash keys[2] = {*digest};
+    enum tally_err err = TALLY_OK;
+
+    content_key(digest, &keys[1]);
     for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
         struct content content;
 
@@ -123,14 +121,12 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
     enum tally_err err = add_tests(entries, &event->judged.suite_digest, ret_data);
 
-    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
-        if (event->refs[i].rel == REL_TESTED_ON)
-            err = add_named(entries, &event->refs[i], ret_data);
-    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
-        if (event->refs[i].rel == REL_TESTED_ON)
-            err = add_shared(entries, &event->refs[i], ret_data);
+    if (err == TALLY_OK) err = add_named(entries, event, ret_data);
+    for (uint32_t i = 0; i < ret_data->sets.count && err == TALLY_OK; i++)
+        err = add_shared(entries, ret_data->sets.items[i], ret_data);
+    if (level < LEVEL_APPLICATIONS) ret_data->sets.count = 0; /* they are not stored there */
     if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
-    err = add_sets(entries, event, &ret_data->sets);
+    err = add_identified(entries, &event->judged.suite_digest, &ret_data->sets);
     return err == TALLY_OK ? add_sources(entries, ret_data) : err;
 }
 
@@ -301,10 +297,8 @@ static enum tally_err add_roles(const struct govern *govern, const struct event 
     for (uint32_t i = 0; i < actor->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &actor->roles[i];
 
-        if ((role->expires_ms != 0 && govern->time_ms >= role->expires_ms) ||
-            !role_covers(role->scope, event->subject))
-            continue;
-        err = names_add_copies(arena, &result->roles, &role->name, 1);
+        if (role_is_live(role, govern->time_ms) && role_covers(role->scope, event->subject))
+            err = names_add_copies(arena, &result->roles, &role->name, 1);
     }
     return err;
 }

@@ -103,18 +103,6 @@ static enum tally_err by_terms(struct work *work, const struct terms *terms)
 
 /* ---- approvals ---- */
 
-static enum tally_err note_approval(struct work *work, struct bytes environment)
-{
-    const struct entries *entries = &work->govern->entries;
-    struct setting setting;
-    uint8_t kind = 0;
-    enum tally_err err = setting_of_environment(entries, environment, &setting);
-
-    if (err == TALLY_OK) err = corrected_kind(entries, &setting, UINT64_MAX, &kind);
-    work->in_production |= kind == KIND_PRODUCTION;
-    return err;
-}
-
 /* An approval that was withdrawn or has expired, or whose version has ended, is not current. */
 static enum tally_err by_approval(struct work *work, const char *version,
                                   struct bytes environment)
@@ -123,6 +111,7 @@ static enum tally_err by_approval(struct work *work, const char *version,
     struct subject_state state = {.ended = false};
     struct stage stage = {.approved = false};
     struct terms terms;
+    uint8_t kind = 0;
     enum tally_err err = terms_get(entries, version, environment, &terms);
 
     if (err == TALLY_OK) err = stage_get(entries, version, environment, &stage);
@@ -138,7 +127,8 @@ static enum tally_err by_approval(struct work *work, const char *version,
         if (err == TALLY_OK)
             err = legacy_terms_complete(entries, version, &approved, stage.policy, &terms);
     }
-    if (err == TALLY_OK) err = note_approval(work, environment);
+    if (err == TALLY_OK) err = corrected_kind_of(entries, environment, &kind);
+    work->in_production |= kind == KIND_PRODUCTION;
     return err == TALLY_OK ? by_terms(work, &terms) : err;
 }
 
@@ -198,21 +188,15 @@ static enum tally_err find_limits(const struct work *work, const struct policy_v
 /* The facts by which rules would match a promotion of the evaluated version. */
 static enum tally_err view_promotion(struct work *work, struct policy_view *ret_view)
 {
-    const char *version = work->event->subject;
-    const uint8_t kind = work->artifact->kind;
     struct concerns concerns;
     uint8_t tier = 0;
-    enum tally_err err = concerns_find(&work->inquiry, version, work->artifact, &concerns);
+    enum tally_err err =
+        concerns_find(&work->inquiry, work->event->subject, work->artifact, &concerns);
 
     if (err == TALLY_OK) err = ancestry_applied_tier(&work->inquiry, &concerns, &tier);
     if (err != TALLY_OK) return err;
-    *ret_view = (struct policy_view){
-        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-        .subject = version,
-        .tier = (enum policy_tier)tier,
-        .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
-        .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0};
-    return ancestry_view(&work->inquiry, &concerns.provenance, ret_view);
+    *ret_view = (struct policy_view){.tier = (enum policy_tier)tier};
+    return ancestry_view_promotion(&work->inquiry, &concerns.provenance, ret_view);
 }
 
 /* A failure counts in every environment, so a result is one only if no environment with

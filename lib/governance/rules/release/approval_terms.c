@@ -164,12 +164,16 @@ enum tally_err approval_terms_make(const struct govern *govern, const struct eve
                             .by_kind = facts->governance.level >= LEVEL_ELIGIBILITY,
                             .complete = facts->governance.level >= LEVEL_EVIDENCE};
     if (governed->policy != NULL) {
+        struct policy_decision decision;
+
+        policy_decide(governed->policy, governed->view, &decision, NULL);
         terms->tier = (uint8_t)governed->view->tier;
         err = requirements_of(governed->policy, governed->view, entries->arena,
                               &terms->requirements);
         if (err == TALLY_OK)
-            err = requirements_add_permit(governed->policy, governed->view, !terms->complete,
-                                          entries->arena, &terms->requirements);
+            err =
+                requirements_add_permit(governed->policy, decision.permitted_by,
+                                        !terms->complete, entries->arena, &terms->requirements);
     }
     if (err == TALLY_OK && requested && !terms->complete)
         err = legacy_terms_add_listed(entries, event, &facts->request, terms);
