@@ -238,7 +238,7 @@ END_TEST
 
 static Suite *make_suite(void)
 {
-    Suite *suite = suite_create("cli events");
+    Suite *suite = suite_create("cli operations");
     TCase *cases = tcase_create("all");
 
     tcase_set_timeout(cases, 60);
