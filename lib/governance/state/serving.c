@@ -2,8 +2,7 @@
  *
  * An endpoint's entry is the whole list of what it serves, and grows with it. The index has
  * one small entry for the environment and one for each deployed artifact, so that a status
- * proof need not contain that list. The index is derived from the list, and
- * endpoint_index_update() must see the old list, so it runs before endpoint_put(). */
+ * proof need not contain that list. The index is derived from the list. */
 #include "governance/state/serving.h"
 
 #include "base/fail.h"
@@ -47,6 +46,7 @@ static void decode_endpoint(struct value_reader *reader, void *ret)
 
     endpoint->items = value_list(reader, sizeof *endpoint->items, &endpoint->count);
     for (uint32_t i = 0; i < endpoint->count; i++) decode_served(reader, &endpoint->items[i]);
+    if (!bytes_reader_done(&reader->bytes)) endpoint->turnovers = bytes_get_u64(&reader->bytes);
 }
 
 static void encode_endpoint(struct bytes_writer *writer, const void *from)
@@ -55,6 +55,7 @@ static void encode_endpoint(struct bytes_writer *writer, const void *from)
 
     value_put_count(writer, endpoint->count);
     for (uint32_t i = 0; i < endpoint->count; i++) encode_served(writer, &endpoint->items[i]);
+    if (endpoint->turnovers != 0) bytes_put_u64(writer, endpoint->turnovers);
 }
 
 enum tally_err endpoint_get(const struct entries *entries, const char *path,
@@ -236,17 +237,8 @@ enum tally_err endpoint_index_register(const struct entries *entries, const char
     return index_set(entries, endpoint, NULL, environment);
 }
 
-/* ---- keeping the index current --------------------------------------------------------- */
-
-static bool same_item(const struct served *a, const struct served *b)
-{
-    return a->how == b->how && hash_equal(&a->manifest_root, &b->manifest_root) &&
-           strcmp(a->version, b->version) == 0;
-}
-
-/* Update the entry of an item that was added or removed. */
-static enum tally_err update_item(const struct entries *entries, const char *endpoint,
-                                  const struct endpoint *next, const struct served *item)
+enum tally_err endpoint_index_update(const struct entries *entries, const char *endpoint,
+                                     const struct endpoint *next, const struct served *item)
 {
     const char *model;
 
@@ -256,41 +248,4 @@ static enum tally_err update_item(const struct entries *entries, const char *end
     return err == TALLY_OK
                ? index_set(entries, endpoint, &item->manifest_root, model == NULL ? "" : model)
                : err;
-}
-
-/* The items that both lists have in the same order change nothing. Events remove items and
- * append others, so one pass finds nearly all of those, and it is harmless to miss one. */
-enum tally_err endpoint_index_update(const struct entries *entries, const char *endpoint,
-                                     const struct endpoint *next)
-{
-    struct endpoint old;
-    enum tally_err err = endpoint_get(entries, endpoint, &old);
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; i < old.count && err == TALLY_OK; i++) {
-        if (kept < next->count && same_item(&old.items[i], &next->items[kept]))
-            kept++;
-        else
-            err = update_item(entries, endpoint, next, &old.items[i]);
-    }
-    for (uint32_t i = kept; i < next->count && err == TALLY_OK; i++)
-        err = update_item(entries, endpoint, next, &next->items[i]);
-    return err;
-}
-
-enum tally_err endpoint_index_build(const struct entries *entries, const char *endpoint)
-{
-    struct endpoint list = {.count = 0};
-    struct about about;
-    enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
-
-    if (err != TALLY_OK || about.environment.size == 0) return err;
-    const char *environment = (const char *)arena_copy(entries->arena, about.environment).data;
-
-    if (environment == NULL) return TALLY_E_NO_MEMORY;
-    err = endpoint_index_register(entries, endpoint, environment);
-    if (err == TALLY_OK) err = endpoint_get(entries, endpoint, &list);
-    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
-        err = update_item(entries, endpoint, &list, &list.items[i]);
-    return err;
 }

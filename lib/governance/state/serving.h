@@ -34,6 +34,7 @@ enum { ENDPOINT_SERVED_MAX = 1024 }; /* live artifacts; and as many observations
 struct endpoint {
     uint32_t count;
     struct served *items; /* arena_grow() can extend it */
+    uint64_t turnovers;   /* how many are stored (turnover.h) */
 };
 TALLY_NODISCARD enum tally_err endpoint_get(const struct entries *entries, const char *path,
                                             struct endpoint *ret_endpoint);
@@ -107,13 +108,10 @@ void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret
 TALLY_NODISCARD enum tally_err endpoint_index_register(const struct entries *entries,
                                                        const char *endpoint,
                                                        const char *environment);
-/* Update the entries of the artifacts in which `next` differs from the stored endpoint. Call
- * this before endpoint_put() stores `next`. */
+/* Update the entry of an item that the endpoint has gained or lost. `next` is its new state. */
 TALLY_NODISCARD enum tally_err endpoint_index_update(const struct entries *entries,
                                                      const char *endpoint,
-                                                     const struct endpoint *next);
-/* Write all entries of an endpoint that was registered below LEVEL_ENDPOINTS. */
-TALLY_NODISCARD enum tally_err endpoint_index_build(const struct entries *entries,
-                                                    const char *endpoint);
+                                                     const struct endpoint *next,
+                                                     const struct served *item);
 
 #endif

@@ -22,44 +22,35 @@ static void encode_turnover(struct bytes_writer *writer, const void *from)
     value_put_hashes(writer, &turnover->left);
 }
 
-static enum tally_err count_get(const struct entries *entries, const char *endpoint,
-                                uint64_t *ret_count)
+enum tally_err turnover_add(const struct entries *entries, const char *path,
+                            struct endpoint *endpoint, const struct turnover *turnover)
 {
-    *ret_count = 0;
-    return entry_read(entries, TURNOVER_KEY(endpoint, 0), "history of an endpoint",
-                      entry_decode_number, ret_count, NULL);
-}
-
-enum tally_err turnover_add(const struct entries *entries, const char *endpoint,
-                            const struct turnover *turnover)
-{
-    uint64_t count;
-
     if (turnover->arrived.count + turnover->left.count == 0) return TALLY_OK;
-    enum tally_err err = count_get(entries, endpoint, &count);
+    const uint64_t number = endpoint->turnovers++;
 
-    if (err == TALLY_OK)
-        err = value_put(entries, TURNOVER_KEY(endpoint, count + 1), encode_turnover, turnover);
-    return err == TALLY_OK ? entry_put_number(entries, TURNOVER_KEY(endpoint, 0), count + 1)
-                           : err;
+    return value_put(entries, TURNOVER_KEY(path, number), encode_turnover, turnover);
 }
 
-enum tally_err turnovers_undo(const struct entries *entries, const char *endpoint,
-                              uint64_t time_ms, struct hashes *roots)
+enum tally_err turnover_roots_at(const struct entries *entries, const char *path,
+                                 uint64_t time_ms, struct hashes *ret_roots)
 {
-    uint64_t count;
-    enum tally_err err = count_get(entries, endpoint, &count);
+    struct endpoint endpoint;
+    enum tally_err err = endpoint_get(entries, path, &endpoint);
+    const uint64_t count = time_ms == 0 ? 0 : endpoint.turnovers;
 
-    for (uint64_t i = 0; i < count && i < TURNOVERS_UNDONE_MAX && err == TALLY_OK; i++) {
+    *ret_roots = (struct hashes){.count = 0};
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
+        err = hashes_add(entries->arena, ret_roots, &endpoint.items[i].manifest_root);
+    for (uint64_t i = 1; i <= count && i <= TURNOVERS_UNDONE_MAX && err == TALLY_OK; i++) {
         struct turnover turnover = {.time_ms = 0};
 
-        err = value_get(entries, TURNOVER_KEY(endpoint, count - i), "history of an endpoint",
+        err = value_get(entries, TURNOVER_KEY(path, count - i), "history of an endpoint",
                         decode_turnover, &turnover);
         if (err != TALLY_OK || turnover.time_ms < time_ms) break;
-        for (uint32_t k = roots->count; k > 0 && turnover.time_ms > time_ms; k--)
-            if (hashes_have(&turnover.arrived, &roots->items[k - 1]))
-                roots->items[k - 1] = roots->items[--roots->count];
-        err = hashes_add_all(entries->arena, roots, turnover.left);
+        for (uint32_t k = ret_roots->count; k > 0 && turnover.time_ms > time_ms; k--)
+            if (hashes_have(&turnover.arrived, &ret_roots->items[k - 1]))
+                ret_roots->items[k - 1] = ret_roots->items[--ret_roots->count];
+        err = hashes_add_all(entries->arena, ret_roots, turnover.left);
     }
     return err;
 }

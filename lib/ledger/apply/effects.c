@@ -88,10 +88,7 @@ static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
 /* Every registered endpoint has a struct about (governance/state/subject.h). */
 static enum tally_err add_endpoint(const struct entries *entries, struct bytes key)
 {
-    const char *endpoint = (const char *)key.data + 1;
-    const enum tally_err err = endpoint_index_build(entries, endpoint);
-
-    return err == TALLY_OK ? versions_in_use_build(entries, endpoint) : err;
+    return endpoints_build(entries, (const char *)key.data + 1);
 }
 
 /* The key is 'x', 0, a manifest root and an environment (governance/state/stage.h). */

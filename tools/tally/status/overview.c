@@ -108,7 +108,8 @@ static enum tally_err mark_rows(struct tally_client *client, const struct listin
         bool ever = false;
 
         while (end < listing->count && strcmp(endpoint_of(listing, end), subject) == 0) end++;
-        const struct endpoint endpoint = {end - first, &listing->items[first]};
+        const struct endpoint endpoint = {.count = end - first,
+                                          .items = &listing->items[first]};
 
         err = find_deployed(client, subject, &endpoint, &ever, diag);
         for (uint32_t i = first; i < end && err == TALLY_OK; i++)

@@ -404,6 +404,10 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
                                   const struct facts *facts, struct finding *finding)
 {
     const struct entries *entries = &govern->entries;
+    const bool of_request =
+        finding->kind == FINDING_REJECTION || finding->kind == FINDING_APPROVAL_WITHDRAWN;
+    const struct bytes environment =
+        of_request ? facts->request.environment : facts->facts.emergency.only_in;
     struct hashes keys;
     enum tally_err err = keys_of_subject(entries, event, facts, &keys);
 
@@ -416,17 +420,10 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
 
         err = test_put_failed(entries, &test);
     }
-    if (facts->facts.emergency.only_in.size > 0) {
-        finding->label =
-            (const char *)arena_copy(entries->arena, facts->facts.emergency.only_in).data;
-        if (finding->label == NULL) return TALLY_E_NO_MEMORY;
-    }
     if (finding->kind == FINDING_REJECTION) finding->detail = (uint8_t)event->transition.cause;
-    if (finding->kind == FINDING_REJECTION || finding->kind == FINDING_APPROVAL_WITHDRAWN) {
-        finding->label =
-            (const char *)arena_copy(entries->arena, facts->request.environment).data;
-        if (finding->label == NULL) return TALLY_E_NO_MEMORY;
-    }
+    if (environment.size > 0)
+        finding->label = (const char *)arena_copy(entries->arena, environment).data;
+    if (finding->label == NULL) return TALLY_E_NO_MEMORY;
     return err == TALLY_OK ? attach_finding(entries, &keys, finding, true) : err;
 }
 

@@ -10,14 +10,9 @@
 static enum tally_err link_endpoint(const struct entries *entries, const char *path,
                                     uint64_t occurred_ms, struct incident_links *links)
 {
-    struct hashes roots = {.count = 0};
-    struct endpoint endpoint;
-    enum tally_err err = endpoint_get(entries, path, &endpoint);
+    struct hashes roots;
+    enum tally_err err = turnover_roots_at(entries, path, occurred_ms, &roots);
 
-    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
-        err = hashes_add(entries->arena, &roots, &endpoint.items[i].manifest_root);
-    if (err == TALLY_OK && occurred_ms != 0)
-        err = turnovers_undo(entries, path, occurred_ms, &roots);
     for (uint32_t i = 0; i < roots.count && err == TALLY_OK; i++) {
         struct hashes keys;
 

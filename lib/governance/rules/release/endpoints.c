@@ -3,7 +3,7 @@
  * An event changes one alias or the list of one endpoint. The versions in use, the time since
  * which an artifact serves, and an approval's count of live endpoints are updated with it. From
  * feature level 5 on, the index of the endpoint and the marks of rollouts and observations
- * follow from comparing the old list with the new one.
+ * follow from comparing the old list with the new one, and from level 6 on so does the turnover.
  *
  * Having served can turn a no into a yes, so an observation that names a replica counts as
  * service only while the artifact may run. One that names none always counts. */
@@ -59,40 +59,6 @@ static enum tally_err apply_item(const struct entries *entries, const char *endp
     return err == TALLY_OK && changed ? mark_versions(entries, root, environment, serves) : err;
 }
 
-/* Apply the change of an endpoint from `before` to `after`, which keeps the order of the items
- * that both have. */
-static enum tally_err update_versions_in_use(const struct entries *entries,
-                                             const char *endpoint, struct bytes environment,
-                                             const struct endpoint *before,
-                                             const struct endpoint *after)
-{
-    enum tally_err err = TALLY_OK;
-    uint32_t next = 0;
-
-    /* A record adds at most one item, so its index identifies the item. */
-    for (uint32_t i = 0; i < before->count && err == TALLY_OK; i++) {
-        if (next < after->count && after->items[next].index == before->items[i].index)
-            next++;
-        else
-            err = apply_item(entries, endpoint, environment, &before->items[i], after, false);
-    }
-    for (; next < after->count && err == TALLY_OK; next++)
-        err = apply_item(entries, endpoint, environment, &after->items[next], before, true);
-    return err;
-}
-
-enum tally_err versions_in_use_build(const struct entries *entries, const char *endpoint)
-{
-    static const struct endpoint empty;
-    struct endpoint stored;
-    struct about about;
-    enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
-
-    if (err == TALLY_OK) err = endpoint_get(entries, endpoint, &stored);
-    if (err != TALLY_OK) return err;
-    return update_versions_in_use(entries, endpoint, about.environment, &empty, &stored);
-}
-
 enum tally_err versions_in_use_change(const struct entries *entries, const struct event *event,
                                       const struct facts *facts)
 {
@@ -109,6 +75,68 @@ enum tally_err versions_in_use_change(const struct entries *entries, const struc
     for (uint32_t i = 0; i < environments.count && err == TALLY_OK; i++)
         err = mark_versions(entries, root, text_bytes(environments.items[i]), true);
     return err;
+}
+
+/* ---- the difference between two states of an endpoint ---------------------------------- */
+
+struct difference {
+    const char *path;
+    struct bytes environment;
+    const struct endpoint *before, *after; /* the items that both have keep their order */
+    struct turnover turnover;
+};
+
+static enum tally_err follow_item(const struct entries *entries, struct difference *difference,
+                                  const struct served *item, bool gained)
+{
+    const struct endpoint *other = gained ? difference->before : difference->after;
+    struct hashes *roots = gained ? &difference->turnover.arrived : &difference->turnover.left;
+    bool stays = false;
+    enum tally_err err =
+        endpoint_index_update(entries, difference->path, difference->after, item);
+
+    for (uint32_t i = 0; i < other->count && !stays; i++)
+        stays = hash_equal(&other->items[i].manifest_root, &item->manifest_root);
+    if (err == TALLY_OK && !stays)
+        err = hashes_add(entries->arena, roots, &item->manifest_root);
+    if (err != TALLY_OK) return err;
+    return apply_item(entries, difference->path, difference->environment, item, other, gained);
+}
+
+/* Update the index of the endpoint and the versions in use, and fill in the turnover. */
+static enum tally_err follow(const struct entries *entries, struct difference *difference)
+{
+    const struct endpoint *before = difference->before, *after = difference->after;
+    enum tally_err err = TALLY_OK;
+    uint32_t next = 0;
+
+    /* A record adds at most one item, so its index identifies the item. */
+    for (uint32_t i = 0; i < before->count && err == TALLY_OK; i++) {
+        if (next < after->count && after->items[next].index == before->items[i].index)
+            next++;
+        else
+            err = follow_item(entries, difference, &before->items[i], false);
+    }
+    for (; next < after->count && err == TALLY_OK; next++)
+        err = follow_item(entries, difference, &after->items[next], true);
+    return err;
+}
+
+enum tally_err endpoints_build(const struct entries *entries, const char *path)
+{
+    static const struct endpoint empty;
+    struct endpoint stored;
+    struct about about;
+    enum tally_err err = about_get(entries, path, strlen(path), &about);
+
+    if (err != TALLY_OK || about.environment.size == 0) return err;
+    const char *environment = (const char *)arena_copy(entries->arena, about.environment).data;
+    struct difference all = {path, about.environment, &empty, &stored, {.time_ms = 0}};
+
+    if (environment == NULL) return TALLY_E_NO_MEMORY;
+    err = endpoint_index_register(entries, path, environment);
+    if (err == TALLY_OK) err = endpoint_get(entries, path, &stored);
+    return err == TALLY_OK ? follow(entries, &all) : err;
 }
 
 /* ---- the time at which an artifact began to serve -------------------------------------- */
@@ -343,33 +371,18 @@ static enum tally_err change_alias(const struct change *change, const struct eve
     return update_service(change, &target.manifest_root, 0, true);
 }
 
-/* Add the root of an item to `roots`, unless the other state of its endpoint has it too. */
-static enum tally_err add_unless_in(struct arena *arena, const struct served *item,
-                                    const struct endpoint *other, struct hashes *roots)
+/* List a hosted version that is deployed at the endpoint, for questions about any prompt. */
+static enum tally_err index_hosted(const struct entries *entries, const struct event *event,
+                                   const char *version)
 {
-    for (uint32_t i = 0; i < other->count; i++)
-        if (hash_equal(&other->items[i].manifest_root, &item->manifest_root)) return TALLY_OK;
-    return hashes_add(arena, roots, &item->manifest_root);
-}
+    struct registration registration;
 
-/* The lists are compared as in update_versions_in_use(). */
-static enum tally_err keep_turnover(const struct govern *govern, const char *endpoint,
-                                    const struct endpoint *before, const struct endpoint *after)
-{
-    struct arena *arena = govern->entries.arena;
-    struct turnover turnover = {.time_ms = govern->time_ms};
-    enum tally_err err = TALLY_OK;
-    uint32_t next = 0;
+    if (event->type != EVENT_DEPLOYMENT_STARTED && event->type != EVENT_DEPLOYMENT_ROLLED_BACK)
+        return TALLY_OK;
+    const enum tally_err err = registration_get(entries, version, &registration);
 
-    for (uint32_t i = 0; i < before->count && err == TALLY_OK; i++) {
-        if (next < after->count && after->items[next].index == before->items[i].index)
-            next++;
-        else
-            err = add_unless_in(arena, &before->items[i], after, &turnover.left);
-    }
-    if (err == TALLY_OK && next < after->count)
-        err = add_unless_in(arena, &after->items[next], before, &turnover.arrived);
-    return err == TALLY_OK ? turnover_add(&govern->entries, endpoint, &turnover) : err;
+    if (err != TALLY_OK) return err;
+    return hosted_index_add(entries, registration.hosted, text_bytes(event->subject), version);
 }
 
 /* From feature level 5 on, further entries follow the endpoint. */
@@ -378,29 +391,21 @@ static enum tally_err change_indexed(const struct change *change, const struct e
 {
     const struct entries *entries = &change->govern->entries;
     struct endpoint before = *change->endpoint;
+    struct difference difference = {event->subject,
+                                    change->environment,
+                                    &before,
+                                    change->endpoint,
+                                    {.time_ms = change->govern->time_ms}};
 
     before.items = arena_zalloc(entries->arena, before.count, sizeof *before.items);
     if (before.items == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < before.count; i++) before.items[i] = change->endpoint->items[i];
     enum tally_err err = change_endpoint(change, event, facts);
 
-    if (err == TALLY_OK) err = endpoint_index_update(entries, event->subject, change->endpoint);
-    if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS &&
-        facts->version != NULL &&
-        (event->type == EVENT_DEPLOYMENT_STARTED ||
-         event->type == EVENT_DEPLOYMENT_ROLLED_BACK)) {
-        struct registration version;
-
-        err = registration_get(entries, facts->version, &version);
-        if (err == TALLY_OK)
-            err = hosted_index_add(entries, version.hosted, text_bytes(event->subject),
-                                   facts->version);
-    }
-    if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS)
-        err = keep_turnover(change->govern, event->subject, &before, change->endpoint);
-    if (err != TALLY_OK) return err;
-    return update_versions_in_use(entries, event->subject, change->environment, &before,
-                                  change->endpoint);
+    if (err == TALLY_OK) err = follow(entries, &difference);
+    if (err != TALLY_OK || facts->governance.level < LEVEL_APPLICATIONS) return err;
+    err = turnover_add(entries, event->subject, change->endpoint, &difference.turnover);
+    return err == TALLY_OK ? index_hosted(entries, event, facts->version) : err;
 }
 
 enum tally_err endpoints_change(const struct govern *govern, const struct event *event,

@@ -9,6 +9,9 @@
 /* For any allowed event. Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err endpoints_change(const struct govern *govern,
                                                 const struct event *event, struct facts *facts);
+/* Write the index and the versions in use of an endpoint from below LEVEL_EVIDENCE. Repeating
+ * the call changes nothing. */
+TALLY_NODISCARD enum tally_err endpoints_build(const struct entries *entries, const char *path);
 
 /* ---- versions in use ------------------------------------------------------------------- */
 
@@ -19,9 +22,6 @@ TALLY_NODISCARD enum tally_err endpoints_change(const struct govern *govern,
  * with the artifact, if that is a version, and for every version with the artifact that was
  * ever approved in the environment. Errors are those of the entries. */
 
-/* Add what an endpoint served below LEVEL_EVIDENCE. Repeating the call changes nothing. */
-TALLY_NODISCARD enum tally_err versions_in_use_build(const struct entries *entries,
-                                                     const char *endpoint);
 /* Apply the registration or approval of a version whose artifact may be observed already. Call
  * it after artifacts_change(). */
 TALLY_NODISCARD enum tally_err versions_in_use_change(const struct entries *entries,
