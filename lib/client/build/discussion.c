@@ -35,7 +35,8 @@ static bool was_left_open(const struct history *history, const struct history_ev
                           const struct history_event *question)
 {
     if (question == NULL || event_ref(&question->event, REL_CAUSED_BY) != NULL) return false;
-    for (const struct history_event *item = question; item < request; item++) {
+    for (const struct history_event *item = question;
+         item < history->events + history->count && item->index < request->index; item++) {
         const struct event *event = &item->event;
 
         if (answers(history, request, event, &question->event) ||

@@ -12,6 +12,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
 #define ADMINS     "admin+everyone"
 #define REQUEST    "request --version=m/1 --environment=production"
@@ -131,6 +132,24 @@ START_TEST(closing_is_no_rejection_and_ends_none)
 }
 END_TEST
 
+/* An approval from before the upgrade ends no rejection. */
+START_TEST(override_omits_a_rejection_that_a_vote_ended)
+{
+    open_with_version(_i);
+    team_do("ann", REQUEST);
+    team_do("val", "reject --version=m/1 --cause=safety");
+    team_approve("m/1");
+    if (_i == LEVEL_EVIDENCE)
+        policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
+    else
+        team_do("ann", "deprecate --version=m/1 --cause=age");
+    team_answer("a", _i == LEVEL_EVIDENCE ? "yes rejected" : "yes deprecated");
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report");
+    team_answer("a", "yes");
+    team_close();
+}
+END_TEST
+
 START_TEST(the_next_request_shows_open_questions)
 {
     open_with_version(_i);
@@ -245,6 +264,8 @@ static Suite *make_suite(void)
     tcase_add_test(cases, an_incident_concerns_what_served_then);
     tcase_add_test(cases, level_5_ignores_the_time_and_says_so);
     tcase_add_test(cases, closing_is_no_rejection_and_ends_none);
+    tcase_add_loop_test(cases, override_omits_a_rejection_that_a_vote_ended, LEVEL_EVIDENCE,
+                        LEVEL_APPLICATIONS + 1);
     tcase_add_loop_test(cases, the_next_request_shows_open_questions, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
     tcase_add_test(cases, a_quarantine_stays_in_its_environment);

@@ -154,9 +154,49 @@ const struct history_event *find_open_data_finding(const struct history *history
     return NULL;
 }
 
+/* Does a promotion after the record `since` name a later vote of the rejecter? */
+static bool ends_rejection(const struct history *history, const struct history_event *promotion,
+                           const struct history_event *rejection, uint64_t since)
+{
+    const struct event_transition *transition = &promotion->event.transition;
+
+    if (promotion->event.type != EVENT_STAGE_TRANSITIONED || promotion->index < since)
+        return false;
+    const struct history_event *request =
+        history_find(history, &rejection->event.transition.request);
+
+    if (request == NULL ||
+        strcmp(request->event.environment, promotion->event.environment) != 0)
+        return false;
+    for (uint32_t i = 0; i < transition->named_count; i++) {
+        const struct history_event *vote = history_find(history, &transition->named[i]);
+
+        if (vote != NULL && vote->index > rejection->index &&
+            strcmp(vote->event.actor, rejection->event.actor) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The record from which on a promotion can end a rejection in this history. */
+static enum tally_err find_votes_since(struct workflow_run *run, const struct history *history,
+                                       uint32_t level, uint64_t *ret_index)
+{
+    struct history upgrades = {.count = 0};
+
+    *ret_index = UINT64_MAX;
+    if (level < LEVEL_APPLICATIONS || history_newest(history, EVENT_APPROVAL_REJECTED) == NULL)
+        return TALLY_OK;
+    const enum tally_err err = find_history(run, NULL, EVENT_LEDGER_UPGRADED, &upgrades);
+
+    *ret_index = upgrades.count == 0 ? 0 : upgrades.events[upgrades.count - 1].index;
+    return err;
+}
+
 /* Lists the events that match the options. Findings take precedence over other events. */
 static void list_candidates(const struct workflow_run *run, const struct history *history,
-                            uint32_t level, struct find_choice *ret_choice)
+                            uint32_t level, uint64_t votes_since,
+                            struct find_choice *ret_choice)
 {
     const char *wanted = context_text(run->context, "event");
     const bool plain =
@@ -176,7 +216,11 @@ static void list_candidates(const struct workflow_run *run, const struct history
             if (find_is_named(item, wanted)) find_add(ret_choice, item);
             continue;
         }
-        const enum remainder left = left_of(history, event, level);
+        enum remainder left = left_of(history, event, level);
+
+        for (uint32_t k = i; event->type == EVENT_APPROVAL_REJECTED && k < history->count; k++)
+            if (ends_rejection(history, &history->events[k], item, votes_since))
+                left = NOTHING_LEFT;
         if (left == NOTHING_LEFT) continue;
         find_add(is_warning(event) || event_retires(event) || (plain && left == PARTLY_LEFT)
                      ? &others
@@ -252,12 +296,14 @@ enum tally_err find_objection(struct workflow_run *run)
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
     struct history history;
+    uint64_t votes_since = 0;
     uint32_t level = 0;
     enum tally_err err = find_level(run, &level);
 
     if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
+    if (err == TALLY_OK) err = find_votes_since(run, &history, level, &votes_since);
     if (err != TALLY_OK) return err;
-    list_candidates(run, &history, level, &choice);
+    list_candidates(run, &history, level, votes_since, &choice);
     err = find_choose(run, &choice, "event",
                       "no finding is open under this subject; 'tally check' names the subject "
                       "under which a finding was recorded",
