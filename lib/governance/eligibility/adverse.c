@@ -34,7 +34,8 @@ const struct adverse_row adverse_table[ADVERSE_ROWS] = {
     [FINDING_APPROVAL_WITHDRAWN] = {"Withdrawal of an approval", ADVERSE_WARNS_APPLICATIONS,
         REACH_NONE, ENDS_BY_EITHER_APPROVAL, .warning = "approval_withdrawn",
         .about_behaviour = true},
-    /* Anyone can register and retire a copy of the weights, so this warning needs an end. */
+    /* Anyone can register and retire a copy of the weights, so this warning needs an end. The
+     * version itself stays retired. */
     [FINDING_RETIREMENT] = {"Retirement for a cause", ADVERSE_WARNS_OTHERS, REACH_NONE,
         ENDS_BY_OVERRIDE, .warning = "weights_retired"},
     [ADVERSE_ARCHIVING] = {"Archiving", ADVERSE_WARNS_APPLICATIONS, REACH_NONE, 0,

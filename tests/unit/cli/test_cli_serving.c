@@ -133,7 +133,7 @@ enum { ALIASES = 300, AT_ENDPOINT = 2 * ENDPOINT_SERVED_MAX + 1 };
 static void fill_state(void)
 {
     static struct served items[AT_ENDPOINT];
-    const struct endpoint endpoint = {AT_ENDPOINT, items};
+    const struct endpoint endpoint = {.count = AT_ENDPOINT, .items = items};
     struct ledger_state *state = NULL;
 
     ck_assert_int_eq(state_open(run->store, &state), TALLY_OK);
@@ -285,7 +285,8 @@ START_TEST(the_upgrade_to_level_6_names_what_needs_a_new_registration)
            "register --model=m --version=3 --base=p --hosted=openai/ft:gpt-4o:acme::1");
     cli_serving_ask(0, "cluster upgrade --dry-run");
     cli_must_print("release d97317c and older");
-    cli_must_print("versions   1 registered at level 5");
+    cli_must_print("they reject every status proof of that level");
+    cli_must_print("versions   1 registered so far");
     cli_serving_ask(0, "cluster upgrade --dry-run --json");
     cli_must_print("\"model/m/version/2\"");
 }

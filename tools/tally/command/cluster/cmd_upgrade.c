@@ -143,15 +143,15 @@ static void print_consequences(struct output *output, uint32_t level,
     if (changes->outdated_release != NULL)
         out_line(output, "clients",
                  "release %s and older ones do not support level %u: their nodes, audits and "
-                 "reports stop, and every check of theirs that verifies a status proof fails, "
-                 "so upgrade each gate first",
+                 "reports stop, and they reject every status proof of that level, so a gate "
+                 "that verifies answers refuses every model; upgrade each gate first",
                  changes->outdated_release, (unsigned)level + 1);
     if (level + 1 != LEVEL_APPLICATIONS) return;
     if (changes->applications == NULL)
         out_line(output, "versions", "unknown, because the log could not be read");
     else
         out_line(output, "versions",
-                 "%zu registered at level 5 as prompts or on a provider's model, which become "
+                 "%zu registered so far as prompts or on a provider's model, which become "
                  "independent applications only by a new registration; --json lists them",
                  json_array_size(changes->applications));
 }
@@ -374,10 +374,8 @@ const struct cli_command command_cluster_upgrade = {
         "refuses to start on this ledger.\n\n"
         "Before upgrading, the command lists every serving artifact and every approved version "
         "whose 'tally check' result or warnings differ by the rules of the newest level. It "
-        "also "
-        "names the releases that stop working, and counts the versions that need a new "
-        "registration. "
-        "It does not ask for confirmation, so run it with --dry-run first.",
+        "also names the releases that stop working, and counts the versions that need a new "
+        "registration. It does not ask for confirmation, so run it with --dry-run first.",
     .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",

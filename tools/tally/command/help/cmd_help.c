@@ -107,8 +107,7 @@ static void print_adverse(FILE *out)
         [ADVERSE_STOPS] = "No",
         [ADVERSE_STOPS_LATER] = "No, after the deadline",
         [ADVERSE_WARNS] = "Warning",
-        [ADVERSE_WARNS_OTHERS] =
-            "No for the version; a warning for its copies and applications",
+        [ADVERSE_WARNS_OTHERS] = "A warning for its copies and applications",
         [ADVERSE_WARNS_APPLICATIONS] = "A warning for its applications"};
     static const char *const reaches[] = {
         [REACH_NONE] = "No",      [REACH_ANCESTORS] = "No", [REACH_BASES] = "From a base",

@@ -62,11 +62,27 @@ static const char *const warnings[][2] = {
     {NULL, NULL},
 };
 
-static void put_identifier(FILE *to, const char *const (*table)[2], const char *identifier)
+/* Feature level 6 gave these warnings more causes, so edition 4 words them more widely. */
+static const char *const wider_warnings[][2] = {
+    {"stricter_policy", "The policy is stricter, or a premise of the approval no longer holds"},
+    {"deprecated", "Its weights or its base are deprecated, or have an advisory"},
+    {"model_archived", "Its model, or that of the weights that it runs on, is archived"},
+    {NULL, NULL},
+};
+
+/* NULL if the table lacks the identifier. */
+static const char *sentence_in(const char *const (*table)[2], const char *identifier)
 {
     while ((*table)[0] != NULL && strcmp((*table)[0], identifier) != 0) table++;
-    if ((*table)[0] != NULL)
-        (void)fputs((*table)[1], to);
+    return (*table)[1];
+}
+
+static void put_identifier(FILE *to, const char *const (*table)[2], const char *identifier)
+{
+    const char *sentence = sentence_in(table, identifier);
+
+    if (sentence != NULL)
+        (void)fputs(sentence, to);
     else
         page_word(to, identifier);
     (void)fputc('.', to);
@@ -135,9 +151,11 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
     (void)fprintf(page->to, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
     for (uint32_t i = 0; i < verdict->warnings_count; i++) {
         const struct tally_warning *warning = &verdict->warnings[i];
+        const bool wider =
+            page->pack->edition >= 4 && sentence_in(wider_warnings, warning->type) != NULL;
 
         (void)fputs("<p class=denied>Warning: ", page->to);
-        put_identifier(page->to, warnings, warning->type);
+        put_identifier(page->to, wider ? wider_warnings : warnings, warning->type);
         if (warning->index != 0 && page_position(page, warning->index) != UINT32_MAX)
             page_mark(page, warning->index);
         (void)fputs("</p>\n", page->to);
