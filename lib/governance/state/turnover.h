@@ -2,7 +2,7 @@
  * 6 on (entry.h). Only the opening of an incident reads these entries.
  *
  *   key                            value
- *   'H' endpoint, 0, number u64    struct turnover, numbered from 0; struct endpoint has the count */
+ *   'H' endpoint, 0, number u64    struct turnover, from 0; struct endpoint counts them */
 #ifndef STATE_TURNOVER_H
 #define STATE_TURNOVER_H
 

@@ -3,7 +3,7 @@
  * An event changes one alias or the list of one endpoint. The versions in use, the time since
  * which an artifact serves, and an approval's count of live endpoints are updated with it. From
  * feature level 5 on, the index of the endpoint and the marks of rollouts and observations
- * follow from comparing the old list with the new one, and from level 6 on so does the turnover.
+ * follow from comparing the old list with the new one, as does the turnover from level 6 on.
  *
  * Having served can turn a no into a yes, so an observation that names a replica counts as
  * service only while the artifact may run. One that names none always counts. */
