@@ -73,7 +73,10 @@ class Adverse(Applications):
                 if not (for_recipe and each.step.word == "advisory"):
                     yield "deprecated"
         for each in self.retirements():
-            if each.subject is not version and self.about(each, version) and not self.has_ended(each, version):
+            assert each.subject  # its cause is `safety`, so it spares an older subject with other behaviour
+            reached = self.about(each, version) if each.subject is not version else []
+            is_reached = any(one.index > each.step.id or has_same_behaviour(each.subject, one) for one in reached)
+            if is_reached and not self.has_ended(each, version):
                 yield "weights_retired"
         for each in self.newest(self.all("withdraw")):
             assert each.subject

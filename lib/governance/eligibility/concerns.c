@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
+#include "formats/event/retirement.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/inquiry.h"
@@ -714,6 +715,24 @@ static enum tally_err is_released(const struct search *search, const struct conc
     return err;
 }
 
+/* A retired experiment does not concern other behaviours of its weights. One that is registered
+ * afterwards is not spared, or a changed setting would remove the warning. */
+static enum tally_err is_spared(const struct inquiry *inquiry, const struct concern *concern,
+                                bool *ret_spared)
+{
+    const struct finding *retirement = concern->finding;
+    const struct registration *own = &concern->item->registration;
+    struct registration retired;
+
+    if (!retirement_for_behaviour(retirement->detail) || own->index > retirement->index)
+        return TALLY_OK;
+    const enum tally_err err =
+        registration_get(inquiry->entries, retirement->subject, &retired);
+
+    *ret_spared = err == TALLY_OK && registration_behaves_differently(&retired, own);
+    return err;
+}
+
 static enum tally_err has_ended(struct search *search, struct concern *concern, bool *ret_ended)
 {
     struct inquiry *inquiry = search->inquiry;
@@ -732,6 +751,7 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
     if (adverse_ends_by(finding, ENDS_BY_PASS)) return is_cleared(search, concern, ret_ended);
     if (adverse_ends_by(finding, ENDS_BY_RELEASE))
         return is_released(search, concern, ret_ended);
+    if (finding->kind == FINDING_RETIREMENT) return is_spared(inquiry, concern, ret_ended);
     return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 

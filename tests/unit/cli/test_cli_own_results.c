@@ -120,6 +120,16 @@ START_TEST(an_older_pass_answers_a_failed_experiment)
 }
 END_TEST
 
+/* copy/1 is registered after the retirement, as it would be by an author who evades it. */
+START_TEST(a_retired_experiment_spares_only_older_behaviours)
+{
+    team_do("ann", "retire --version=m/3 --cause=%s", _i == 1 ? "licence" : "quality");
+    if (_i == 2) team_register("copy/1", "a", "");
+    team_approve(_i == 2 ? "copy/1" : "m/1");
+    team_answer("a", _i == 0 ? "yes" : "yes weights_retired");
+}
+END_TEST
+
 START_TEST(a_result_that_could_not_clear_the_failure_does_not_answer_it)
 {
     static const char *const results[][2] = {
@@ -193,6 +203,7 @@ int main(void)
     tcase_add_test(all, a_small_run_renews_no_other_clause);
     tcase_add_test(all, the_review_calls_a_small_miss_inconclusive);
     tcase_add_loop_test(all, an_older_pass_answers_a_failed_experiment, 0, 2);
+    tcase_add_loop_test(all, a_retired_experiment_spares_only_older_behaviours, 0, 3);
     tcase_add_loop_test(all, a_result_that_could_not_clear_the_failure_does_not_answer_it, 0,
                         6);
     tcase_add_test(all, an_application_keeps_running_on_its_own_pass);
