@@ -236,13 +236,19 @@ static enum tally_err examine_request(struct search *search)
 
 /* ---- the scan ---- */
 
-/* A request also depends on people and the policy, which the answer for its version does not
- * read. Events about versions, runs and endpoints are frequent, and change neither. */
-static bool may_change_any_request(const struct event *event)
+/* A request also depends on people, the policy, the results of copies and the versions in use,
+ * which the answer for its version does not read. Only frequent events are left out: monitoring
+ * reports, and what other models record without undoing a result. */
+static bool may_change_request(const struct event *event, const char *version)
 {
     const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
 
-    return kind != SUBJECT_VERSION && kind != SUBJECT_RUN && kind != SUBJECT_ENDPOINT;
+    if (kind != SUBJECT_VERSION && kind != SUBJECT_RUN)
+        return event->type != EVENT_MONITORING_REPORTED;
+    return subject_same_top(event->subject, version) ||
+           event->type == EVENT_EVALUATION_RETRACTED ||
+           event->type == EVENT_ATTESTATION_RETRACTED ||
+           event->type == EVENT_CORRECTION_RECORDED;
 }
 
 /* What the event is for is no news: its own promotion, or its own request. */
@@ -259,7 +265,7 @@ static enum tally_err examine_stage(struct search *search)
         return TALLY_OK;
     enum tally_err err = find_answers(search, search->pairs.overlay->time_ms);
     const bool reached =
-        search->own || search->pairs.pair.touched || may_change_any_request(event);
+        search->pairs.pair.touched || may_change_request(event, search->version);
 
     if (err == TALLY_OK && approved) err = examine_approval(search);
     return err == TALLY_OK && requested && reached ? examine_request(search) : err;
@@ -301,8 +307,8 @@ static enum tally_err scan_stages(struct search *search, struct bytes prefix, bo
 static bool is_local(enum event_type type)
 {
     return type == EVENT_APPROVAL_REQUESTED || type == EVENT_APPROVAL_GRANTED ||
-           type == EVENT_APPROVAL_COMMENTED || type == EVENT_ALIAS_SET ||
-           type == EVENT_RUN_STARTED || type == EVENT_OPLOG_ANCHORED;
+           type == EVENT_APPROVAL_COMMENTED || type == EVENT_RUN_STARTED ||
+           type == EVENT_OPLOG_ANCHORED;
 }
 
 static enum tally_err scan_all(struct search *search)
