@@ -1,8 +1,9 @@
 /* impact - Finds the versions that use a base, a data set, a piece of code or a version.
  *
  * Invariant: the list contains every other version whose answer a finding, an incident or a
- * correction against the subject can change. It follows no names of its own: it reads each
- * version's provenance, as an answer does, and looks there for the subject or its content.
+ * correction against the subject can change through its inputs. It follows no names of its own:
+ * it reads each version's provenance, as an answer does, and looks there for the subject or its
+ * content. Test data, and the newest base of a movable identifier, are not inputs.
  *
  * Time and memory grow with the number of registrations, not with the size of the log. Errors
  * are those of the replay's entries, with a text in `diag`. One thread. */
