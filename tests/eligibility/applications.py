@@ -89,10 +89,15 @@ class Applications(Model):
 
     def answer(self, question: Question, endpoint: str = "") -> Answer:
         if not is_about_any_prompt(question):
-            return super().answer(question)
-        versions = self.candidates(question) if endpoint and self.level > 5 else []
-        deployed = [each for each in versions if self.deployed_model(endpoint, each.root) == each.model]
+            answer = super().answer(question)
+            # The documentation does not say whether a version that only states the root can explain a no.
+            is_open = answer.reason and question.hosted and self.candidates(question) != super().candidates(question)
+            return Answer(UNSPECIFIED, "") if is_open else answer
+        deployed = self.deployed_versions(endpoint, question) if endpoint and self.level > 5 else []
         return self.answer_for_any(question, deployed)
+
+    def deployed_versions(self, endpoint: str, question: Question) -> list[Subject]:
+        return [each for each in self.candidates(question) if self.deployed_model(endpoint, each.root) == each.model]
 
     def answer_without_candidates(self, question: Question) -> Answer:
         """The documentation says only that this is a no."""
@@ -101,5 +106,7 @@ class Applications(Model):
     def is_deployed(self, endpoint: str, question: Question) -> bool:
         if not is_about_any_prompt(question):
             return super().is_deployed(endpoint, question)
+        if self.level > 5:
+            return bool(self.deployed_versions(endpoint, question))
         versions = self.approved_with(carrier_of(question.root), question.environment)
         return any(self.deployed_model(endpoint, each.root) for each in versions)

@@ -114,8 +114,8 @@ class Evidence(State):
         return max({(each.subject, each.by[0]): each.tier for each in relevant}.values(), default=0)
 
     def tier(self, version: Subject) -> int:
-        ancestors = self.ancestors(version)
-        claims = [claim for each in ancestors for claim in self.lineage.claims(each.contains)]
+        ancestors, lineage = self.ancestors(version), self.lineage
+        claims = [one for each in ancestors for one in lineage.claims(each.contains) if lineage.is_about(one, each)]
         return max(*map(self.assessed_tier, ancestors), *(self.tiers[each.model] for each in ancestors + claims))
 
     def clauses(self, version: Subject, environment: str, tier: int) -> tuple[Clause, ...]:

@@ -51,11 +51,15 @@ class Subject:
 
 def has_same_behaviour(one: Subject, other: Subject) -> bool:
     """Do two subjects that share weights have the same behaviour?"""
+    if one.root != other.root and one.hosted and other.hosted and one.is_application != other.is_application:
+        return False
     return one.root == other.root or one.behaviour == other.behaviour or not (one.behaviour and other.behaviour)
 
 
 def are_twins(one: Subject, other: Subject) -> bool:
     """Do two subjects have own weights in common, and the same behaviour?"""
+    if one.root == other.root and one.is_application != other.is_application:
+        return True
     return bool(one.own & other.own) and has_same_behaviour(one, other)
 
 
@@ -126,8 +130,9 @@ class Lineage:
 
     def base_with(self, name: str) -> Subject | None:
         """Return the first base whose identifier has its findings under this name."""
-        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
-        return next((each for each in bases if name in each.primary), None)
+        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted and name in each.primary)
+        # Level 5 stored only the first subject with an identifier.
+        return next((each for each in bases if each.level > 5 or self.origin(name) is each), None)
 
     def is_application(self, version: Subject) -> bool:
         if not version.hosted:
@@ -145,7 +150,8 @@ class Lineage:
         def pairs(weights: Iterable[str]) -> frozenset[str]:
             return frozenset(f"{contents_of(artifact.prompts)} on {each}" for each in weights)
 
-        application.is_application, application.behaviour = True, None
+        first = self.first.get(artifact.root)
+        application.is_application, application.behaviour = True, first.behaviour if first else None
         if application.runs_on:
             application.own |= pairs(application.runs_on.own)
             application.contains |= application.own
@@ -154,7 +160,7 @@ class Lineage:
         if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
             application.own |= pairs(base.own)
         application.contains = application.own | pairs(artifact.secondary)
-        if (first := self.first.get(artifact.root)) and not self.differ_in_kind(application, first, True):
+        if first and not self.differ_in_kind(application, first, True):
             application.contains |= first.contains
         if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
             application.contains |= {each for each in artifact.primary | artifact.secondary if any(self.claims({each}))}
@@ -247,21 +253,24 @@ class Lineage:
             parents += self.bases_by_identifier(subject)
         return parents
 
+    def is_about(self, claim: Subject, version: Subject) -> bool:
+        """Of the claims that share only its identifier, a hosted application has those of its root's first model."""
+        if not (version.is_application and version.hosted) or self.produced(claim) & version.own:
+            return True
+        twins = (each for each in self.subjects.values() if each.is_version and each.root == version.root)
+        return claim.model == next(twins, version).model
+
     def stated_for(self, version: Subject, claim: Subject) -> Iterable[Subject]:
         """Return the inputs that a claim names for a version. A movable identifier is only a location."""
-        if version.is_application and version.hosted and not self.produced(claim) & version.own:
-            twins = (each for each in self.subjects.values() if each.is_version and each.root == version.root)
-            if claim.model != next(twins, version).model:  # it shares only the identifier, or a wider name
-                return ()
+        if not self.is_about(claim, version):
+            return ()
         is_located = version.is_application and is_movable(version.hosted)
         return (each for each in claim.named if not (is_located and each.kind == "base"))
 
     def bases_by_identifier(self, version: Subject) -> list[Subject]:
         names = IDENTIFIERS[version.hosted] if version.hosted and self.level > 5 else ()
         bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
-        # Level 5 stored only the first subject with an identifier.
-        known = [each for each in bases if each and (each.level > 5 or self.origin(min(each.primary)) is each)]
-        return known + self.relocated.get(version, [])
+        return [*filter(None, bases), *self.relocated.get(version, [])]
 
     def carriers(self, version: Subject) -> list[Subject]:
         """Return what an application runs on."""

@@ -120,10 +120,14 @@ class Model(Evidence, Monitoring):
             or (any(self.is_result_of(each, one) for one in (failed, target)) and (each.covers(target) or not binding))
         ]
 
+    def may_clear(self, result: Record, version: Subject, approval: Approval | None) -> bool:
+        raise NotImplementedError  # premises.py
+
     def is_cleared(
         self, failure: Record, passes: list[Record], target: Subject, version: Subject, approval: Approval | None
     ) -> bool:
         authors = self.authors(version, approved=True)
+        passes = [each for each in passes if self.may_clear(each, version, approval)]
         if failure.step.by[0] not in authors:
             passes = [
                 each
@@ -159,6 +163,7 @@ class Model(Evidence, Monitoring):
             if each.step.test == failure.step.test and self.is_own_pass(each, owner, approval)
             if each.step.command == "evaluate" or each.root == owner.root
             if each.step.by[0] == failure.step.by[0] or not each.parties & authors
+            if self.may_clear(each, version, approval)
         ]
         if failure.level < 6 or not passes:
             return False

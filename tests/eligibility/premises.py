@@ -142,7 +142,8 @@ class Premises(Rules):
                 if not self.refuses_data(clause, each, version):
                     passed[suite_of(each)] = True
             elif self.is_valid(each) and self.misses_kept(clause, each.step, approval.baselines):
-                passed[suite_of(each)] = False
+                if not self.is_small(clause, each.step):
+                    passed[suite_of(each)] = False
         return len(passed) >= clause.suites and all(passed.values())
 
     def would_be_approved(self, version: Subject, environment: str) -> bool:
@@ -212,11 +213,9 @@ class Premises(Rules):
             return False
         return super().accepts(clause, result, version, approved)
 
-    def is_cleared(
-        self, failure: Record, passes: list[Record], target: Subject, version: Subject, approval: Approval | None
-    ) -> bool:
-        usable = [each for each in passes if approval or not self.is_on_stopped_data(each, version)]
-        return super().is_cleared(failure, usable, target, version, approval)
+    def may_clear(self, result: Record, version: Subject, approval: Approval | None) -> bool:
+        exists = approval is not None and approval.record.step.id in self.records
+        return exists or not self.is_on_stopped_data(result, version)
 
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
         yield from super().evaluation_warnings(version, approval)

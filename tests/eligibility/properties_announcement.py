@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from history import Answer, Question
+from history import Answer, Question, model_of
 from properties_ledger import Trial, line_of
 from properties_surfaces import items_of
 from session import Played, parse_answer, words_of
@@ -61,6 +61,8 @@ def require_requests(trial: Trial, played: Played, remarks: str, before: str) ->
         if name in after and after[name][0] <= lost and after[name][1] <= unmet:
             continue
         if step.command in ABOUT_A_REQUEST and name.startswith(step.subject + " "):
+            continue
+        if step.command == "evaluate" and model_of(step.subject) != model_of(name):  # a copy; see changes.c
             continue
         if f"the open request of {name}" not in remarks:
             text = f"step {step.id}, {name}: {lost}, {unmet}, then {after.get(name)}\n  the dry run: {remarks}"

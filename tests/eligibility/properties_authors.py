@@ -60,6 +60,14 @@ def is_failed_source_claimed(trial: Trial, version: Step) -> bool:
     )
 
 
+def runs_on_failed_base(trial: Trial, version: Step) -> bool:
+    """Does an application run on a base whose weights failed as a version? Nothing else on that base is stopped."""
+    model = trial.session.model
+    bases = (each for each in model.lineage.carriers(trial.subjects[version.subject]) if each.kind == "base")
+    failures = [each for each in model.findings if each.step.word == "failed" and each.step.id < trial.at.step.id]
+    return any(each.weights & base.contains for base in bases for each in failures)
+
+
 def own_obstacles(trial: Trial, copy: str, failed: bool, required: set[str]) -> set[str]:
     """Return the rules about evidence that the source can miss although the copy meets them with the same passes.
 
@@ -114,7 +122,7 @@ def derivation(trial: Trial) -> bool | None:
             required -= own_obstacles(trial, name, "bytes_failed" in kept, required)
         if claims_elsewhere(trial, source):
             required -= {"input_withdrawn", "bytes_tainted"}
-        if is_failed_source_claimed(trial, source):
+        if is_failed_source_claimed(trial, source) or runs_on_failed_base(trial, source):
             required -= {"bytes_failed"}
         if escaped := required - kept:
             text = f"the promotion of the source is {decisions[0]}, and that of the copy is {decisions[1]}"

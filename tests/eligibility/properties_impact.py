@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 from history import ENVIRONMENTS, Question, Step
+from identities import is_movable
 from properties_ledger import Trial, following
 from properties_surfaces import items_of
 from session import parse_answer, words_of
@@ -42,6 +43,16 @@ def ask(trial: Trial, questions: list[Question]) -> Replies:
     return replies
 
 
+def differs(step: Step, before: str, after: str) -> bool:
+    """Did the answer change, other than through a pass on stopped test data? Testing is not a use."""
+    if step.command not in ("dataset withdraw", "dataset quarantine"):
+        return before != after
+    if after.startswith("evaluation_failed "):
+        return False
+    answers = map(parse_answer, (before, after))
+    return len({each._replace(warnings=each.warnings - {"tested_on_stopped_data"}) for each in answers}) > 1
+
+
 def check_items(trial: Trial, subject: str, items: list[Any], answers: Replies, serving: set[str]) -> None:
     """Each path leads from its version to the subject, and the answers and the order are right."""
     for item in items:
@@ -68,6 +79,9 @@ def impact(trial: Trial) -> bool | None:
     trial.open(history)
     first, serving = ask(trial, questions), {each.version for each in items_of(trial.driver.call("status"))}
     lists = {each.subject: trial.driver.call("impact " + each.subject).split("\t")[:-1] for each in inputs}
+    # These versions also depend on the base of the newest approval of their identifier, which is not a use.
+    approved = (each.step for each in history if each.step.command == "promote")
+    located = {each.subject for each in approved if is_movable(trial.subjects[each.subject].hosted)}
     significant = False
     for registration in inputs:
         subject, items = registration.subject, [json.loads(each) for each in lists[registration.subject]]
@@ -79,8 +93,8 @@ def impact(trial: Trial) -> bool | None:
             if trial.decide("event", step, following(trial.at)) != "allowed":
                 continue
             after = ask(trial, questions)
-            changed = {each.version for each in questions if after[each] != first[each]} - {subject}
-            if missed := changed - listed:
+            changed = {each.version for each in questions if differs(step, first[each], after[each])} - {subject}
+            if missed := changed - listed - located:
                 raise trial.violation(f"the list omits a version that {step.command} changes", f"{subject}: {missed}")
             spared = {each.version for each in questions if after[each].startswith("not_approved ")}
             if (step.command in STOPS or step.word == "revoked") and (needless := spared & listed):

@@ -30,7 +30,9 @@ def approve_again(trial: Trial, promotion: Step) -> str:
     steps = {each.step.id: each.step for each in trial.before}
     fields: dict[str, object] = {}
     if promotion.target:
-        request = trial.new_step("request", steps[promotion.target].by, promotion.subject, **where)
+        requester = steps[promotion.target].by
+        requester = ("gail",) if requester == (SERVICE,) else requester  # whose delegation can have expired
+        request = trial.new_step("request", requester, promotion.subject, **where)
         if (decision := trial.decide("event", request, like)) != "allowed":
             return decision
         voters = dict.fromkeys(steps[each].by for each in promotion.listed)
@@ -44,6 +46,8 @@ def premises(trial: Trial) -> bool | None:
     """Try each approval by people again, after a step that may have changed what it rests on."""
     if trial.at.step.id not in trial.session.denied:
         trial.before.append(trial.at)
+        if trial.at.step.policy and trial.at.step.time <= trial.at.time:
+            trial.at = trial.at._replace(policy=trial.at.step.policy)
     promotions = (each for each in trial.before if each.step.command == "promote")
     newest = {(each.step.subject, each.step.environment): each for each in promotions}
     tried = [each.step for each in newest.values() if each.level > 5 and each.step.by[0] != SERVICE]

@@ -39,6 +39,7 @@ class Failure(Exception):
     def __init__(self, kind: str, text: str, question: Question | None = None) -> None:
         super().__init__(f"{kind}: {text}")
         self.kind, self.question = kind, question
+        self.step = 0  # after which it was noticed, if that is known
 
 
 class Played(NamedTuple):
@@ -129,7 +130,7 @@ def describe(answer: Answer) -> str:
 
 
 class Session:
-    """One history. To repeat a `failure`, its question goes to every surface after every step."""
+    """One history. To repeat a `failure`, its question goes to every surface after its step."""
 
     def __init__(self, driver: Driver, level: int, policy: Policy, failure: Failure | None = None) -> None:
         self.driver, self.failure = driver, failure
@@ -148,7 +149,9 @@ class Session:
 
     def fail(self, step: Step, kind: str, text: str, question: Question | None = None) -> None:
         self.failed_at = step.id
-        raise Failure(kind, text, question)
+        failure = Failure(kind, text, question)
+        failure.step = 0 if kind.startswith("metamorphic") else step.id  # those compare the answers of two steps
+        raise failure
 
     def encode(self, step: Step) -> str:
         driver, model = self.driver, self.model
@@ -308,6 +311,11 @@ class Session:
         self.coverage["surface status"] += 1
         self.driver.send("preview" if preview else "status", compare)
 
+    def ask_at(self, step: Step, endpoint: str, question: Question) -> Answer:
+        expected = self.count(self.model.answer_at(endpoint, question._replace(environment=ENDPOINTS[endpoint])))
+        self.ask("check", step, question._replace(environment=endpoint), expected)
+        return expected
+
     def check_endpoint(self, step: Step, random: Random) -> None:
         """Ask at an endpoint about an artifact that is serving there, and about any other."""
         model = self.model
@@ -317,8 +325,7 @@ class Session:
             question = Question(item.root, item.environment, strict=random.random() < 0.3)
             asked.append((item.place, self.by_identifier(question, model.lineage.first.get(item.root), random)))
         for endpoint, question in asked:
-            expected = self.count(model.answer_at(endpoint, question._replace(environment=ENDPOINTS[endpoint])))
-            self.ask("check", step, question._replace(environment=endpoint), expected)
+            expected = self.ask_at(step, endpoint, question)
             if model.level >= 5 and random.random() < 0.2:
                 self.ask("proof", step, question._replace(environment=endpoint), expected)
 
@@ -333,6 +340,8 @@ class Session:
 
     def check(self, step: Step) -> None:
         """Queue the checks after one step. The expensive surfaces are sampled."""
+        if self.failure and self.failure.step not in (0, step.id):
+            return
         random = Random(step.id + len(self.model.lineage.subjects) * 1000 + len(self.model.records) * 100_000)
 
         def sometimes(probability: float) -> bool:
@@ -346,6 +355,8 @@ class Session:
             self.ask("check", step, question, expected)
             if sometimes(0.3 if step.command == "wait" else 0.06):
                 self.ask("proof", step, question, expected)
+        elif question.environment in ENDPOINTS and question.version in ("", *self.model.lineage.subjects):
+            self.ask_at(step, question.environment, question)
         if sometimes(0.5 if step.command.startswith(("deploy", "observe", "alias")) else 0.05):
             self.check_status(step)
             self.check_endpoint(step, random)

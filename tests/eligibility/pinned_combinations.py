@@ -1,0 +1,129 @@
+"""Histories in which two rules of feature level 6 meet, or one meets a record of level 5."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from generator_evidence import HOLDOUT
+from history import DAY, START, Artifact, Clause, Limit, Metric, Policy, Question
+from identities import ANY, GPT, TUNED, hosted
+from pinned import A1, A2, B1, FILES, NO_DROP, Script
+from pinned_adverse import application, deploy
+from properties_announcement import announcement
+from properties_ledger import Trial
+
+AT_LEAST = Limit("auc", "", "at_least", "0.7")
+
+
+def measure(script: Script, version: str, auc: str, **fields: Any) -> int:
+    metrics = (Metric("auc", "", auc),)
+    return script.do("evaluate", version, ("gus",), word="measured", test=HOLDOUT, metrics=metrics, **fields)
+
+
+def host(script: Script, version: str, folder: str, identifier: str = GPT) -> Question:
+    if "base/b2" not in script.session.model.lineage.subjects:
+        script.do("base register", "base/b2", artifact=hosted(GPT))
+    artifact = hosted(identifier, folder)
+    script.do("register", version, word="full", artifact=artifact, names=("base/b2",))
+    return Question(artifact.root, "production", version=version, hosted=True)
+
+
+def require_announced(script: Script) -> None:
+    """The dry run of the last step must name what it changes."""
+    script.session.driver.flush()
+    announcement(Trial(script.session, "Announcement", len(script.session.trace) - 2))
+
+
+def retraction_ends_the_request_of_a_copy(script: Script) -> None:
+    script.set_up()
+    script.register(B1)
+    result = measure(script, A1, "0.9")
+    script.do("request", B1, environment="production", listed=(result,))
+    script.do("evaluate retract", A1, ("gus",), target=result)
+    require_announced(script)
+
+
+def promotion_raises_the_baseline_of_a_request(script: Script) -> None:
+    script.set_up()
+    script.do("register", A2, word="adapter", artifact=Artifact("new"), names=("base/b1",))
+    script.do("request", A2, environment="production", listed=(measure(script, A2, "0.8"),))
+    script.approve(A1, measure(script, A1, "0.9"))
+    require_announced(script)
+
+
+def alias_extends_a_deadline(script: Script) -> None:
+    """An alias makes the artifact serve, which gives it the grace period of a coming withdrawal."""
+    script.set_up()
+    script.approve(A1)
+    script.do("dataset withdraw", "dataset/d1", time=START + 2 * DAY)
+    script.do("alias set", "model/a", environment="production", other=A1)
+    require_announced(script)
+
+
+def small_run_keeps_the_premises(script: Script) -> None:
+    script.set_up()
+    script.approve(A1, measure(script, A1, "0.9", samples=100))
+    measure(script, A1, "0.1", samples=10)
+    script.expect(Question(FILES.root, "production"), "", "missed_small_run")
+
+
+def own_pass_on_stopped_data(script: Script) -> None:
+    """For a new approval, it does not answer the failure of the weights."""
+    script.set_up()
+    script.do("dataset register", "dataset/holdout", artifact=Artifact("holdout", frozenset(["cases"])))
+    app = application(script, approved=False)
+    script.do("evaluate", app.version, ("gus",), word="passed", test=HOLDOUT, tested_on=("dataset/holdout",))
+    script.do("evaluate", A1, ("gus",), word="failed", test=HOLDOUT)
+    script.expect(app, "not_approved")
+    script.do("dataset quarantine", "dataset/holdout")
+    script.expect(app, "evaluation_failed")
+
+
+def application_beside_an_old_version(script: Script) -> None:
+    """Other prompts have neither the tier nor the rejection of a version of level 5."""
+    script.set_up()
+    script.do("model update", "model/b", tier=2)
+    host(script, B1, "p1")
+    request = script.do("request", B1, environment="production")
+    script.do("reject", B1, ("vic",), environment="production", target=request)
+    script.generator.upgrade(6)
+    app = host(script, A2, "p2")
+    script.approve(A2)
+    script.expect(app, "")
+
+
+def old_base_of_a_fine_tune(script: Script) -> None:
+    """Level 5 did not store a base that followed the fine-tune, so a new version is that fine-tune again."""
+    script.set_up()
+    old = host(script, B1, "p1", TUNED)
+    script.approve(B1)
+    script.do("base register", "base/b3", artifact=hosted(TUNED))
+    script.generator.upgrade(6)
+    host(script, A2, "p2", TUNED)
+    script.do("quarantine", A2)
+    script.expect(old, "quarantined")
+
+
+def any_prompt_of_a_version_elsewhere(script: Script) -> None:
+    """The deployment of other prompts does not count for a question that names a version."""
+    script.set_up()
+    deployed, other = host(script, B1, "p1"), host(script, A2, "p2")
+    for each in (B1, A2):
+        script.approve(each)
+    deploy(script, deployed, "endpoint/web")
+    session = script.session
+    answer = session.ask_at(session.history.steps[-1], "endpoint/web", other._replace(root=f"{ANY}@{GPT}"))
+    assert answer.warnings == {"not_deployed"}
+
+
+PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
+    (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
+    (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
+    (6, Policy(), alias_extends_a_deadline),
+    (6, Policy(quality=(Clause("holdout", (AT_LEAST,), min_samples=100),)), small_run_keeps_the_premises),
+    (6, Policy(), own_pass_on_stopped_data),
+    (5, Policy(), application_beside_an_old_version),
+    (5, Policy(), old_base_of_a_fine_tune),
+    (6, Policy(), any_prompt_of_a_version_elsewhere),
+]
