@@ -5,12 +5,14 @@ Method: two teams in a sandbox put prompts on one provider's model, and one on l
 the spellings of an identifier and the external data of a graph.
 """
 
+import secrets
+import time
 from pathlib import Path
 
-from runner.http_api import sandbox
+from runner.http_api import Client, sandbox, serve, token
 from support import check, good, run
 
-INVALID, NOT_APPROVED, REVOKED, BLOCKED, WARNING = 1, 20, 21, 22, 30
+INVALID, NOT_APPROVED, REVOKED, BLOCKED, FAILED, WARNING = 1, 20, 21, 22, 28, 30
 GPT = "openai:gpt-4o-2024-08-06"
 ANY = f"--hosted={GPT} --any-prompt"
 
@@ -66,6 +68,34 @@ def a_folder_names_its_application():
     tally("deploy retire --key=carol --endpoint=desk --root=desk")
 
 
+def new_id():
+    return f"{time.time_ns() // 10**6:012x}7{secrets.token_hex(2)[:3]}8{secrets.token_hex(8)[:15]}"
+
+
+def the_api_names_an_application():
+    root = tally("adapter root help --json").json()["manifest_root"]
+    place = {"endpoint": "api", "hosted": GPT, "root": root}
+    secret = token("ci", "full")
+    tally("endpoint register --key=alice --endpoint=api --environment=production --kind=online")
+    with serve("--tokens=tokens", "--key=carol", "--state=state") as address:
+
+        def record(command, options, status=200):
+            body = {"event_id": new_id(), "options": options}
+            return Client(address, secret).ask(f"/v1/commands/{command}", body, status).json()
+
+        record("deploy-start", {"endpoint": "api", "version": "help/1"})
+        check("root" in record("deploy-activate", {"endpoint": "api"}, 400)["detail"], "no artifact")
+        record("deploy-activate", {**place, "hosted": "gpt-4o"}, 400)
+        record("deploy-activate", place)
+        record("observe", {**place, "method": "files"})
+        expect(0, "status", "endpoint/api  model/help/version/1  environment/production  observed")
+        period = {"kind": "drift", "from": "2020-01-01T00:00:00Z", "outcome": "within-limits", "report": root}
+        record("monitor", {**place, **period})
+        tally(f"check --endpoint=api --strict {ANY}")
+        record("deploy-retire", place)
+        expect(WARNING, f"check --endpoint=api --strict {ANY}", "no deployment")
+
+
 def any_prompt_cannot_tell_them_apart():
     tally(f"check --environment=production --strict {ANY}")
     expect(0, "withdraw --approval --key=bob --version=hr/1 --environment=production", "any prompt still gets a yes")
@@ -98,6 +128,9 @@ def findings_follow_external_data():
     for name, exporter, values in (("old", b"1", b"\1"), ("retrained", b"1", b"\2"), ("exported", b"2", b"\1")):
         folder(name, **{"model.onnx": graph + exporter}, w0=values * 2048, w1=bytes(2048))
         approved(f"scorer/{name}", f"--base=local {name}")
+    # Without behaviour digests, a failure also stops the same weights under another graph.
+    tally("evaluate --key=bob --version=scorer/old --category=quality --suite=s --tests=help --result=failed")
+    expect(FAILED, "check --environment=production exported")
     tally("revoke --key=bob --with=carol --version=scorer/old --cause=safety")
     tally("check --environment=production --strict retrained")
     expect(REVOKED, "check --environment=production exported")
@@ -106,6 +139,7 @@ def findings_follow_external_data():
 def main():
     with sandbox():
         a_folder_names_its_application()
+        the_api_names_an_application()
         any_prompt_cannot_tell_them_apart()
         findings_follow_external_data()
         spellings_share_findings()
