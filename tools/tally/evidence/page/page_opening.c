@@ -62,6 +62,10 @@ static const char *const warnings[][2] = {
     {NULL, NULL},
 };
 
+/* From edition 4 on, this warning can also follow a correction of an input. */
+static const char premises_lost[] =
+    "The policy or the facts have changed, so the approval needs a new review.";
+
 static void put_identifier(FILE *to, const char *const (*table)[2], const char *identifier)
 {
     while ((*table)[0] != NULL && strcmp((*table)[0], identifier) != 0) table++;
@@ -137,7 +141,10 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
         const struct tally_warning *warning = &verdict->warnings[i];
 
         (void)fputs("<p class=denied>Warning: ", page->to);
-        put_identifier(page->to, warnings, warning->type);
+        if (page->pack->edition >= 4 && strcmp(warning->type, "stricter_policy") == 0)
+            (void)fputs(premises_lost, page->to);
+        else
+            put_identifier(page->to, warnings, warning->type);
         if (warning->index != 0 && page_position(page, warning->index) != UINT32_MAX)
             page_mark(page, warning->index);
         (void)fputs("</p>\n", page->to);
