@@ -97,19 +97,6 @@ enum tally_err measurement_put(const struct entries *entries, const struct tally
                      measurement);
 }
 
-enum tally_err measurement_meets(const struct entries *entries, const struct result *result,
-                                 uint32_t number, const struct thresholds *thresholds,
-                                 bool *ret_meets)
-{
-    struct measurement measurement;
-    const enum tally_err err = measurement_get(entries, result, number, &measurement);
-
-    measurement.metrics.exact_names = true;
-    *ret_meets = err == TALLY_OK && thresholds_judge(thresholds, &measurement.metrics, NULL,
-                                                     NULL) == THRESHOLD_MET;
-    return err;
-}
-
 void value_thresholds(struct value_reader *reader, struct thresholds *ret_thresholds)
 {
     struct threshold *items = value_list(reader, sizeof *items, &ret_thresholds->count);

@@ -87,12 +87,6 @@ TALLY_NODISCARD enum tally_err measurement_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err measurement_put(const struct entries *entries,
                                                const struct tally_hash *root, uint32_t number,
                                                const struct measurement *measurement);
-/* Does that result have every metric of the thresholds, and meet the absolute ones? For
- * approvals that were granted below feature level 5. */
-TALLY_NODISCARD enum tally_err measurement_meets(const struct entries *entries,
-                                                 const struct result *result, uint32_t number,
-                                                 const struct thresholds *thresholds,
-                                                 bool *ret_meets);
 
 /* Metrics inside another entry. A known number of samples follows them as a metric without a
  * name, so a list without one is stored as at feature level 4. */

@@ -236,29 +236,6 @@ enum tally_err terms_put(const struct entries *entries, const char *version,
     return value_put(entries, TERMS_KEY(version, environment), encode_terms, terms);
 }
 
-#define ENVIRONMENTS_KEY(root) KEY_OF_PARTS('L', text_bytes("e"), hash_bytes(root))
-
-enum tally_err limited_environments_get(const struct entries *entries,
-                                        const struct tally_hash *root,
-                                        struct names *ret_environments)
-{
-    *ret_environments = (struct names){.count = 0};
-    return value_get(entries, ENVIRONMENTS_KEY(root), "list of environments",
-                     value_decode_names, ret_environments);
-}
-
-enum tally_err limited_environments_add(const struct entries *entries,
-                                        const struct tally_hash *root, const char *environment)
-{
-    struct names environments;
-    enum tally_err err = limited_environments_get(entries, root, &environments);
-
-    if (err == TALLY_OK) err = names_add(entries->arena, &environments, environment);
-    return err == TALLY_OK
-               ? value_put(entries, ENVIRONMENTS_KEY(root), value_encode_names, &environments)
-               : err;
-}
-
 enum tally_err transition_environment_get(const struct entries *entries,
                                           const struct tally_hash *event,
                                           struct bytes *ret_environment)

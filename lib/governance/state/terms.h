@@ -2,9 +2,7 @@
  *
  *   key                          value
  *   'T' version, 0, environment  struct terms of its newest approval
- *   'C' event hash               the environment of this stage.transitioned
- *   'L' 'e', 0, manifest root    below feature level 5, the environments where an approval of
- *                                it had thresholds */
+ *   'C' event hash               the environment of this stage.transitioned */
 #ifndef GOVERNANCE_STATE_TERMS_H
 #define GOVERNANCE_STATE_TERMS_H
 
@@ -115,14 +113,6 @@ TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const ch
                                          struct bytes environment, struct terms *ret_terms);
 TALLY_NODISCARD enum tally_err terms_put(const struct entries *entries, const char *version,
                                          struct bytes environment, const struct terms *terms);
-
-/* The environments in which an approval of this artifact has ever had thresholds. */
-TALLY_NODISCARD enum tally_err limited_environments_get(const struct entries *entries,
-                                                        const struct tally_hash *root,
-                                                        struct names *ret_environments);
-TALLY_NODISCARD enum tally_err limited_environments_add(const struct entries *entries,
-                                                        const struct tally_hash *root,
-                                                        const char *environment);
 
 /* The data of *ret_environment is NULL if the event is not an allowed stage.transitioned. */
 TALLY_NODISCARD enum tally_err transition_environment_get(const struct entries *entries,

@@ -3,6 +3,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/state/legacy/limits.h"
 
 /* ---- failures ---- */
 

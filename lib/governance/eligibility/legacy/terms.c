@@ -2,6 +2,7 @@
 
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/state/legacy/limits.h"
 
 /* ---- clauses ---- */
 

@@ -8,6 +8,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/govern.h"
 #include "governance/state/in_use.h"
+#include "governance/state/legacy/limits.h"
 
 enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
 

@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/state/legacy/limits.h"
 
 static bool is_listed(const struct request *request, const struct tally_hash *event)
 {
