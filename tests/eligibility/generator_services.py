@@ -10,6 +10,7 @@ from generator import TESTS, random_policy
 from generator_evidence import HOLDOUT, LIMITS, EvidenceGenerator, random_clause, random_limits, random_minimum
 from generator_registrations import ADMINS, MODELS, NothingToChoose
 from history import DAY, SERVICE, Policy, Recipe
+from identities import prompts
 from lineage import Subject
 from session import Session
 
@@ -145,6 +146,8 @@ class ServiceGenerator(EvidenceGenerator):
         if self.chance(0.1):
             frozen = artifact._replace(primary=artifact.primary | base.primary)
             artifact = frozen if self.chance(0.5) else self.copy_of(self.subject("version"))
+        elif self.model.level > 5 and base in self.carriers() and self.chance(self.prompted / 2):
+            artifact = prompts(self.fresh("tuned") if self.chance(0.8) else "p1", base.root)
         code = self.model.all("code register")[self.chance(0.04)].step.id if self.chance(0.97) else 0
         run, name = self.fresh(model + "/run/r"), self.fresh(model + "/version/v")
         names = tuple(self.some_inputs()) if self.chance(0.05) else (base.name,)
@@ -178,6 +181,8 @@ class ServiceGenerator(EvidenceGenerator):
             self.promote_automatically(version)
         finally:
             self.share = usual
+        if version.is_application and self.chance(0.4):  # which leaves its successors to people
+            self.pick((self.block_version, self.fail_test))(version.name)
 
     def renew_automatically(self) -> None:
         """Promote a version again, after something that may leave the decision to people."""

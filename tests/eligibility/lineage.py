@@ -130,9 +130,10 @@ class Lineage:
 
     def base_with(self, name: str) -> Subject | None:
         """Return the first base whose identifier has its findings under this name."""
-        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted and name in each.primary)
+        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
+        named = (each for each in bases if name in each.primary)
         # Level 5 stored only the first subject with an identifier.
-        return next((each for each in bases if each.level > 5 or self.origin(name) is each), None)
+        return next((each for each in named if each.level > 5 or self.origin(name) is each), None)
 
     def is_application(self, version: Subject) -> bool:
         if not version.hosted:

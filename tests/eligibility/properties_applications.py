@@ -102,6 +102,8 @@ def isolation(trial: Trial) -> bool | None:
     application = Random(trial.at.step.id).choice(applications(history))
     steps = [each.step for each in history if each.step.artifact or each.step.command.startswith("run")]
     related, weights = relatives(trial, steps, application), weights_of(trial, application)
+    if any(trial.subjects[each].hosted and trial.subjects[each].level < LEVEL for each in related):
+        return None  # that copy owns the identifier, so a later base with the identifier is built from it
     roots = {trial.subjects[each].root for each in related}  # a base can have the root of an application
     others = [each for each in steps if each.command in ("register", "base register")]
     others = [each for each in others if trial.subjects[each.subject].root not in roots]

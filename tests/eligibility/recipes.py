@@ -118,6 +118,17 @@ class Recipes(Adverse, Delegations):
         )
         return next(qualifying, None)
 
+    def has_stopped_sibling(self, version: Subject) -> bool:
+        """Does another application of the model, on the same weights, have an open finding of its own?"""
+        weights = version.runs_on.own if version.is_application and version.runs_on else frozenset()
+        applications = (each for each in self.lineage.subjects.values() if each.is_application and each is not version)
+        return any(
+            concern.finding.subject is each
+            for each in applications
+            if each.model == version.model and (each.runs_on or each.named[0]).own & weights
+            for concern in self.concerns(each)
+        )
+
     def needs_people(self, version: Subject, environment: str) -> bool:
         """Rule 137."""
         approval = self.approvals.get((version.name, environment))
@@ -127,6 +138,8 @@ class Recipes(Adverse, Delegations):
         if any(
             each.level > 4 and each.step.command.endswith("retract") and each.step.by[0] != SERVICE for each in endings
         ):
+            return True
+        if version.is_application and self.reach("sibling is stopped", self.has_stopped_sibling(version)):
             return True
         incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
         if any(self.about(each, version) for each in incidents):

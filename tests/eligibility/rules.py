@@ -17,6 +17,9 @@ def needs_level_5(step: Step) -> bool:
         return bool(step.names or step.shares)
     if step.replica or step.word == "stopped" or (step.artifact and (step.artifact.hosted or step.artifact.prompts)):
         return True
+    clauses = (*(step.policy.quality if step.policy else ()), *filter(None, [step.recipe]))
+    if step.samples or any(each.min_samples for each in clauses):
+        return True
     for_data = step.command == "set aside" and step.other.startswith("dataset/")
     return for_data or step.command == "correct" or step.word == "fairness"
 
