@@ -328,6 +328,11 @@ const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
                "an author, so retract or override it, or have people approve the version again "
                "after an independent pass";
     if (remedy->refused_index == 0) return "";
+    if (remedy->on_stopped_data)
+        return inquiry_text(inquiry,
+                            "; the pass in record %" PRIu64
+                            " was measured on data that are in quarantine or withdrawn",
+                            remedy->refused_index);
     return inquiry_text(
         inquiry, "; the newer result in record %" PRIu64 " %s", remedy->refused_index,
         remedy->by_author ? "is by an author, so someone else must repeat the test"
@@ -417,17 +422,18 @@ static enum tally_err pass_clears(const struct evidence *evidence,
                                   .metrics = pass->metrics,
                                   .of_copy = !hash_equal(&pass->result.root, &found->root),
                                   .limits = POLICY_LIMITS_MET};
+    const char *version = evidence->provenance->items[0].subject;
     struct test_data data = pass->data;
     struct stopped_data stop = {.set = NULL};
     enum tally_err err = TALLY_OK;
 
     put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
-    if (evidence->terms->tier == 0) /* an existing approval gets a warning instead */
-        err = stopped_data_find(evidence->inquiry, evidence->provenance->items[0].subject,
-                                &data.sets, false, &stop);
+    if (evidence->terms->tier == 0)
+        err = stopped_data_find(evidence->inquiry, version, &data.sets, false, &stop);
+    else /* data that were stopped after the pass give an existing approval only a warning */
+        err = stopped_data_before(evidence->inquiry, version, pass, &stop);
     if (err != TALLY_OK) return err;
-    facts.stopped_data = stop.set;
-    if (by_author && !authors_may)
+    if (stop.set != NULL || (by_author && !authors_may))
         remedy->found = false;
     else if (!pass->result.has_roles) /* only its recorder is known */
         remedy->found = !by_author || !clause->exclude_author;
@@ -438,6 +444,7 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     if (!remedy->found)
         note_refusal(remedy, pass->index,
                      by_author && (!authors_may || clause->exclude_author));
+    if (remedy->refused_index == pass->index) remedy->on_stopped_data = stop.set != NULL;
     return err;
 }
 

@@ -73,6 +73,7 @@ struct remedy {
     bool found;
     uint64_t refused_index; /* otherwise, a newer pass that does not suffice; or 0 */
     bool by_author;         /* that pass does not suffice because an author is a party to it */
+    bool on_stopped_data;   /* or because its test data are in quarantine or withdrawn */
     bool impossible; /* a recipe counts only an author's pass, which cannot clear the failure */
 };
 /* A clause that explains a refused pass, starting with "; "; or "". */

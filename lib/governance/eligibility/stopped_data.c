@@ -1,8 +1,9 @@
 #include "governance/eligibility/stopped_data.h"
 
-enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
-                                 const struct names *sets, bool for_warning,
-                                 struct stopped_data *ret_stop)
+/* Findings that took effect after `result` are ignored, unless that is NULL. */
+static enum tally_err find(struct inquiry *inquiry, const char *version,
+                           const struct names *sets, bool for_warning,
+                           const struct result *result, struct stopped_data *ret_stop)
 {
     enum tally_err err = TALLY_OK;
 
@@ -16,6 +17,9 @@ enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
             bool exempt = false;
 
             if (concern->reason == REASON_NONE) continue;
+            if (result != NULL && (concern->finding->index > result->index ||
+                                   !concern_in_effect(concern, result->time_ms)))
+                continue;
             inquiry_expect(inquiry, concern->finding->effective_ms);
             if (for_warning ? concern->spares_served
                             : !concern_in_effect(concern, inquiry->time_ms))
@@ -28,4 +32,17 @@ enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
         }
     }
     return err;
+}
+
+enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
+                                 const struct names *sets, bool for_warning,
+                                 struct stopped_data *ret_stop)
+{
+    return find(inquiry, version, sets, for_warning, NULL, ret_stop);
+}
+
+enum tally_err stopped_data_before(struct inquiry *inquiry, const char *version,
+                                   const struct pass *pass, struct stopped_data *ret_stop)
+{
+    return find(inquiry, version, &pass->data.sets, false, &pass->result, ret_stop);
 }

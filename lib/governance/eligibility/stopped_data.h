@@ -15,5 +15,9 @@ struct stopped_data {
 TALLY_NODISCARD enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
                                                  const struct names *sets, bool for_warning,
                                                  struct stopped_data *ret_stop);
+/* The same for the data of a pass, and only the findings in effect when that was recorded. */
+TALLY_NODISCARD enum tally_err stopped_data_before(struct inquiry *inquiry, const char *version,
+                                                   const struct pass *pass,
+                                                   struct stopped_data *ret_stop);
 
 #endif

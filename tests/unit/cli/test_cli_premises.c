@@ -127,7 +127,7 @@ END_TEST
 
 #define AUC(limit)                                                                             \
     REQUIRE("{evidence: {kind: quality, min_samples: 100, metrics: [{name: auc, " limit "}]}"  \
-                                                                                        "}")
+            "}")
 #define MEASURE "evaluate --version=m/1 --category=quality --suite=s --result=measured "
 
 /* What follows a result that misses the new limit. */
@@ -192,6 +192,34 @@ START_TEST(a_failure_on_stopped_data_stands)
 }
 END_TEST
 
+START_TEST(a_pass_on_stopped_data_restarts_no_version)
+{
+    begin(LEVEL_NEWEST, PERMIT);
+    team_do("ops", PROMOTE);
+    team_do("eve", "evaluate --version=m/1 --category=quality --suite=s --result=failed "
+                   "--tests=report");
+    team_do("ria", "dataset quarantine --dataset=exam --cause=integrity");
+    team_do("eve", EVALUATE "--tests=report --tested-on=exam");
+    team_answer("a", "evaluation_failed");
+    team_denied("ops", "bytes_failed", PROMOTE);
+    team_do("ria+rob", "dataset release --dataset=exam");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(a_failure_stays_cleared_if_the_data_are_stopped_later)
+{
+    begin(LEVEL_NEWEST, PERMIT);
+    team_do("ops", PROMOTE);
+    team_do("eve", "evaluate --version=m/1 --category=quality --suite=s --result=failed "
+                   "--tests=exam");
+    team_do("eve", EVALUATE "--tests=exam");
+    team_do("ria", "dataset quarantine --dataset=exam --cause=integrity");
+    team_answer("a", "yes tested_on_stopped_data");
+    team_denied("ops", "bytes_failed", PROMOTE);
+}
+END_TEST
+
 static const char *const changes[][2] = {
     {"ria+rob", CORRECT "dataset/train --licence=proprietary"},
     {"ria+rob", CORRECT "environment/production --kind=staging"},
@@ -247,6 +275,8 @@ int main(void)
     tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
                         COUNT(on_exam));
     tcase_add_test(all, a_failure_on_stopped_data_stands);
+    tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
+    tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);
     tcase_add_loop_test(all, a_vote_is_about_the_facts_of_its_review, 0, COUNT(changes));
     tcase_add_loop_test(all, an_approval_depends_on_the_corrections_that_it_needed, 0,
                         COUNT(corrected_to_mit));
