@@ -57,6 +57,8 @@ struct weight_digests weights_follow(const struct weight_digests *weights);
 /* Compute the digest of a data set. No file is read. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *manifest,
                                                struct weight_digests *ret_weights);
+/* Is there a file that is neither empty nor documentation? */
+bool weights_have_content(const struct tally_manifest *manifest);
 
 /* The alias "weights", which feature levels 1 to 3 use. Its value must never change:
  * H("tally/weights/v1" || 0x00 || the ascending SHA-256 digests of the files with a weight

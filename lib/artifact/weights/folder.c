@@ -631,13 +631,18 @@ static bool is_content(const struct tally_manifest_file *file)
     return file->size > 0 && !classify_is_documentation(file->path);
 }
 
+bool weights_have_content(const struct tally_manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->files_count; i++)
+        if (is_content(&manifest->files[i])) return true;
+    return false;
+}
+
 /* One digest over all files but documentation, or over all files if there are no others. */
 static void add_contents(struct digests *digests, const struct tally_manifest *manifest)
 {
-    bool any = false;
+    const bool any = weights_have_content(manifest);
 
-    for (size_t i = 0; i < manifest->files_count; i++)
-        any = any || is_content(&manifest->files[i]);
     for (size_t i = 0; i < manifest->files_count; i++)
         if (!any || is_content(&manifest->files[i]))
             digests_add(digests, &manifest->files[i], NULL, RANK_LOADED);

@@ -132,6 +132,20 @@ START_TEST(empty_prompts_are_not_the_base_with_their_root)
 }
 END_TEST
 
+START_TEST(documentation_alone_is_no_prompt)
+{
+    ck_assert_int_eq(mkdir("notes", 0755), 0);
+    cli_run_write_text("notes/README.md", "Documentation is no prompt.");
+    add_approved("m/1", "gpt", GPT);
+    add_approved("m/2", "gpt", GPT "notes");
+    add_approved("m/3", "gpt", GPT "documented");
+    revoke(_i == 0 ? "m/1" : "m/2");
+    ANSWER(TALLY_E_REVOKED, GPT);
+    ANSWER(TALLY_E_REVOKED, GPT "notes");
+    ANSWER(0, GPT "--strict documented");
+}
+END_TEST
+
 START_TEST(the_base_with_the_identifier_is_an_input)
 {
     static const char *const identifiers[] = {"--hosted=xai:grok-2025 ", TUNED};
@@ -266,6 +280,7 @@ int main(void)
     tcase_add_loop_test(current, a_finding_stops_only_these_prompts, 0, 3);
     tcase_add_test(current, a_tier_and_training_data_stay_with_the_prompts);
     tcase_add_loop_test(current, empty_prompts_are_not_the_base_with_their_root, 0, 2);
+    tcase_add_loop_test(current, documentation_alone_is_no_prompt, 0, 2);
     tcase_add_loop_test(current, the_base_with_the_identifier_is_an_input, 0, 2);
     tcase_add_test(current, a_fine_tune_owns_its_identifier);
     tcase_add_test(current, a_former_base_does_not_stop_the_new_version);

@@ -48,6 +48,7 @@ static json_t *artifacts_of(const struct tally_manifest *manifest, const char *r
 
     if (manifest->files_count > 0 && weights_of_data(manifest, &contents) != TALLY_OK)
         return NULL;
+    if (!weights_have_content(manifest)) hosted_no_files(&contents.digests[0]);
     if (hash_is_zero(&files)) hosted_no_files(&files);
     hosted_digest(hosted->identifier, &digest);
     hosted_root(&digest, &files, &root);

@@ -33,23 +33,25 @@ static enum tally_err gather_hosted(const struct entries *entries, const struct 
 {
     struct arena *arena = entries->arena;
     struct identifier id = identifier_of(version);
-    const struct tally_hash *contents = &event->artifacts[0].contents;
+    struct tally_hash contents = event->artifacts[0].contents;
     const char *registered = NULL;
     enum tally_err err =
         hosted_base_get(entries, &id.keys[0], text_bytes(PLACE_REGISTERED), &registered);
 
     version->is_application = !id.hosted.is_tuned || registered != NULL;
     if (err != TALLY_OK || !version->is_application) return err;
+    /* A folder that has only documentation states the same. */
+    if (hash_is_zero(&event->files_root)) hosted_no_files(&contents);
     err = hashes_add(arena, &version->keys, &version->root);
     if (err == TALLY_OK)
-        err = add_pairs(arena, (struct hashes){1, id.keys}, event, contents, &version->keys);
+        err = add_pairs(arena, (struct hashes){1, id.keys}, event, &contents, &version->keys);
     /* Another location for the same prompts and the same model is no other application. */
     if (err == TALLY_OK && id.hosted.movable != NULL && base->hosted != NULL &&
         version->inputs.count == 1 && !hash_is_zero(&event->files_root))
-        err = add_pairs(arena, registration_own(base), event, contents, &version->keys);
+        err = add_pairs(arena, registration_own(base), event, &contents, &version->keys);
     version->own_count = version->keys.count;
     if (err == TALLY_OK)
-        err = add_pairs(arena, (struct hashes){id.count - 1, id.keys + 1}, event, contents,
+        err = add_pairs(arena, (struct hashes){id.count - 1, id.keys + 1}, event, &contents,
                         &version->keys);
     return err == TALLY_OK ? legacy_hosted_contain(entries, &id, version) : err;
 }
