@@ -39,6 +39,11 @@ def is_tuned(identifier: str) -> bool:
     return ":ft:" in identifier
 
 
+def tuned_from(identifier: str) -> str:
+    """Return the base that the identifier of a fine-tune shows, or ""."""
+    return "openai:" + identifier.split(":")[2] if is_tuned(identifier) else ""
+
+
 def is_movable(identifier: str) -> bool:
     return identifier.startswith("azure:") or identifier == "openai:gpt-4o"
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from history import Artifact, model_of
-from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned
+from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned, tuned_from
 
 
 @dataclass(eq=False)
@@ -269,7 +269,7 @@ class Lineage:
         return (each for each in claim.named if not (is_located and each.kind == "base"))
 
     def bases_by_identifier(self, version: Subject) -> list[Subject]:
-        names = IDENTIFIERS[version.hosted] if version.hosted and self.level > 5 else ()
+        names = (*IDENTIFIERS[version.hosted], tuned_from(version.hosted)) if version.hosted and self.level > 5 else ()
         bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
         return [*filter(None, bases), *self.relocated.get(version, [])]
 

@@ -652,19 +652,24 @@ static bool adds_date(const char *dated, const char *name)
     return strncmp(dated, name, strlen(name)) == 0 && begins(dated + strlen(name), "-20##");
 }
 
-bool hosted_shows_base(const char *identifier, const char *base)
+bool hosted_tuned_from(const struct hosted *hosted, struct hosted *ret_base)
 {
     char text[HOSTED_TEXT_SIZE];
-    struct hosted shown, stated;
 
-    if (hosted_parse(identifier, &shown, NULL) != TALLY_OK ||
+    copy_text(text, hosted->identifier);
+    return hosted->is_tuned && reduce_to_base(strchr(text, ':') + 1) &&
+           hosted_parse(text, ret_base, NULL) == TALLY_OK;
+}
+
+bool hosted_shows_base(const char *identifier, const char *base)
+{
+    struct hosted own, shown, stated;
+
+    if (hosted_parse(identifier, &own, NULL) != TALLY_OK ||
         hosted_parse(base, &stated, NULL) != TALLY_OK)
         return false;
-    if (hash_equal(&shown.common, &stated.common)) return true;
-    copy_text(text, shown.identifier);
-    if (!shown.is_tuned || !reduce_to_base(strchr(text, ':') + 1) ||
-        hosted_parse(text, &shown, NULL) != TALLY_OK)
-        return false;
+    if (hash_equal(&own.common, &stated.common)) return true;
+    if (!hosted_tuned_from(&own, &shown)) return false;
     return hash_equal(&shown.common, &stated.common) ||
            adds_date(shown.identifier, stated.identifier) ||
            adds_date(stated.identifier, shown.identifier);

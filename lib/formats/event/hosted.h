@@ -36,6 +36,8 @@ struct hosted {
 TALLY_NODISCARD enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                                             struct tally_diag *diag);
 
+/* Is this a fine-tune whose identifier names its base? */
+bool hosted_tuned_from(const struct hosted *hosted, struct hosted *ret_base);
 /* Is the canonical `identifier` a spelling of `base`, or a fine-tune whose name contains it? */
 bool hosted_shows_base(const char *identifier, const char *base);
 

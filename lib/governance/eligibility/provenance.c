@@ -134,22 +134,25 @@ static enum tally_err add_origin(struct walk *walk, const struct provenance_item
     return err;
 }
 
-/* Add the bases that have a hosted version's identifier, unless its own base has it, and those
- * that were last approved behind it. */
+/* Add the bases that have a hosted version's identifier or the one that it was tuned from, unless its own base has it, and those that were last approved behind it. */
 static enum tally_err add_hosted_bases(struct walk *walk, const struct registration *version,
                                        const struct identifier *id)
 {
     struct registration own = {.index = 0};
+    struct tally_hash keys[COUNT(id->keys) + 1];
+    uint32_t count = id->count;
+    struct hosted shown;
     enum tally_err err = TALLY_OK;
 
+    memcpy(keys, id->keys, sizeof id->keys);
+    if (hosted_tuned_from(&id->hosted, &shown)) content_key(&shown.common, &keys[count++]);
     if (version->inputs.count > 0)
         err = registration_get(walk->entries, version->inputs.items[0], &own);
-    for (uint32_t i = 0; i < id->count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const char *base = NULL;
 
-        if (!hashes_have(&own.keys, &id->keys[i]))
-            err = hosted_base_get(walk->entries, &id->keys[i], text_bytes(PLACE_REGISTERED),
-                                  &base);
+        if (!hashes_have(&own.keys, &keys[i]))
+            err = hosted_base_get(walk->entries, &keys[i], text_bytes(PLACE_REGISTERED), &base);
         if (err == TALLY_OK && base != NULL) err = add_input(walk, base);
     }
     for (uint32_t i = 0; i < version->located_on.count && err == TALLY_OK; i++)

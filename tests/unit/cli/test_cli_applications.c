@@ -178,6 +178,17 @@ START_TEST(a_fine_tune_owns_its_identifier)
 }
 END_TEST
 
+START_TEST(the_base_that_a_fine_tune_shows_is_an_input)
+{
+    add_approved("m/1", "b", TUNED "p");
+    add_approved("m/2", "b", "--hosted=openai:ft:gpt-4-0613:acme::abc p");
+    team_do("ria+rob", "base status --base=gpt --status=revoked");
+    ANSWER(TALLY_E_BLOCKED, TUNED "p");
+    SAID("base/gpt");
+    ANSWER(0, "--hosted=openai:ft:gpt-4-0613:acme::abc --strict p");
+}
+END_TEST
+
 START_TEST(a_former_base_does_not_stop_the_new_version)
 {
     add_approved("m/1", "old", CHAT "p");
@@ -283,6 +294,7 @@ int main(void)
     tcase_add_loop_test(current, documentation_alone_is_no_prompt, 0, 2);
     tcase_add_loop_test(current, the_base_with_the_identifier_is_an_input, 0, 2);
     tcase_add_test(current, a_fine_tune_owns_its_identifier);
+    tcase_add_test(current, the_base_that_a_fine_tune_shows_is_an_input);
     tcase_add_test(current, a_former_base_does_not_stop_the_new_version);
     tcase_add_test(current, a_finding_follows_the_prompts_to_another_base_or_location);
     tcase_add_test(current, a_yes_needs_the_base_of_the_newest_approval);
