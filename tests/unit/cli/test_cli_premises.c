@@ -233,7 +233,7 @@ START_TEST(a_vote_is_about_the_facts_of_its_review)
     team_do("ann", "request --version=m/1 --environment=production");
     team_do("val", "approve --version=m/1");
     team_do(changes[_i][0], "%s", changes[_i][1]);
-    team_denied("ops", "gate", PROMOTE);
+    team_denied("ops", "a vote has lapsed: val", PROMOTE);
     team_do("val", "approve --version=m/1");
     team_do("ops", PROMOTE);
 }

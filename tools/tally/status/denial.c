@@ -82,15 +82,21 @@ static const char *builtin_text(const struct event *event, uint16_t id,
     return text;
 }
 
+static bool needs_approvals(const struct policy_rule *rule)
+{
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS) return true;
+    return false;
+}
+
 /* Returns the remedy for a failed rule, or NULL if none is known. The policy rule is NULL for a
  * built-in rule. */
 static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
 {
     if (rule == NULL) return rule_info(id)->remedy;
-    for (uint32_t i = 0; i < rule->clauses_count; i++)
-        if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS)
-            return "other people must approve: with 'tally approve' if there is a request, and "
-                   "otherwise by co-signing the event (--with=FILE.pub)";
+    if (needs_approvals(rule))
+        return "other people must approve: with 'tally approve' if there is a request, and "
+               "otherwise by co-signing the event (--with=FILE.pub)";
     return NULL;
 }
 
@@ -144,10 +150,37 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
     return put_decision(&names->policy, NULL, &outcome, to, size);
 }
 
-/* Returns the sentences that explain a failure of rule 46, or NULL for any other rule. */
-static json_t *details_of(struct tally_client *client, const struct event *event,
-                          const struct tally_outcome *outcome, uint16_t id)
+/* Returns why votes for this promotion have stopped counting. NULL if none has, or if the node
+ * does not tell. */
+static json_t *lost_votes(struct cluster cluster, const struct event *event)
 {
+    const struct tally_approvals_query query = {.version = event->subject,
+                                                .environment = event->environment};
+    const struct tally_approvals_result *result = NULL;
+    json_t *list = NULL;
+
+    if (cluster.calls->approvals(cluster.client, &query, &result, NULL) != TALLY_OK)
+        return NULL;
+    for (size_t i = 0; i < result->approvals_count; i++) {
+        for (size_t k = 0; k < result->approvals[i].votes_count; k++) {
+            const char *lost = result->approvals[i].votes[k].lost;
+
+            if (lost[0] == '\0') continue;
+            if (list == NULL) list = json_array();
+            (void)json_array_append_new(list, json_sprintf("a vote has lapsed: %s", lost));
+        }
+    }
+    cluster.calls->free_result(result);
+    return list;
+}
+
+/* Returns the sentences that explain a failure of rule 46, or of a rule that requires votes for a promotion. NULL if there are none. */
+static json_t *details_of(struct tally_client *client, const struct event *event,
+                          const struct tally_outcome *outcome, const struct policy_rule *rule,
+                          uint16_t id)
+{
+    if (rule != NULL && needs_approvals(rule) && event->type == EVENT_STAGE_TRANSITIONED)
+        return lost_votes(cluster_of(client), event);
     if (id != RULE_RESPONSIBILITY) return NULL;
     return delegations_why_not(cluster_of(client), event, outcome->time_ms);
 }
@@ -168,7 +201,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
                         rule_text(&policy.policy, rule, text));
         if (remedy != NULL)
             output_note(output, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
-        json_t *details = details_of(client, event, outcome, id);
+        json_t *details = details_of(client, event, outcome, rule, id);
 
         for (size_t k = 0; k < json_array_size(details); k++)
             output_note(output, "%s", json_string_value(json_array_get(details, k)));
@@ -197,7 +230,7 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                             rule == NULL ? builtin_text(event, id, text)
                                          : rule_text(&policy.policy, rule, text),
                             "remedy", remedy_of(rule, id), "details",
-                            details_of(client, event, outcome, id)));
+                            details_of(client, event, outcome, rule, id)));
     }
     return list;
 }
