@@ -449,7 +449,8 @@ static const char *report_text(struct inquiry *inquiry, const struct finding *fi
                             finding->label[0] == '\0' ? "" : ": ", finding->label);
     case FINDING_RETIREMENT:
         return inquiry_text(inquiry,
-                            "%s, which has these weights, was retired with the cause %s",
+                            "%s, which has the same weights or is the same application, was "
+                            "retired with the cause %s",
                             finding->subject, WORD_OF(ends, finding->detail));
     case FINDING_APPROVAL_WITHDRAWN:
         return inquiry_text(inquiry, "the approval of %s for %s was withdrawn",

@@ -231,8 +231,8 @@ static const struct rule_info rules[] = {
      .text = "the event would shorten the subject's retention period"},
     {RULE_BYTES_REVOKED, "bytes_revoked", AUTHORITY,
      .text = "the weights are revoked, under this or another name",
-     .remedy = "use other weights; two people can override a mistaken revocation with 'tally "
-               "override'"},
+     .remedy = "replace the weights or, if an application is revoked, its prompts; two people "
+               "can override a mistaken revocation with 'tally override'"},
     {RULE_BYTES_QUARANTINED, "bytes_quarantined", AUTHORITY,
      .text = "the weights or data are in quarantine, under this or another name",
      .remedy = "if the cause is resolved, end the quarantine with 'tally release' or 'tally "
@@ -294,6 +294,8 @@ static const struct rule_info rules[] = {
      .text = "the actor may not make this withdrawal: only its maker can withdraw a vote, "
              "and withdrawing an approval, or from feature level 6 on another principal's "
              "request, needs a role that may approve or promote that version",
+     .remedy = "ask its maker or, except for a vote, a person who has such a role with a scope "
+               "that covers the version",
      .unless = {RULE_REQUEST_ABSENT}},
     {RULE_VERSION_ENDED, "version_ended", PRECONDITION,
      .text = "the version is retired or revoked",

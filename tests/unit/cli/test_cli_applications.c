@@ -103,6 +103,19 @@ START_TEST(a_finding_stops_only_these_prompts)
 }
 END_TEST
 
+START_TEST(messages_do_not_blame_weights_or_roles)
+{
+    add_approved("m/1", "gpt", GPT "p");
+    add_approved("copy/1", "gpt", GPT "p");
+    team_do("ann", "retire --version=m/1 --cause=safety");
+    ANSWER(0, GPT "p");
+    SAID("is the same application");
+    team_do("ann", "request --version=copy/1 --environment=staging");
+    team_denied("oda", "a scope that covers",
+                "withdraw --version=copy/1 --environment=staging");
+}
+END_TEST
+
 START_TEST(a_tier_and_training_data_stay_with_the_prompts)
 {
     add("m/1", "gpt", GPT "--trained-on=d p");
@@ -205,6 +218,7 @@ START_TEST(a_finding_follows_the_prompts_to_another_base_or_location)
     add("m/1", "old", CHAT "p");
     revoke("m/1");
     team_denied("ann", "bytes_revoked", "register --model=m --version=2 --base=gpt " CHAT "p");
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "its prompts"));
     team_denied("ann", "bytes_revoked",
                 "register --model=m --version=2 --base=old " SECOND "documented");
     add_approved("m/2", "old", CHAT "q");
@@ -289,6 +303,7 @@ int main(void)
 
     cli_shared_fixture(current, setup, team_close);
     tcase_add_loop_test(current, a_finding_stops_only_these_prompts, 0, 3);
+    tcase_add_test(current, messages_do_not_blame_weights_or_roles);
     tcase_add_test(current, a_tier_and_training_data_stay_with_the_prompts);
     tcase_add_loop_test(current, empty_prompts_are_not_the_base_with_their_root, 0, 2);
     tcase_add_loop_test(current, documentation_alone_is_no_prompt, 0, 2);
