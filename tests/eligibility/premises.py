@@ -204,15 +204,21 @@ class Premises(Rules):
         first = next((each for each in earlier if digest == each.root or digest in each.own), None)
         return [subjects[name] for name in result.step.tested_on] + [first] * bool(first and first.kind == "dataset")
 
-    def is_on_stopped_data(self, result: Record, version: Subject, for_warning: bool = False) -> bool:
+    def is_on_stopped_data(
+        self, result: Record, version: Subject, for_warning: bool = False, already: bool = False
+    ) -> bool:
+        """With `already`, only the findings count that were in effect when the result was recorded."""
+        now = result.time if already else self.now
         for data in self.test_sets(result):
             for finding in self.all("dataset quarantine") + self.all("dataset withdraw"):
+                if already and finding.step.id > result.step.id:
+                    continue
                 modes = self.overrides(finding, version) | self.overrides(finding, data)
                 for target, binding in self.targets(finding, data):
                     if finding_of(finding.step) == "quarantine":
                         if not modes and not self.is_released(finding, target, data, binding):
                             return True
-                    elif not modes if for_warning else modes <= {"plain"} and finding.step.time <= self.now:
+                    elif not modes if for_warning else modes <= {"plain"} and finding.step.time <= now:
                         return True
         return False
 
@@ -223,7 +229,7 @@ class Premises(Rules):
 
     def may_clear(self, result: Record, version: Subject, approval: Approval | None) -> bool:
         exists = approval is not None and approval.record.step.id in self.records
-        return exists or not self.is_on_stopped_data(result, version)
+        return not self.is_on_stopped_data(result, version, already=exists)
 
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
         yield from super().evaluation_warnings(version, approval)
