@@ -134,7 +134,8 @@ static enum tally_err add_origin(struct walk *walk, const struct provenance_item
     return err;
 }
 
-/* Add the bases that have a hosted version's identifier or the one that it was tuned from, unless its own base has it, and those that were last approved behind it. */
+/* Add the bases that have a hosted version's identifier or the one that it was tuned from,
+ * unless its own base has it, and those that were last approved behind it. */
 static enum tally_err add_hosted_bases(struct walk *walk, const struct registration *version,
                                        const struct identifier *id)
 {

@@ -230,7 +230,7 @@ static const struct rule_info rules[] = {
     {RULE_RETENTION_SHORTER, "retention_shorter", PRECONDITION,
      .text = "the event would shorten the subject's retention period"},
     {RULE_BYTES_REVOKED, "bytes_revoked", AUTHORITY,
-     .text = "the weights are revoked, under this or another name",
+     .text = "the weights or prompts are revoked, under this or another name",
      .remedy = "replace the weights or, if an application is revoked, its prompts; two people "
                "can override a mistaken revocation with 'tally override'"},
     {RULE_BYTES_QUARANTINED, "bytes_quarantined", AUTHORITY,

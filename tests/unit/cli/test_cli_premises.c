@@ -202,7 +202,7 @@ START_TEST(a_pass_on_stopped_data_restarts_no_version)
     team_do("eve", EVALUATE "--tests=report --tested-on=exam");
     team_answer("a", "evaluation_failed");
     team_denied("ops", "bytes_failed", PROMOTE);
-    team_do("ria+rob", "dataset release --dataset=exam");
+    team_do("ria+rob", "dataset release --dataset=exam --report=report");
     team_answer("a", "yes");
 }
 END_TEST
@@ -233,7 +233,7 @@ START_TEST(a_vote_is_about_the_facts_of_its_review)
     team_do("ann", "request --version=m/1 --environment=production");
     team_do("val", "approve --version=m/1");
     team_do(changes[_i][0], "%s", changes[_i][1]);
-    team_denied("ops", "a vote has lapsed: val", PROMOTE);
+    team_denied("ops", "a vote has lapsed: principal/val", PROMOTE);
     team_do("val", "approve --version=m/1");
     team_do("ops", PROMOTE);
 }

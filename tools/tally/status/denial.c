@@ -174,7 +174,8 @@ static json_t *lost_votes(struct cluster cluster, const struct event *event)
     return list;
 }
 
-/* Returns the sentences that explain a failure of rule 46, or of a rule that requires votes for a promotion. NULL if there are none. */
+/* Returns the sentences that explain a failure of rule 46, or of a rule that requires votes
+ * for a promotion. NULL if there are none. */
 static json_t *details_of(struct tally_client *client, const struct event *event,
                           const struct tally_outcome *outcome, const struct policy_rule *rule,
                           uint16_t id)

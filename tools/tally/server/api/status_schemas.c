@@ -212,7 +212,8 @@ static const struct api_field rule_fields[] = {
     TEXT("name", "The name of the rule."),
     TEXT("text", "Why the rule failed."),
     TEXT("remedy", "What to do about it.", MAYBE),
-    TEXT("details", "Why no delegation covers the event.", .list = true, MAYBE),
+    TEXT("details", "Why no delegation covers the event, or why votes have lapsed.",
+         .list = true, MAYBE),
 };
 const struct api_schema rule_schema = {"FailedRule", "A rule that denied an event.",
                                        API_FIELDS(rule_fields)};
