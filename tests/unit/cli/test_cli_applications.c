@@ -103,6 +103,19 @@ START_TEST(a_finding_stops_only_these_prompts)
 }
 END_TEST
 
+START_TEST(messages_do_not_blame_weights_or_roles)
+{
+    add_approved("m/1", "gpt", GPT "p");
+    add_approved("copy/1", "gpt", GPT "p");
+    team_do("ann", "retire --version=m/1 --cause=safety");
+    ANSWER(0, GPT "p");
+    SAID("is the same application");
+    team_do("ann", "request --version=copy/1 --environment=staging");
+    team_denied("oda", "a scope that covers",
+                "withdraw --version=copy/1 --environment=staging");
+}
+END_TEST
+
 START_TEST(a_tier_and_training_data_stay_with_the_prompts)
 {
     add("m/1", "gpt", GPT "--trained-on=d p");
@@ -129,6 +142,20 @@ START_TEST(empty_prompts_are_not_the_base_with_their_root)
     add_approved("m/2", "new", "--hosted=xai:grok-2025 p");
     ANSWER(0, "--hosted=xai:grok-2025 --strict p");
     ANSWER(TALLY_E_REVOKED, "--hosted=xai:grok-2025");
+}
+END_TEST
+
+START_TEST(documentation_alone_is_no_prompt)
+{
+    ck_assert_int_eq(mkdir("notes", 0755), 0);
+    cli_run_write_text("notes/README.md", "Documentation is no prompt.");
+    add_approved("m/1", "gpt", GPT);
+    add_approved("m/2", "gpt", GPT "notes");
+    add_approved("m/3", "gpt", GPT "documented");
+    revoke(_i == 0 ? "m/1" : "m/2");
+    ANSWER(TALLY_E_REVOKED, GPT);
+    ANSWER(TALLY_E_REVOKED, GPT "notes");
+    ANSWER(0, GPT "--strict documented");
 }
 END_TEST
 
@@ -164,6 +191,17 @@ START_TEST(a_fine_tune_owns_its_identifier)
 }
 END_TEST
 
+START_TEST(the_base_that_a_fine_tune_shows_is_an_input)
+{
+    add_approved("m/1", "b", TUNED "p");
+    add_approved("m/2", "b", "--hosted=openai:ft:gpt-4-0613:acme::abc p");
+    team_do("ria+rob", "base status --base=gpt --status=revoked");
+    ANSWER(TALLY_E_BLOCKED, TUNED "p");
+    SAID("base/gpt");
+    ANSWER(0, "--hosted=openai:ft:gpt-4-0613:acme::abc --strict p");
+}
+END_TEST
+
 START_TEST(a_former_base_does_not_stop_the_new_version)
 {
     add_approved("m/1", "old", CHAT "p");
@@ -180,6 +218,7 @@ START_TEST(a_finding_follows_the_prompts_to_another_base_or_location)
     add("m/1", "old", CHAT "p");
     revoke("m/1");
     team_denied("ann", "bytes_revoked", "register --model=m --version=2 --base=gpt " CHAT "p");
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "its prompts"));
     team_denied("ann", "bytes_revoked",
                 "register --model=m --version=2 --base=old " SECOND "documented");
     add_approved("m/2", "old", CHAT "q");
@@ -264,10 +303,13 @@ int main(void)
 
     cli_shared_fixture(current, setup, team_close);
     tcase_add_loop_test(current, a_finding_stops_only_these_prompts, 0, 3);
+    tcase_add_test(current, messages_do_not_blame_weights_or_roles);
     tcase_add_test(current, a_tier_and_training_data_stay_with_the_prompts);
     tcase_add_loop_test(current, empty_prompts_are_not_the_base_with_their_root, 0, 2);
+    tcase_add_loop_test(current, documentation_alone_is_no_prompt, 0, 2);
     tcase_add_loop_test(current, the_base_with_the_identifier_is_an_input, 0, 2);
     tcase_add_test(current, a_fine_tune_owns_its_identifier);
+    tcase_add_test(current, the_base_that_a_fine_tune_shows_is_an_input);
     tcase_add_test(current, a_former_base_does_not_stop_the_new_version);
     tcase_add_test(current, a_finding_follows_the_prompts_to_another_base_or_location);
     tcase_add_test(current, a_yes_needs_the_base_of_the_newest_approval);
