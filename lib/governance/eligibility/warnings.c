@@ -263,7 +263,8 @@ static enum tally_err add_results(struct inquiry *inquiry, const struct verdict 
         evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
 
     if (err == TALLY_OK && inquiry_at_level_6(inquiry) && evidence.results.count > 0)
-        err = test_data_get(inquiry->entries, &evidence.results.items[0].list, &data);
+        err = test_data_get_sets(inquiry->entries, &evidence.results.items[0].list,
+                                 evidence.model, &data);
     for (uint32_t i = 0; err == TALLY_OK && i < evidence.results.count; i++) {
         err = add_reused(&evidence, &evidence.results.items[i], warnings);
         if (err == TALLY_OK && i < data.count)

@@ -1,5 +1,8 @@
 #include "governance/state/test_data.h"
 
+#include "formats/event/level.h"
+#include "governance/state/results.h"
+
 enum { NAMED = 1, HAS_SETS = 2 };
 
 static uint64_t prefix_of(const struct tally_hash *hash)
@@ -91,26 +94,53 @@ static void encode_list(struct bytes_writer *writer, const void *from)
     for (uint32_t i = 0; i < list->count; i++) value_put_test_data(writer, &list->items[i]);
 }
 
+static enum tally_err get_list(const struct entries *entries, const struct entry_key *key,
+                               struct test_data_list *ret_list)
+{
+    *ret_list = (struct test_data_list){.count = 0};
+    return value_get(entries, key, "list of test data", decode_list, ret_list);
+}
+
 enum tally_err test_data_get(const struct entries *entries, const struct tally_hash *root,
                              struct test_data_list *ret_list)
 {
-    *ret_list = (struct test_data_list){.count = 0};
-    return value_get(entries, KEY_OF_HASH('S', root), "list of test data", decode_list,
-                     ret_list);
+    return get_list(entries, KEY_OF_HASH('S', root), ret_list);
 }
 
-enum tally_err test_data_put(const struct entries *entries, const struct tally_hash *root,
-                             uint32_t number, const struct test_data *data)
+enum tally_err test_data_get_sets(const struct entries *entries, const struct tally_hash *root,
+                                  uint64_t model, struct test_data_list *ret_list)
+{
+    return get_list(entries, KEY_OF_HASH_AND('S', root, model, 8), ret_list);
+}
+
+static enum tally_err put_item(const struct entries *entries, const struct entry_key *key,
+                               uint32_t number, const struct test_data *data)
 {
     struct test_data_list list;
-    const enum tally_err err = test_data_get(entries, root, &list);
+    const enum tally_err err = get_list(entries, key, &list);
 
-    if (err != TALLY_OK || (number >= list.count && data->count == 0)) return err;
+    if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
+        return err;
     while (list.count <= number) {
         list.items = arena_grow(entries->arena, list.items, list.count, sizeof *list.items);
         if (list.items == NULL) return TALLY_E_NO_MEMORY;
         list.items[list.count++] = (struct test_data){.count = 0};
     }
     list.items[number] = *data;
-    return value_put(entries, KEY_OF_HASH('S', root), encode_list, &list);
+    return value_put(entries, key, encode_list, &list);
+}
+
+enum tally_err test_data_put(const struct entries *entries, uint32_t level,
+                             const struct result *result, uint32_t number,
+                             const struct test_data *data)
+{
+    struct test_data shared = *data;
+
+    shared.sets.count = 0;
+    const enum tally_err err =
+        put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared);
+
+    if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
+    return put_item(entries, KEY_OF_HASH_AND('S', &result->list, result->owning_subject, 8),
+                    number, &(struct test_data){.sets = data->sets});
 }

@@ -2,6 +2,8 @@
  *
  *   key                 value
  *   'S' list of results a list of struct test_data; item n belongs to result n (results.h)
+ *   'S' the same, model u64  such a list with only the `sets` of that model's results, so that
+ *                       no other model can enlarge a status proof with names
  *
  * Whether these are training data is decided when it is needed, because the inputs of an
  * artifact can be declared after its evaluation. Status proofs contain the entry, so it keeps
@@ -11,6 +13,8 @@
 #define GOVERNANCE_STATE_TEST_DATA_H
 
 #include "governance/state/value.h"
+
+struct result;
 
 /* Sources are added last, and can use the space that the others leave. */
 enum { TEST_DATA_PREFIXES_MAX = 80, TEST_DATA_WITH_SOURCES_MAX = 160 };
@@ -43,9 +47,13 @@ struct test_data_list {
 TALLY_NODISCARD enum tally_err test_data_get(const struct entries *entries,
                                              const struct tally_hash *root,
                                              struct test_data_list *ret_list);
-/* Store the data of the result with this number. */
-TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries,
-                                             const struct tally_hash *root, uint32_t number,
+/* The list that has the `sets`. Only the items of this model's results are valid. */
+TALLY_NODISCARD enum tally_err test_data_get_sets(const struct entries *entries,
+                                                  const struct tally_hash *root, uint64_t model,
+                                                  struct test_data_list *ret_list);
+/* Store the data of the result with this number, and at feature level 6 its `sets`. */
+TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries, uint32_t level,
+                                             const struct result *result, uint32_t number,
                                              const struct test_data *data);
 
 #endif

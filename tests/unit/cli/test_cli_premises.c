@@ -3,10 +3,12 @@
  * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
  * give each answer, and an audit replays it. */
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/count.h"
 #include "formats/event/level.h"
+#include "formats/note/tlogproof.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -36,7 +38,7 @@ static void publish(const char *rules)
                    "ledger.upgraded, key.revoked, role.revoked, version.registered, "
                    "model.updated, approval.requested, approval.granted, evaluation.recorded, "
                    "correction.recorded, version.revoked, dataset.quarantined, "
-                   "dataset.released]}, %s]\n",
+                   "dataset.registered, dataset.released]}, %s]\n",
                    rules);
     cli_run_write_text("own.yaml", text);
     team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
@@ -258,6 +260,38 @@ START_TEST(an_approval_depends_on_the_corrections_that_it_needed)
 }
 END_TEST
 
+static bool proof_names(const char *name)
+{
+    static char file[1 << 17];
+    static uint8_t extra[sizeof file];
+    struct tlogproof proof;
+
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --out=a.status a"), 0);
+    FILE *from = fopen("a.status", "rb");
+
+    ck_assert_ptr_nonnull(from);
+    const size_t size = fread(file, 1, sizeof file, from);
+
+    (void)fclose(from);
+    ck_assert_int_eq(tlogproof_parse(file, size, &proof, NULL), TALLY_OK);
+    tlogproof_extra(&proof, extra);
+    return memmem(extra, tlogproof_extra_size(&proof), name, strlen(name)) != NULL;
+}
+
+START_TEST(another_model_adds_no_names_to_a_proof)
+{
+    begin(LEVEL_NEWEST, PERMIT);
+    data_set("theirs", "");
+    team_do("eve", EVALUATE "--tests=report --tested-on=exam");
+    team_do("ops", PROMOTE);
+    team_register("other/1", "a", "");
+    team_do("oda", "evaluate --version=other/1 --category=quality --suite=s --result=passed "
+                   "--tests=report --tested-on=theirs");
+    ck_assert(proof_names("dataset/exam"));
+    ck_assert(!proof_names("dataset/theirs"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli premises");
@@ -274,6 +308,7 @@ int main(void)
     tcase_add_test(all, a_small_miss_of_a_new_limit_leaves_the_premises);
     tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
                         COUNT(on_exam));
+    tcase_add_test(all, another_model_adds_no_names_to_a_proof);
     tcase_add_test(all, a_failure_on_stopped_data_stands);
     tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
     tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);
