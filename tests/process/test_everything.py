@@ -15,7 +15,7 @@ from pathlib import Path
 
 from runner import everything
 from runner import everything_reads as reads
-from runner.everything import CASES, PRODUCTION, ask, by, process, subject, tally, write
+from runner.everything import AZURE, CASES, PRODUCTION, ask, by, process, subject, tally, write
 from runner.everything_stops import ALL_STOPS, stop_artifacts_and_people, stop_readers
 from runner.http_api import DESCRIPTION, Client
 from support import SOURCE, check, run, until
@@ -95,6 +95,7 @@ def every_kind_occurs(answers, api):
     seen = [*answers.values(), tally(f"check {PRODUCTION} --json holdout", UNKNOWN).json()]
     seen += [ask("adapter", "--base=base-large"), ask("adapter", "--strict"), ask("misstated", "--strict")]
     seen += [tally("check --endpoint=chat --json adapter").json()]  # it is not deployed there
+    seen += [tally(f"check {PRODUCTION} --json --hosted={AZURE} --any-prompt").json()]  # `silenced` is stopped
     reasons = {row[0] for row in listed("eligibility.md", "| Reason |", "\n\n")}
     require("reasons", reasons, {answer["reason"] for answer in seen})
     warnings = {row[0] for row in listed("eligibility.md", "### Warnings", "\n## ")}

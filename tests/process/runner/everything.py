@@ -68,11 +68,13 @@ CASES = {
     "incident": Case("", "incident", serving="alias"),
     "breach": Case("", "monitoring_breach", serving="fleet"),
     "leaked": Case("", "tested_on_training_data", serving="alias"),
+    "ill-tested": Case("", "tested_on_stopped_data"),
     "reused": Case("", "reused_report", serving="alias"),
     "missed": Case("", "missed_other_tests missed_small_run recipe_withdrawn", model="customer-2", serving="alias"),
     "returned": Case("", "rolled_back", serving="alias"),
     "rejected": Case("", "rejected", serving="alias"),
-    "stale": Case("", "stale_evaluation stricter_policy", model="stale", serving="alias"),
+    "stale": Case("", "stale_evaluation", model="stale", serving="alias"),
+    "tightened": Case("", "stricter_policy", model="tightened", serving="alias"),
     "riskier": Case("", "stricter_tier", serving="alias"),
     "deprecated": Case("", "deprecated", serving="alias"),
     "untraced": Case("", "untraced"),
@@ -80,6 +82,7 @@ CASES = {
     # reasons
     "revoked": Case("revoked", serving="fleet"),
     "quarantined": Case("quarantined", serving="alias"),
+    "silenced": Case("quarantined", question=f"--hosted={AZURE} silenced"),
     "on-revoked": Case("input_revoked", serving="alias"),
     "merge": Case("input_quarantined", serving="alias"),
     "on-suspect": Case("data_quarantined", serving="alias"),
@@ -104,6 +107,7 @@ INPUTS = {
     "chat": f"--base=mini --hosted={CHAT}",
     "mail": f"--base=mini --hosted={MAIL}",
     "help": f"--base=mini --hosted={AZURE}",
+    "silenced": f"--base=mini --hosted={AZURE}",
     "waiting": f"--base=mini --hosted={AZURE}-2",
     "automatic": "--base=sound --run=automatic",
     "missed": "--base=sound --run=missed",
@@ -185,13 +189,14 @@ def write_weights(folder: str, *, whole: bool = False) -> None:
     Path(folder, prefix + "model.safetensors").write_bytes(struct.pack("<Q", len(header)) + header.encode() + values)
 
 
-def write_policy(path: str, max_age: str) -> None:
-    """Write the built-in policy `pipeline` with rules for single models. `max_age` is for results of `stale`."""
+def write_policy(path: str, limit: str) -> None:
+    """Write the built-in policy `pipeline` with rules for single models. `limit` is the duration in two of them."""
     clauses = {
         "brief": "valid_for: 1s",
         "tested": "evidence: {kind: quality}",
         "attested": "evidence: {kind: model_card}",
-        "stale": f"evidence: {{kind: quality, max_age: {max_age}}}",
+        "stale": f"evidence: {{kind: quality, max_age: {limit}}}",
+        "tightened": f"valid_for: {limit}",
     }
     text = Path(SOURCE, "tools/policies/pipeline.yaml").read_text(encoding="utf-8")
     for number, (model, clause) in enumerate(clauses.items(), 3900):
@@ -346,6 +351,8 @@ def record_findings() -> None:
     """Give each case its finding or its warning."""
     by("outsider", "register --model=other --version=copy --base=sound outside")
     by("outsider", "quarantine --version=other/copy --cause=security")
+    passed = f"{QUALITY} --tests=holdout --result=passed"
+    by("evaluator", f"evaluate --version=zoo/ill-tested {passed} --tested-on=suspect")
     by("author", "dataset withdraw --dataset=withdrawn --scope=part --records-count=1")
     by("author", "dataset quarantine --dataset=suspect --cause=security")
     by("author+admin", "base status --base=poisoned --status=revoked")
@@ -353,10 +360,10 @@ def record_findings() -> None:
     by("author", "deprecate --version=zoo/deprecated --cause=replaced")
     breach = "--kind=drift --outcome=breach --from=2020-01-01 --report=note.txt"
     by("deployer", f"monitor --endpoint=fleet --version=zoo/breach {breach}")
-    by("evaluator", f"evaluate --version=zoo/leaked {QUALITY} --tests=holdout --tested-on=forum --result=passed")
+    by("evaluator", f"evaluate --version=zoo/leaked {passed} --tested-on=forum")
     write("report.txt", "One report for two versions.\n")
     for name in "whole", "reused":
-        by("evaluator", f"evaluate --version=zoo/{name} {QUALITY} --tests=holdout --result=passed --report=report.txt")
+        by("evaluator", f"evaluate --version=zoo/{name} {passed} --report=report.txt")
     for tests in "holdout --samples=2", "note.txt":
         by("trainer", f"evaluate --version=customer-2/missed {QUALITY} --tests={tests} --metrics=accuracy=0.5")
     by("bob", "recipe withdraw --recipe=missed")
@@ -365,7 +372,8 @@ def record_findings() -> None:
     by("evaluator", "assess --version=zoo/riskier --tier=high --substantial-modification=no --report=note.txt")
     by("author", "model archive --model=closed --cause=replaced")
     by("bob+carol", "revoke --version=zoo/revoked --cause=safety --comment='It leaks data.'")
-    by("bob", "quarantine --version=zoo/quarantined --cause=security")
+    for name in "quarantined", "silenced":
+        by("bob", f"quarantine --version=zoo/{name} --cause=security")
     by("evaluator", "evaluate --version=zoo/failed --category=safety --suite=refusal --tests=holdout --result=failed")
     by("bob", f"withdraw --version=zoo/retired {PRODUCTION} --approval")
     by("author", "retire --version=zoo/retired --cause=safety")
@@ -389,4 +397,4 @@ def build() -> None:
             deploy(name, case.serving)
     record_findings()
     record_operations()
-    until(lambda: ask("expired")["reason"] and len(ask("stale")["warnings"]) > 2, "the limits of one second pass")
+    until(lambda: ask("expired")["reason"] and len(ask("stale")["warnings"]) > 1, "the limits of one second pass")

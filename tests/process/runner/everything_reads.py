@@ -15,7 +15,7 @@ from support import SOURCE, check, digest, until
 
 REVOKED, WARNING = 21, 30
 SERVING = " ".join(subject(name) for name, case in CASES.items() if case.serving)
-ON_MINI = " ".join(subject(name) for name in ("chat", "mail", "help", "waiting"))
+ON_MINI = " ".join(subject(name) for name in ("chat", "mail", "help", "silenced", "waiting"))
 ALL = " ".join(subject(name) for name in CASES)
 HOSTED = f"{PRODUCTION} --hosted={CHAT}"
 POLICIES = SOURCE + "/tools/policies"
