@@ -330,6 +330,18 @@ def reject(person):
     )
 
 
+def close_the_request_of_another(person):
+    tally("request --key=alice --version=scorer/2 --environment=production --ack=committed")
+    person.review(2)
+    person.click("[data-action=close-request]")
+    person.step("confirm", "This is no rejection.")
+    person.click("#sign")
+    person.step("allowed")
+    last, request = events("approval.withdrawn", 2)[-1]["event"], events("approval.requested", 2)[-1]["event_hash"]
+    check((last["actor"], last["approval_withdrawn"]["withdrawn"]) == ("principal/officer", request), last)
+    check(not tally("pending --all --version=scorer/2 --json").json()["requests"], "the request is still open")
+
+
 def ask_and_answer(person):
     """An approver asks in the browser, the author answers with a command, and each is notified."""
     tally("request --key=alice --version=scorer/2 --environment=production --ack=committed")
@@ -604,6 +616,7 @@ def main():
         the_encoding_is_that_of_the_command_line(person)
         a_lying_console_gets_no_signature(person)
         failures_end_clearly(person, device)
+        close_the_request_of_another(person)
         ask_and_answer(person)
         reject(person)
         quarantine_and_revoke(person)
