@@ -67,6 +67,7 @@ static enum tally_err add_version(const struct entries *entries,
     for (uint32_t i = 0; i < item->registration.keys.count && err == TALLY_OK; i++) {
         struct stated_licence first;
 
+        if (strcmp(item->contents[i].first, item->subject) == 0) continue; /* none is older */
         err = licence_of_content(entries, &item->registration.keys.items[i], &first);
         if (err == TALLY_OK && first.index < item->registration.index &&
             bytes_begin_with(text_bytes(first.subject), text_bytes("base/")))
