@@ -270,7 +270,23 @@ START_TEST(a_compromised_correction_only_restricts)
 }
 END_TEST
 
-START_TEST(a_stricter_kind_warns_until_a_renewal)
+START_TEST(a_stricter_kind_warns_only_if_the_policy_would_deny)
+{
+    team_do("admin+everyone", "environment register --environment=lab --kind=staging");
+    team_do("ria+rob", CORRECT "environment/production --kind=staging");
+    approve_trained_on("d");
+    team_do("ann", "promote --environment=lab --version=m/1"); /* without a vote */
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=lab --strict a"), 0);
+    team_do("ria+rob", CORRECT "environment/production --kind=production");
+    team_do("ria+rob", CORRECT "environment/lab --kind=production");
+    team_answer("a", "yes");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=lab --json a"), 0);
+    cli_must_print("stricter_policy");
+    cli_must_print("after the correction in record");
+}
+END_TEST
+
+START_TEST(level_5_warns_of_any_stricter_kind_until_a_renewal)
 {
     team_do("ria+rob", CORRECT "environment/production --kind=staging");
     approve_trained_on("d");
@@ -464,7 +480,7 @@ int main(void)
     tcase_add_test(all, a_source_does_not_inherit);
     tcase_add_test(all, a_correction_replaces_a_licence_wherever_it_applies);
     tcase_add_test(all, a_compromised_correction_only_restricts);
-    tcase_add_test(all, a_stricter_kind_warns_until_a_renewal);
+    tcase_add_test(all, a_stricter_kind_warns_only_if_the_policy_would_deny);
     tcase_add_test(all, the_policy_sees_the_corrected_kind);
     tcase_add_loop_test(all, a_split_is_training_data_only_through_its_data, 0, COUNT(splits));
     tcase_add_test(all, naming_a_split_does_not_hide_a_download_that_was_used);
@@ -475,6 +491,7 @@ int main(void)
                         COUNT(splits));
     tcase_add_loop_test(level_5, a_list_of_labels_connects_nothing, 0, 3);
     tcase_add_loop_test(level_5, level_5_refuses_a_generator, 0, 2);
+    tcase_add_test(level_5, level_5_warns_of_any_stricter_kind_until_a_renewal);
     suite_add_tcase(suite, level_5);
     cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);

@@ -269,7 +269,8 @@ START_TEST(an_event_changes_an_open_request)
     remarked("ria+rob", "dataset release --dataset=d --report=report",
              "ends the finding that blocked " OPEN);
     foreseen(ADMINS, "role revoke --principal=val --role=approver", "takes a vote from " OPEN);
-    foreseen("ann+ria", "model update --model=m --risk-tier=high", OPEN " lacks ");
+    foreseen("ann+ria", "model update --model=m --risk-tier=high",
+             _i < LEVEL_APPLICATIONS ? OPEN " lacks " : "takes a vote from " OPEN);
     remarked("ria", "dataset withdraw --dataset=d --scope=all --effective=+2d",
              "will later block " OPEN);
     foreseen("val", "approve --version=m/1", "a finding will later block");
