@@ -39,7 +39,7 @@ struct machine {
     bool intact; /* no batch of this block was tampered with */
 };
 
-static struct fixture genesis[4]; /* at feature levels 2 to 5 */
+static struct fixture genesis[LEVEL_NEWEST - 1]; /* at each feature level from 2 on */
 
 /* Policies that follow each other in any order. */
 #define ANYBODY                                                                                \
@@ -386,9 +386,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct ledger_run holder;
 
         fixture_open(&genesis[0], 1);
-        fixture_open_level(&genesis[1], 1, LEVEL_STATUS_PROOFS);
-        fixture_open_level(&genesis[2], 1, LEVEL_ELIGIBILITY);
-        fixture_open_level(&genesis[3], 1, LEVEL_EVIDENCE);
+        for (uint32_t level = LEVEL_STATUS_PROOFS; level <= LEVEL_NEWEST; level++)
+            fixture_open_level(&genesis[level - 2], 1, level);
         holder.fixture = genesis[0];
         for (uint32_t i = 0; i < POLICIES; i++) {
             policies[i] = policy_run_compile(&holder, policies_yaml[i]);
@@ -397,7 +396,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         must(arena_open(0, &arena));
     }
     arena_reset(arena, 0);
-    m.fixture = genesis[size % 4];
+    m.fixture = genesis[size % (LEVEL_NEWEST - 1)];
     m.fixture.arena = arena;
     replica_open(&m, &m.a);
     replica_open(&m, &m.b);

@@ -227,6 +227,8 @@ def go_on(archive):
                 history.check_answers("tally", history.LEVEL_4_ANSWERS | GRACE_OVER)
                 history.check_proofs("tally", "tally", history.LEVEL_4_ANSWERS | GRACE_OVER)
                 history.check_endpoint_proofs("tally")
+            if os.path.isdir("assistant-1"):
+                level_5.check_answers()
             editions()
             good("tally", "export", "upgraded-log")
             good("tally", "audit", "--from-log=upgraded-log")
