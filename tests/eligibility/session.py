@@ -336,7 +336,7 @@ class Session:
         target = approval.record.step.id
         start = Step(0, "deploy start", ("ops",), endpoint, other=version, target=target)
         self.coverage["surface dry run"] += 1
-        self.expect_decision("dry", start, self.encode(start), self.model.allows_deploy_start(start))
+        self.expect_decision("dry", start, self.encode(start), bool(self.model.allows(start)))
 
     def check(self, step: Step) -> None:
         """Queue the checks after one step. The expensive surfaces are sampled."""
