@@ -117,6 +117,14 @@ def any_prompt_of_a_version_elsewhere(script: Script) -> None:
     assert answer.warnings == {"not_deployed"}
 
 
+def author_closes_no_request_of_others(script: Script) -> None:
+    script.set_up()
+    script.administer("role grant", "principal/ann", word="author")
+    request = script.do("request", A1, environment="production")
+    assert not script.generator.do("close", A1, by=("ann",), environment="production", target=request)
+    script.do("close", A1, ("vic",), environment="production", target=request)
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -126,4 +134,5 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(), application_beside_an_old_version),
     (5, Policy(), old_base_of_a_fine_tune),
     (6, Policy(), any_prompt_of_a_version_elsewhere),
+    (6, Policy(), author_closes_no_request_of_others),
 ]

@@ -41,7 +41,7 @@ PROPERTIES = {
     "Order": Property(order, at("request"), 0.15),
     "Form": Property(form, at("evaluate"), 0.3),
     "Judgement": Property(judgement, has_failure, 0.15),
-    "Votes": Property(votes, has_votes, 0.05),
+    "Votes": Property(votes, has_votes, 0.08),
     "Premises": Property(premises, at("policy publish", "correct", "model update", "assess", "register", "wait"), 0.3),
     "Packaging": Property(packaging, at("evaluate"), 0.15),
     "Derivation": Property(derivation, at("request"), 0.15),

@@ -11,7 +11,7 @@ import commands
 from generator import TESTS
 from generator_registrations import MODELS
 from history import ENVIRONMENTS, Answer, Artifact, Question, Step
-from identities import IDENTIFIERS, PUBLISHED, UNUSED, carrier_of, contents_of, digest, hosted, prompts
+from identities import IDENTIFIERS, PUBLISHED, UNUSED, carrier_of, contents_of, digest, hosted, is_movable, prompts
 from metamorphic import FINDING_REASONS
 from properties_impact import ask
 from properties_ledger import LEVEL, Trial, digests_of, following, line_of
@@ -211,6 +211,9 @@ def hosting(trial: Trial) -> bool | None:
         if each.step.id not in forms and (each.step.artifact or each.step.test)
     ):
         return None  # only files can be copied into other artifacts
+    located = (each.step for each in trace if each.step.artifact and is_movable(each.step.artifact.hosted))
+    if any(trial.subjects[name].root == base.root for each in located for name in each.names[:1]):
+        return None  # only a hosted base is said to be behind a deployment, which then has copies of its applications
     roots = {each.step.artifact.root: forms[each.step.id].root for each in replaced if each.step.artifact}
     trial.notes.append(f"the base of step {trial.at.step.id} is {UNUSED}")
 
