@@ -114,10 +114,13 @@ enum tally_err test_data_get_sets(const struct entries *entries, const struct ta
 }
 
 static enum tally_err put_item(const struct entries *entries, const struct entry_key *key,
-                               uint32_t number, const struct test_data *data)
+                               uint32_t number, const struct test_data *data,
+                               bool *ret_replaced)
 {
     struct test_data_list list;
     const enum tally_err err = get_list(entries, key, &list);
+
+    *ret_replaced = number < list.count;
 
     if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
         return err;
@@ -135,12 +138,14 @@ enum tally_err test_data_put(const struct entries *entries, uint32_t level,
                              const struct test_data *data)
 {
     struct test_data shared = *data;
+    bool replaced;
 
     shared.sets.count = 0;
     const enum tally_err err =
-        put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared);
+        put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared, &replaced);
 
-    if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
+    if (err != TALLY_OK || level < LEVEL_APPLICATIONS || (data->sets.count == 0 && !replaced))
+        return err;
     return put_item(entries, KEY_OF_HASH_AND('S', &result->list, result->owning_subject, 8),
-                    number, &(struct test_data){.sets = data->sets});
+                    number, &(struct test_data){.sets = data->sets}, &replaced);
 }

@@ -8,6 +8,7 @@
 #include <tally/manifest.h>
 
 #include "base/os/clock.h"
+#include "formats/receipt/receipt.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"
@@ -132,6 +133,27 @@ void team_answer(const char *folder, const char *expected)
                   words, expected, answer.check.why, answer.check.warning);
     ck_assert_int_eq(cli_run("check --cluster=u --environment=production %s", folder),
                      answer.check.answer);
+}
+
+bool team_proof_has(const char *folder, const char *text)
+{
+    struct tally_check_query query = {.environment = "production"};
+    struct tally_manifest manifest = {0};
+    bool found = false;
+
+    ck_assert_int_eq(tally_manifest_read_model(folder, NULL, NULL, &manifest, NULL), TALLY_OK);
+    query.manifest_root = manifest.root.bytes;
+    struct tally_status *status = status_run_verify(run, &query);
+    const struct proof_extra *proof = receipt_extra(status->receipt);
+
+    for (uint32_t i = 0; i < proof->shown_count && !found; i++) {
+        const struct bytes value = proof->shown[i].part;
+
+        found = value.size > 0 && memmem(value.data, value.size, text, strlen(text)) != NULL;
+    }
+    tally_status_free(status);
+    tally_manifest_free(&manifest);
+    return found;
 }
 
 /* ---- the ledger ---- */

@@ -12,6 +12,7 @@
 #ifndef SUPPORT_CLI_TEAM_H
 #define SUPPORT_CLI_TEAM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define TEAM_DAY_MS UINT64_C(86400000)
@@ -41,5 +42,7 @@ void team_deploy(const char *version, const char *folder);
 /* The answer about this folder in production must be "yes", or the reason of a no, followed by
  * the types of its warnings: "yes outside_finding". A status proof must give the same. */
 void team_answer(const char *folder, const char *expected);
+/* Does a value in that status proof contain this text? */
+bool team_proof_has(const char *folder, const char *text);
 
 #endif

@@ -3,12 +3,10 @@
  * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
  * give each answer, and an audit replays it. */
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "base/count.h"
 #include "formats/event/level.h"
-#include "formats/note/tlogproof.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -258,25 +256,6 @@ START_TEST(an_approval_depends_on_the_corrections_that_it_needed)
             "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu", since);
     team_answer("a", corrected_to_mit[_i][1]);
 }
-END_TEST
-
-static bool proof_names(const char *name)
-{
-    static char file[1 << 17];
-    static uint8_t extra[sizeof file];
-    struct tlogproof proof;
-
-    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --out=a.status a"), 0);
-    FILE *from = fopen("a.status", "rb");
-
-    ck_assert_ptr_nonnull(from);
-    const size_t size = fread(file, 1, sizeof file, from);
-
-    (void)fclose(from);
-    ck_assert_int_eq(tlogproof_parse(file, size, &proof, NULL), TALLY_OK);
-    tlogproof_extra(&proof, extra);
-    return memmem(extra, tlogproof_extra_size(&proof), name, strlen(name)) != NULL;
-}
 
 START_TEST(another_model_adds_no_names_to_a_proof)
 {
@@ -287,8 +266,8 @@ START_TEST(another_model_adds_no_names_to_a_proof)
     team_register("other/1", "a", "");
     team_do("oda", "evaluate --version=other/1 --category=quality --suite=s --result=passed "
                    "--tests=report --tested-on=theirs");
-    ck_assert(proof_names("dataset/exam"));
-    ck_assert(!proof_names("dataset/theirs"));
+    ck_assert(team_proof_has("a", "dataset/exam"));
+    ck_assert(!team_proof_has("a", "dataset/theirs"));
 }
 END_TEST
 
