@@ -226,19 +226,23 @@ static enum tally_err replaces(const struct evidence *evidence, uint32_t newer, 
 
 /* A newer pass whose data are stopped too has its own warning. */
 static enum tally_err add_stopped(const struct evidence *evidence, uint32_t number,
-                                  const struct names *sets, struct warnings *warnings)
+                                  const struct test_data_list *data, struct warnings *warnings)
 {
     const struct result *result = &evidence->results.items[number];
     struct inquiry *inquiry = evidence->inquiry;
     bool passes = false, replaced = false;
     struct stopped_data stop;
-    enum tally_err err = sets->count == 0 ? TALLY_OK : is_own_pass(evidence, result, &passes);
+    struct names sets;
+    enum tally_err err = is_own_pass(evidence, result, &passes);
 
     for (uint32_t i = evidence->results.count; i > 0 && passes && !replaced && err == TALLY_OK;
          i--)
         err = replaces(evidence, i - 1, number, &replaced);
     if (err != TALLY_OK || !passes || replaced) return err;
-    err = stopped_data_find(inquiry, evidence->provenance->items[0].subject, sets, true, &stop);
+    err = test_data_get_sets(inquiry->entries, result, number, data, &sets);
+    if (err != TALLY_OK) return err;
+    err =
+        stopped_data_find(inquiry, evidence->provenance->items[0].subject, &sets, true, &stop);
     if (stop.finding != NULL)
         add_about_result(
             inquiry, result, "tested_on_stopped_data",
@@ -263,12 +267,11 @@ static enum tally_err add_results(struct inquiry *inquiry, const struct verdict 
         evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
 
     if (err == TALLY_OK && inquiry_at_level_6(inquiry) && evidence.results.count > 0)
-        err = test_data_get_sets(inquiry->entries, &evidence.results.items[0].list,
-                                 evidence.model, &data);
+        err = test_data_get(inquiry->entries, &evidence.results.items[0].list, &data);
     for (uint32_t i = 0; err == TALLY_OK && i < evidence.results.count; i++) {
         err = add_reused(&evidence, &evidence.results.items[i], warnings);
-        if (err == TALLY_OK && i < data.count)
-            err = add_stopped(&evidence, i, &data.items[i].sets, warnings);
+        if (err == TALLY_OK && i < data.count && data.items[i].sets_apart)
+            err = add_stopped(&evidence, i, &data, warnings);
         for (uint32_t k = 0; k < kept->count && err == TALLY_OK; k++) {
             err = add_missed(&evidence, &kept->items[k], i, warnings);
             if (err == TALLY_OK) err = add_small(&evidence, &kept->items[k], i, warnings);

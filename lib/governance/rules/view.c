@@ -183,7 +183,7 @@ static enum tally_err gather_baselines(struct view_maker *maker)
 
 /* Add the data of the result that was added last, which has this number. */
 static enum tally_err put_test_data(struct view_maker *maker, const struct test_data_list *list,
-                                    const struct test_data_list *named, uint32_t number)
+                                    const struct result *stored, uint32_t number)
 {
     struct inquiry inquiry =
         inquiry_of(maker->entries, &maker->facts->governance, maker->to->view.now_ms);
@@ -192,11 +192,13 @@ static enum tally_err put_test_data(struct view_maker *maker, const struct test_
     to->training_data = training_data_of(maker->facts->governance.level,
                                          &maker->facts->usage.provenance, list, number);
     to->names_data = number < list->count && list->items[number].named;
-    if (number >= named->count || to->retracted || to->of_other_model) return TALLY_OK;
-    struct stopped_data stop;
-    const enum tally_err err = stopped_data_find(&inquiry, maker->event->subject,
-                                                 &named->items[number].sets, false, &stop);
+    if (to->retracted || to->of_other_model) return TALLY_OK;
+    struct stopped_data stop = {.set = NULL};
+    struct names sets;
+    enum tally_err err = test_data_get_sets(maker->entries, stored, number, list, &sets);
 
+    if (err == TALLY_OK)
+        err = stopped_data_find(&inquiry, maker->event->subject, &sets, false, &stop);
     to->stopped_data = stop.set;
     return err;
 }
@@ -226,7 +228,7 @@ static enum tally_err gather_results(struct view_maker *maker)
 {
     const struct decide_subject *subject = &maker->facts->facts.subject;
     const char *version = maker->event->subject;
-    struct test_data_list tested, named = {.count = 0};
+    struct test_data_list tested;
     struct tally_hash list;
     uint32_t count = 0;
     uint64_t model = 0;
@@ -239,8 +241,7 @@ static enum tally_err gather_results(struct view_maker *maker)
     if (err != TALLY_OK || count == 0) return err;
     err = test_data_get(maker->entries, &list, &tested);
     if (err == TALLY_OK) err = owning_subject_of(maker->entries, version, &model);
-    if (err == TALLY_OK && maker->facts->governance.level >= LEVEL_APPLICATIONS)
-        err = test_data_get_sets(maker->entries, &list, model, &named);
+
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
         const uint32_t number = newest_first ? count - 1 - i : i;
@@ -252,7 +253,7 @@ static enum tally_err gather_results(struct view_maker *maker)
         maker->to->view.results_count++;
         maker->to->view.evaluators |= maker->to->results[i].behind;
         err = put_origin(maker, &stored, model);
-        if (err == TALLY_OK) err = put_test_data(maker, &tested, &named, number);
+        if (err == TALLY_OK) err = put_test_data(maker, &tested, &stored, number);
     }
     return err;
 }

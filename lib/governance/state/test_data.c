@@ -1,9 +1,8 @@
 #include "governance/state/test_data.h"
 
-#include "formats/event/level.h"
 #include "governance/state/results.h"
 
-enum { NAMED = 1, HAS_SETS = 2 };
+enum { NAMED = 1, HAS_SETS = 2, SETS_APART = 4 };
 
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
@@ -60,8 +59,9 @@ void value_test_data(struct value_reader *reader, struct test_data *ret_data)
 {
     const uint8_t flags = bytes_get_u8(&reader->bytes);
 
-    if (flags > (NAMED | HAS_SETS)) reader->bytes.bad = true;
+    if (flags > (NAMED | HAS_SETS | SETS_APART)) reader->bytes.bad = true;
     ret_data->named = (flags & NAMED) != 0;
+    ret_data->sets_apart = (flags & SETS_APART) != 0;
     if ((flags & HAS_SETS) != 0) value_names(reader, &ret_data->sets);
     ret_data->truncated = value_flag(reader);
     ret_data->prefixes = value_list(reader, sizeof *ret_data->prefixes, &ret_data->count);
@@ -71,7 +71,8 @@ void value_test_data(struct value_reader *reader, struct test_data *ret_data)
 
 void value_put_test_data(struct bytes_writer *writer, const struct test_data *data)
 {
-    bytes_put_u8(writer, (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0));
+    bytes_put_u8(writer, (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0) |
+                             (data->sets_apart ? SETS_APART : 0));
     if (data->sets.count > 0) value_put_names(writer, &data->sets);
     bytes_put_u8(writer, data->truncated ? 1 : 0);
     value_put_count(writer, data->count);
@@ -94,6 +95,8 @@ static void encode_list(struct bytes_writer *writer, const void *from)
     for (uint32_t i = 0; i < list->count; i++) value_put_test_data(writer, &list->items[i]);
 }
 
+#define SETS_KEY(result) KEY_OF_HASH_AND('S', &(result)->list, (result)->owning_subject, 8)
+
 static enum tally_err get_list(const struct entries *entries, const struct entry_key *key,
                                struct test_data_list *ret_list)
 {
@@ -107,20 +110,25 @@ enum tally_err test_data_get(const struct entries *entries, const struct tally_h
     return get_list(entries, KEY_OF_HASH('S', root), ret_list);
 }
 
-enum tally_err test_data_get_sets(const struct entries *entries, const struct tally_hash *root,
-                                  uint64_t model, struct test_data_list *ret_list)
+enum tally_err test_data_get_sets(const struct entries *entries, const struct result *result,
+                                  uint32_t number, const struct test_data_list *list,
+                                  struct names *ret_sets)
 {
-    return get_list(entries, KEY_OF_HASH_AND('S', root, model, 8), ret_list);
+    struct test_data_list own;
+
+    *ret_sets = (struct names){.count = 0};
+    if (number >= list->count || !list->items[number].sets_apart) return TALLY_OK;
+    const enum tally_err err = get_list(entries, SETS_KEY(result), &own);
+
+    if (number < own.count) *ret_sets = own.items[number].sets;
+    return err;
 }
 
 static enum tally_err put_item(const struct entries *entries, const struct entry_key *key,
-                               uint32_t number, const struct test_data *data,
-                               bool *ret_replaced)
+                               uint32_t number, const struct test_data *data)
 {
     struct test_data_list list;
     const enum tally_err err = get_list(entries, key, &list);
-
-    *ret_replaced = number < list.count;
 
     if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
         return err;
@@ -133,19 +141,16 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
     return value_put(entries, key, encode_list, &list);
 }
 
-enum tally_err test_data_put(const struct entries *entries, uint32_t level,
-                             const struct result *result, uint32_t number,
-                             const struct test_data *data)
+enum tally_err test_data_put(const struct entries *entries, const struct result *result,
+                             uint32_t number, const struct test_data *data)
 {
     struct test_data shared = *data;
-    bool replaced;
 
+    shared.sets_apart = data->sets.count > 0;
     shared.sets.count = 0;
     const enum tally_err err =
-        put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared, &replaced);
+        put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared);
 
-    if (err != TALLY_OK || level < LEVEL_APPLICATIONS || (data->sets.count == 0 && !replaced))
-        return err;
-    return put_item(entries, KEY_OF_HASH_AND('S', &result->list, result->owning_subject, 8),
-                    number, &(struct test_data){.sets = data->sets}, &replaced);
+    if (err != TALLY_OK || !shared.sets_apart) return err;
+    return put_item(entries, SETS_KEY(result), number, &(struct test_data){.sets = data->sets});
 }

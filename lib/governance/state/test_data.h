@@ -27,6 +27,7 @@ struct test_data {
     /* Of manifest roots and content keys (content.h), the test digest first. */
     uint64_t *prefixes;
     struct names sets; /* the data sets that it was measured on; from feature level 6 on */
+    bool sets_apart;   /* they are in the model's entry instead */
 };
 /* Add a root or a key. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
@@ -47,12 +48,13 @@ struct test_data_list {
 TALLY_NODISCARD enum tally_err test_data_get(const struct entries *entries,
                                              const struct tally_hash *root,
                                              struct test_data_list *ret_list);
-/* The list that has the `sets`. Only the items of this model's results are valid. */
+/* The `sets` of the result with this number, whose other data are in `list`. */
 TALLY_NODISCARD enum tally_err test_data_get_sets(const struct entries *entries,
-                                                  const struct tally_hash *root, uint64_t model,
-                                                  struct test_data_list *ret_list);
-/* Store the data of the result with this number, and at feature level 6 its `sets`. */
-TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries, uint32_t level,
+                                                  const struct result *result, uint32_t number,
+                                                  const struct test_data_list *list,
+                                                  struct names *ret_sets);
+/* Store the data of the result with this number. */
+TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries,
                                              const struct result *result, uint32_t number,
                                              const struct test_data *data);
 

@@ -431,9 +431,7 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
                               &(struct measurement){govern->index, event->judged.suite_digest,
                                                     false, event->metrics});
     if (err == TALLY_OK) err = tested_data_of(entries, event, facts->governance.level, &data);
-    if (err == TALLY_OK)
-        err =
-            test_data_put(entries, facts->governance.level, &result, facts->result_slot, &data);
+    if (err == TALLY_OK) err = test_data_put(entries, &result, facts->result_slot, &data);
     if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
         err = first_report_put(entries, &event->judged.report_digest,
                                &(struct first_report){event->subject, event->hash});
