@@ -12,6 +12,7 @@
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/rules/failures.h"
+#include "governance/state/application.h"
 #include "governance/state/content.h"
 #include "governance/state/in_use.h"
 #include "governance/state/terms.h"
@@ -28,18 +29,32 @@ static enum tally_err is_twin(const struct entries *entries, const struct regist
     return err;
 }
 
+/* A hosted application owns its manifest root, but a twin with that root can own the identifier
+ * instead. */
+static enum tally_err keys_of_twins(struct arena *arena, const struct registration *version,
+                                    struct hashes *keys)
+{
+    const struct identifier id = identifier_of(version);
+    const enum tally_err err = hashes_add_all(arena, keys, registration_own(version));
+
+    if (err != TALLY_OK || id.count == 0) return err;
+    return hashes_add(arena, keys, version->is_application ? &id.keys[0] : &version->root);
+}
+
 enum tally_err twins_newest_finding(const struct entries *entries, const char *version,
                                     struct bytes environment, uint32_t kinds,
                                     uint64_t *ret_index)
 {
+    struct hashes keys = {.count = 0};
     struct registration registration;
     enum tally_err err = registration_get(entries, version, &registration);
 
     *ret_index = 0;
-    for (uint32_t i = 0; i < registration.own_count && err == TALLY_OK; i++) {
+    if (err == TALLY_OK) err = keys_of_twins(entries->arena, &registration, &keys);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         struct content content;
 
-        err = content_get(entries, &registration.keys.items[i], &content);
+        err = content_get(entries, &keys.items[i], &content);
         for (uint32_t k = content.findings.count; k > 0 && err == TALLY_OK; k--) {
             const struct finding *finding = &content.findings.items[k - 1];
             bool twin = false;
