@@ -125,6 +125,19 @@ def author_closes_no_request_of_others(script: Script) -> None:
     script.do("close", A1, ("vic",), environment="production", target=request)
 
 
+def rejection_of_an_old_twin(script: Script) -> None:
+    """It closes the request of the application with the same manifest root, and the reverse."""
+    script.set_up()
+    versions = (A2, "model/a/version/v3")
+    host(script, versions[0], "p1")
+    script.generator.upgrade(6)
+    host(script, versions[1], "p1")
+    for order in (versions, versions[::-1]):
+        rejected, closed = (script.do("request", each, environment="production") for each in order)
+        script.do("reject", order[0], ("vic",), environment="production", target=rejected)
+        assert not script.generator.do("approve", order[1], by=("val",), environment="production", target=closed)
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -135,4 +148,5 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(), old_base_of_a_fine_tune),
     (6, Policy(), any_prompt_of_a_version_elsewhere),
     (6, Policy(), author_closes_no_request_of_others),
+    (5, Policy(), rejection_of_an_old_twin),
 ]

@@ -45,6 +45,8 @@ class Recipes(Adverse, Delegations):
 
     def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
         subjects = self.lineage.subjects.values()
+        if data.kind != "dataset":
+            return False
 
         def is_named(origin: Subject) -> bool:
             return any(matches("dataset/" + each, origin.name) for each in recipe.names)
@@ -62,6 +64,8 @@ class Recipes(Adverse, Delegations):
     def data_by_name(self, recipe: Recipe, inputs: Iterable[Subject]) -> list[Subject]:
         """Return the data sets among these inputs and their sources that the recipe does not permit by their roots."""
         listed = [each.name for each in self.lineage.subjects.values() if each.root in recipe.data]
+        bases = (each for each in self.lineage.subjects.values() if each.kind == "base")
+        listed += [each.name for each in bases if each.root in recipe.bases]  # which may have generated data
         return self.lineage.built_from((each for each in inputs if each.kind == "dataset"), listed)
 
     def making_of(self, recipe: Recipe, version: Subject) -> list[Record]:
