@@ -570,7 +570,7 @@ static enum tally_err add_own_passes(struct failures_search *search,
 
     if (passes == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        const struct test_data tested = i < data.count ? data.items[i] : (struct test_data){0};
+        struct test_data tested = i < data.count ? data.items[i] : (struct test_data){0};
         struct measurement measurement;
         struct result result;
 
@@ -587,6 +587,8 @@ static enum tally_err add_own_passes(struct failures_search *search,
         const char *actor = (const char *)arena_copy(entries->arena, result.by.items[0]).data;
 
         if (actor == NULL) return TALLY_E_NO_MEMORY;
+        err = test_data_get_sets(entries, &result, i, &data, &tested.sets);
+        if (err != TALLY_OK) return err;
         passes[i] = (struct pass){.event = result.event,
                                   .index = result.index,
                                   .actor = actor,
