@@ -49,7 +49,8 @@ static void lower(char *text, size_t size)
         if (text[i] >= 'A' && text[i] <= 'Z') text[i] = (char)(text[i] - 'A' + 'a');
 }
 
-static void copy_text(char to[HOSTED_TEXT_SIZE], const char *from)
+/* `to` has room for `from`, which may be a later part of it. */
+static void copy_text(char *to, const char *from)
 {
     memmove(to, from, strlen(from) + 1);
 }
