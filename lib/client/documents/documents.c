@@ -2,10 +2,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -313,4 +315,20 @@ enum tally_err documents_list(const struct documents *store, documents_visit *vi
         (void)closedir(folder);
     }
     return err;
+}
+
+void documents_tidy(const struct documents *store)
+{
+    char pattern[2 * DISK_PATH_MAX], *to = pattern;
+    struct stat info;
+    glob_t found = {0};
+
+    for (const char *at = store->path; *at != '\0'; *to++ = *at++)
+        if (strchr("*?[\\", *at) != NULL) *to++ = '\\';
+    (void)snprintf(to, sizeof pattern - (size_t)(to - pattern), "/s*/*/.tally-*~");
+    (void)glob(pattern, GLOB_NOSORT, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (lstat(found.gl_pathv[i], &info) == 0 && time(NULL) - info.st_mtime > 600)
+            (void)unlink(found.gl_pathv[i]);
+    globfree(&found);
 }

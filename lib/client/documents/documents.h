@@ -98,5 +98,8 @@ typedef enum tally_err documents_visit(void *context, const struct document_id *
 TALLY_NODISCARD enum tally_err documents_list(const struct documents *store,
                                               documents_visit *visit, void *context,
                                               struct tally_diag *diag);
+/* Deletes, if it can, the temporary files that killed processes left in a folder more than ten
+ * minutes ago. */
+void documents_tidy(const struct documents *store);
 
 #endif

@@ -25,6 +25,7 @@ struct inventory {
     /* Optional, set by the caller: only the documents with these hashes are indexed. */
     const struct tally_hash *only;
     size_t only_count;
+    bool current; /* likewise: the log had every record that the ledger has committed */
 
     /* After inventory_finish(): one entry for each document, sorted by hash. */
     struct inventory_entry *entries;

@@ -64,8 +64,9 @@ TALLY_API void tally_document_free(uint8_t *data);
 
 /* Deletes documents and their salts after an erasure.executed event was recorded. `hashes`
  * holds `count` hashes of 32 bytes. A document is deleted only if the log shows that it was
- * erased for every event that names it; otherwise `note` receives a warning. The function reads
- * the whole log, and is idempotent. The errors are those of tally/client.h, and TALLY_E_IO. */
+ * erased for every event that names it; otherwise `note` receives a warning. Copies that no
+ * event names, such as uploads, are deleted too. The function reads the whole log, and is
+ * idempotent. The errors are those of tally/client.h, and TALLY_E_IO. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_documents_erase(const struct tally_documents *store, const uint8_t *hashes, size_t count,
                       struct tally_diag *diag);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "client/build/erase.h"
 #include "client/documents/documents_client.h"
 #include "command/options.h"
 #include "log/audit/reconcile.h"
@@ -186,27 +187,34 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
                          "record %llu names this document, so it is not deleted; start with: "
                          "tally erase request --subject=%s",
                          (unsigned long long)entry->index, entry->subject);
+    struct erasing one = {{store}, inventory, .only = &id.hash, .only_count = 1};
     bool gone = false;
-    const enum tally_err err = documents_remove(store, &id, &gone, &diag);
-    *deleted += gone;
+    const enum tally_err err = entry != NULL && store->server == NULL
+                                   ? erase_stored(&one, &diag)
+                                   : documents_remove(store, &id, &gone, &diag);
+    *deleted += one.deleted + gone;
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
 static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
-                            const struct documents *store)
+                            const struct tally_hash *ledger_id, const struct documents *store)
 {
-    struct reconcile_changes changes = {0};
+    struct erasing erasing = {{store}, .inventory = inventory};
+    struct tally_diag diag = {""};
+    struct documents own;
     enum tally_err err = TALLY_OK;
 
-    if (cli->arguments_count == 0)
-        err = reconcile_update(cli->output, inventory, NULL, store, &changes);
+    if (documents_open_default(ledger_id, &own, NULL) == TALLY_OK && disk_exists(own.path))
+        erasing.stores[1] = &own;
+    if (cli->arguments_count == 0 && (err = erase_stored(&erasing, &diag)) != TALLY_OK)
+        return cli_fail(cli, err, &diag);
     for (uint32_t i = 0; err == TALLY_OK && i < cli->arguments_count; i++)
-        err = purge_named(cli, inventory, store, cli->arguments[i], &changes.deleted);
+        err = purge_named(cli, inventory, store, cli->arguments[i], &erasing.deleted);
     if (err != TALLY_OK) return err;
     if (cli_flag(cli, "json"))
         return print_json(cli, store,
-                          json_pack("{s:o}", "deleted", out_json_number(changes.deleted)));
-    out_line(cli->output, "documents", "%llu deleted", (unsigned long long)changes.deleted);
+                          json_pack("{s:o}", "deleted", out_json_number(erasing.deleted)));
+    out_line(cli->output, "documents", "%llu deleted", (unsigned long long)erasing.deleted);
     return TALLY_OK;
 }
 
@@ -219,7 +227,7 @@ static enum tally_err work(struct cli *cli, const struct inventory *inventory,
 
     if (command == &command_documents_check) return check(cli, inventory, store);
     if (command == &command_documents_add) return add(cli, inventory, store);
-    if (command == &command_documents_purge) return purge(cli, inventory, store);
+    if (command == &command_documents_purge) return purge(cli, inventory, ledger_id, store);
     return (command == &command_documents_upload ? upload : restore)(cli, inventory, ledger_id,
                                                                      store);
 }
@@ -345,8 +353,9 @@ const struct cli_command command_documents_purge = {
     .summary = "delete erased or unreferenced documents from the document store",
     .description =
         "Without arguments, the command deletes every document whose erasure the ledger has "
-        "allowed. Run it on each copy of the store after an erasure.\n\nWith HASH, it deletes "
-        "that document if it was erased or if no allowed event names it. Make sure first that "
-        "it does not belong to a pending event or to another ledger.\n\n" AUDITS,
+        "allowed, and the uploads and other copies of it that no event names, also in your "
+        "private folder. Run it on each copy of the store after an erasure.\n\nWith HASH, it "
+        "deletes that document if it was erased or if no allowed event names it. Make sure "
+        "first that it does not belong to a pending event or to another ledger.\n\n" AUDITS,
     .examples = "tally documents purge",
 };

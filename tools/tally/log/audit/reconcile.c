@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "client/build/erase.h"
 #include "client/documents/documents_client.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
@@ -33,6 +34,7 @@ enum tally_err reconcile_read_log(struct output *output, struct source *source,
     if (err != TALLY_OK)
         return output_fail(output, err, result.err == TALLY_OK ? NULL : &result.diag);
     inventory_finish(inventory);
+    inventory->current = source_is_current(source);
     *ret_ledger_id = result.ledger_id;
     return TALLY_OK;
 }
@@ -212,15 +214,10 @@ static enum tally_err update_one(const struct inventory_entry *entry,
                                  struct reconcile_changes *changes, struct tally_diag *diag)
 {
     struct document document;
-
-    if (!entry->erased && from == NULL) return TALLY_OK;
     enum stored_state state;
     enum tally_err err = state_of(to, entry, &state, diag);
-    if (err != TALLY_OK || state == STORED_INTACT || state == STORED_ERASED) return err;
-    if (entry->erased) {
-        changes->deleted++;
-        return documents_remove(to, &entry->id, NULL, diag);
-    }
+
+    if (err != TALLY_OK || state == STORED_INTACT) return err;
     err = documents_get(from, &entry->id, &document, diag);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
         changes->missing++;
@@ -238,11 +235,12 @@ static enum tally_err update(struct output *output, const struct inventory *inve
 {
     struct progress progress = progress_of(output);
     struct tally_diag diag = {""};
-    enum tally_err err = TALLY_OK;
+    struct erasing erasing = {{to}, .inventory = inventory};
+    enum tally_err err = deletes ? erase_stored(&erasing, &diag) : TALLY_OK;
 
-    *ret_changes = (struct reconcile_changes){0};
-    for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
-        if (deletes || !inventory->entries[i].erased)
+    *ret_changes = (struct reconcile_changes){.deleted = erasing.deleted};
+    for (uint32_t i = 0; err == TALLY_OK && from != NULL && i < inventory->count; i++) {
+        if (!inventory->entries[i].erased)
             err = update_one(&inventory->entries[i], from, to, ret_changes, &diag);
         progress_show(&progress, i + 1, inventory->count);
     }

@@ -59,8 +59,8 @@ struct reconcile_changes {
     uint64_t copied, deleted;
     uint64_t missing; /* neither store has an intact copy */
 };
-/* Deletes the erased documents from `to`. Unless `from` is NULL, it also copies the other
- * documents that `to` lacks. Errors: TALLY_E_IO. */
+/* Deletes the erased documents from `to` with erase_stored(). Unless `from` is NULL, it also
+ * copies the other documents that `to` lacks. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err reconcile_update(struct output *output,
                                                 const struct inventory *inventory,
                                                 const struct documents *from,

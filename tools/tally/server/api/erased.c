@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "client/documents/inventory.h"
+#include "client/build/erase.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -141,22 +141,32 @@ static bool is_erased(const struct inventory *inventory, const struct document_i
     return entry != NULL && entry->erased;
 }
 
+/* Fills an inventory that is restricted to one hash. */
+static enum tally_err read_inventory(struct call *call, struct mirror_reader *reader,
+                                     struct inventory *inventory)
+{
+    const struct mirror_query query = {MIRROR_DOCUMENT, .hash = inventory->only,
+                                       .allowed = true};
+    struct mirror_matches found = {0};
+    enum tally_err err = mirror_find(reader, &query, call->arena, &found, &call->diag);
+
+    for (size_t i = 0; i < found.count && err == TALLY_OK; i++)
+        err = add_record(reader, found.items[i].index, inventory, &call->diag);
+    inventory_finish(inventory);
+    return err;
+}
+
 /* `records` is raised to the size that was read. `ret_erased` is indexed by `salted`. */
 static enum tally_err read_mirror(struct call *call, const struct tally_hash *hash,
                                   uint64_t *records, int ret_erased[2])
 {
-    const struct mirror_query query = {.index = MIRROR_DOCUMENT, .hash = hash, .allowed = true};
     struct inventory inventory = {.only = hash, .only_count = 1};
     struct mirror_reader *reader = NULL;
-    struct mirror_matches found = {0};
     enum tally_err err = api_mirror_covering(call, *records, &reader);
 
     if (err != TALLY_OK) return err;
     *records = mirror_reader_size(reader);
-    err = mirror_find(reader, &query, call->arena, &found, &call->diag);
-    for (size_t i = 0; i < found.count && err == TALLY_OK; i++)
-        err = add_record(reader, found.items[i].index, &inventory, &call->diag);
-    inventory_finish(&inventory);
+    err = read_inventory(call, reader, &inventory);
     ret_erased[0] = is_erased(&inventory, &(struct document_id){*hash, false});
     ret_erased[1] = is_erased(&inventory, &(struct document_id){*hash, true});
     inventory_close(&inventory);
@@ -211,6 +221,44 @@ enum tally_err erased_check(struct call *call, const struct document_id *id, boo
                      cause.text);
 }
 
+/* ---- deleting ---- */
+
+static enum tally_err is_named(void *reader, const struct document_id *id, bool *ret_named,
+                               struct tally_diag *diag)
+{
+    const struct mirror_query query = {MIRROR_DOCUMENT, .hash = &id->hash, .allowed = true,
+                                       .limit = 1};
+    struct mirror_matches found = {0};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK) err = mirror_find(reader, &query, arena, &found, diag);
+    *ret_named = found.count > 0;
+    arena_close(arena);
+    return err;
+}
+
+enum tally_err erased_delete(struct call *call, const struct document_id *id)
+{
+    const struct documents *store = call->api->documents;
+    struct inventory inventory = {.only = &id->hash, .only_count = 1, .current = true};
+    struct mirror_reader *reader = NULL;
+    enum tally_err err = routes_drop_settled(call);
+
+    if (err == TALLY_OK) err = api_mirror_current(call, &reader);
+    if (err == TALLY_OK) err = read_inventory(call, reader, &inventory);
+    if (err == TALLY_OK)
+        err = erase_stored(
+            &(struct erasing){{store}, &inventory, .is_named = is_named, .log = reader},
+            &call->diag);
+    /* The index does not tell the two forms of a hash apart. */
+    if (err == TALLY_OK && is_erased(&inventory, id))
+        err = documents_remove(store, id, NULL, &call->diag);
+    inventory_close(&inventory);
+    mirror_reader_close(reader);
+    return err;
+}
+
 static bool may_delete(const struct call *call)
 {
     return !call->api->read_only && uploads_document_max(call->api->uploads) > 0 &&
@@ -219,12 +267,10 @@ static bool may_delete(const struct call *call)
 
 enum tally_err erased_find(struct call *call, const struct document_id *id, bool *ret_erased)
 {
-    const struct documents *store = call->api->documents;
     const enum tally_err err = erased_check(call, id, ret_erased);
-    struct tally_diag diag = {""};
 
-    if (err == TALLY_OK && *ret_erased && may_delete(call) && documents_has(store, id) &&
-        documents_remove(store, id, NULL, &diag) != TALLY_OK)
-        output_note(call->api->output, "cannot delete an erased document: %s", diag.text);
+    if (err == TALLY_OK && *ret_erased && may_delete(call) &&
+        documents_has(call->api->documents, id) && erased_delete(call, id) != TALLY_OK)
+        output_note(call->api->output, "cannot delete an erased document: %s", call->diag.text);
     return err;
 }

@@ -19,5 +19,8 @@ TALLY_NODISCARD enum tally_err erased_check(struct call *call, const struct docu
  * is no dry run. A failure to delete is only logged. The server must have a store. */
 TALLY_NODISCARD enum tally_err erased_find(struct call *call, const struct document_id *id,
                                            bool *ret_erased);
+/* Deletes a document that erased_check() has found erased, after its copies in the store
+ * (client/build/erase.h) and in signature requests. Errors: as above, and the store's. */
+TALLY_NODISCARD enum tally_err erased_delete(struct call *call, const struct document_id *id);
 
 #endif

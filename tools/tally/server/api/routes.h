@@ -69,6 +69,10 @@ extern const struct route route_named_draft, route_named_draft_dry_run;
 extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
 
+/* Deletes the signature requests that no longer wait, and with them their comments. Errors:
+ * TALLY_E_IO, and those of the client. */
+TALLY_NODISCARD enum tally_err routes_drop_settled(struct call *call);
+
 /* Returns the n-th route, or NULL after the last one. */
 const struct route *route_at(size_t n);
 

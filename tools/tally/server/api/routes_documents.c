@@ -298,9 +298,10 @@ static enum tally_err post_purge(struct call *call)
         if (err == TALLY_OK && !erased)
             return refuse_stating(call, "present",
                                   call_refuse(call, 409, "the ledger has not erased it"));
-        if (err == TALLY_OK)
-            err = documents_remove(call->api->documents, &id, &deleted, &call->diag);
+        if (err == TALLY_OK) err = erased_delete(call, &id);
+        deleted = true;
     }
+    if (err == TALLY_OK && !deleted) err = routes_drop_settled(call);
     if (err != TALLY_OK) return err;
     return stating(call, deleted ? "deleted" : "missing",
                    call_json(call, json_pack("{s:b}", "deleted", deleted)));
@@ -311,7 +312,8 @@ SCHEMA(purged, "Purge", "The store no longer has the document.",
 WRITE_ROUTE(
     route_purge, post_purge, "/v1/purges/{hash}", "purgeDocument", "Delete an erased document",
     "The server deletes the document and its salt only if its verified copy of the log shows "
-    "that it is erased for every event that names it. Repeating the request is safe.",
+    "that it is erased for every event that names it. It also deletes the copies that no event "
+    "names. Repeating the request is safe.",
     .takes_keys = true, ROUTE_PARAMETERS(hash_parameters), .response = &purged,
     ROUTE_ERRORS(
         {404, .text = "The server has no document store."},

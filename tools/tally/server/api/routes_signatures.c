@@ -94,6 +94,15 @@ static enum tally_err sweep(struct call *call, json_t **ret_entries)
     return err;
 }
 
+enum tally_err routes_drop_settled(struct call *call)
+{
+    json_t *entries = NULL;
+    const enum tally_err err = sweep(call, &entries);
+
+    json_decref(entries);
+    return err;
+}
+
 static bool lists(const json_t *entry, const char *member, const char *principal)
 {
     const json_t *list = json_object_get(entry, member);
