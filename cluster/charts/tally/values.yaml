@@ -33,6 +33,8 @@ server:
 backup:
   # The alert TallySnapshotOld fires after three hours without a snapshot.
   schedule: "17 * * * *"
+  # Whether a backup succeeds although documents are lost. Otherwise one lost document fails every backup.
+  allowMissingDocuments: false
   # Choose a class that does not fail together with the other volumes.
   storage: {size: 20Gi, class: ""}
   resources:
