@@ -74,7 +74,7 @@ static bool is_same_payload(enum event_type type, json_t *earlier, const json_t 
     return json_equal(earlier, wanted) != 0;
 }
 
-/* Commitments are not compared, because each attempt draws new salts. The manifest root covers
+/* Commitments are not compared, because each attempt has other salts. The manifest root covers
  * a model card and a list of files. */
 static bool is_same(enum event_type type, const json_t *earlier, const json_t *wanted)
 {

@@ -3,9 +3,11 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "artifact/file_list.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/remote.h"
+#include "crypto/hash.h"
 #include "crypto/secret.h"
 
 enum { STOP_TIMEOUT_MS = 5000 }; /* how long a stop waits for the store's server to respond */
@@ -185,20 +187,27 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     return same;
 }
 
+/* The salt is derived from the list of files, or is random without one. */
 static enum tally_err commit_content(struct workflow_run *run, const char *kind,
-                                     struct bytes content, bool only_copy, bool optional)
+                                     struct bytes content, struct bytes list, bool only_copy,
+                                     bool optional)
 {
-    uint8_t salt[DOCUMENT_SALT_SIZE];
+    char label[LIMIT_SUBJECT_SIZE + 128];
     struct tally_diag diag = {""};
     struct document document = {0};
-    struct tally_hash hash;
+    struct tally_hash hash, salt;
     enum tally_err err = TALLY_OK;
 
     if (!find_earlier(run, kind, content, &hash, &document)) {
         document_free(&document);
-        secret_random(salt, sizeof salt);
-        err = document_of(content, salt, &document, &diag);
-        secret_wipe(salt, sizeof salt);
+        (void)snprintf(label, sizeof label, "tally/folder-salt/v1 %s %llu %s", run->subject,
+                       (unsigned long long)run->now_ms, kind);
+        if (list.size > 0)
+            hash_tagged(label, list.data, list.size, &salt);
+        else
+            secret_random(&salt, sizeof salt);
+        err = document_of(content, salt.bytes, &document, &diag);
+        secret_wipe(&salt, sizeof salt);
         if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     } else if (document.data == NULL) {
         if (!optional && !event_is_stop(run->before)) err = workflow_store_failure(run);
@@ -213,13 +222,14 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
 enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
                                bool only_copy)
 {
-    return commit_content(run, kind, content, only_copy, false);
+    return commit_content(run, kind, content, (struct bytes){0}, only_copy, false);
 }
 
-enum tally_err workflow_commit_optional(struct workflow_run *run, const char *kind,
-                                        struct bytes content)
+enum tally_err workflow_commit_derived(struct workflow_run *run, const char *kind,
+                                       struct bytes content, bool optional)
 {
-    return commit_content(run, kind, content, false, true);
+    return commit_content(run, kind, content, file_list_of(&run->manifest, run->arena), false,
+                          optional);
 }
 
 /* Keeps a document of a stop, which the store did not take, in the private store. */

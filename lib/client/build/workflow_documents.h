@@ -41,10 +41,12 @@ TALLY_NODISCARD enum tally_err workflow_commit_files(struct workflow_run *run);
  * reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
                                                struct bytes content, bool only_copy);
-/* The same for the contents of an artifact. A store that cannot take them causes only a
- * warning, because earlier releases could register without one. */
-TALLY_NODISCARD enum tally_err workflow_commit_optional(struct workflow_run *run,
-                                                        const char *kind, struct bytes content);
+/* The same for a document made from the files of run->manifest. Its salt is derived from
+ * their list, run->subject and run->now_ms (docs/reference/formats.md, "Derived salts"). With
+ * `optional`, a store that cannot take it causes only a warning. */
+TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,
+                                                       const char *kind, struct bytes content,
+                                                       bool optional);
 
 /* Stores the staged documents. A file that is too large, and a default store that cannot be
  * written, cause only a note. Errors, reported: TALLY_E_INVALID, and those of documents_put().

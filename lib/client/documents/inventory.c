@@ -20,6 +20,9 @@ static bool add_reference(struct inventory *inventory, uint64_t index,
         .index = index,
         .event = event->hash,
         .type = event->type,
+        .files_root =
+            event->artifacts_count > 0 ? event->artifacts[0].files_root : event->files_root,
+        .claimed_time_ms = event->claimed_time_ms,
         .subject = arena_strdup(inventory->arena, event->subject),
         .role = arena_strdup(inventory->arena, document->role)};
     struct inventory_entry *entries =

@@ -3,7 +3,7 @@
  * Add the allowed events in the order of the log, call inventory_finish(), and then read the
  * entries. An erasure applies to one event's reference to a document (erasure_index.h). The
  * document itself counts as erased only when every reference is erased, because another event
- * may still need it or be under a hold. Memory use is about 250 bytes for each reference.
+ * may still need it or be under a hold. Memory use is about 300 bytes for each reference.
  * One thread at a time. */
 #ifndef DOCUMENTS_INVENTORY_H
 #define DOCUMENTS_INVENTORY_H
@@ -19,6 +19,8 @@ struct inventory_entry {
     struct tally_hash event;
     enum event_type type;
     const char *subject, *role;
+    struct tally_hash files_root; /* of its first artifact, or zeros */
+    uint64_t claimed_time_ms;
 };
 
 struct inventory {

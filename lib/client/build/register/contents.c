@@ -594,7 +594,8 @@ static enum tally_err take_card(struct taking *taking)
     }
     enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
-    err = workflow_commit(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), false);
+    err = workflow_commit_derived(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size),
+                                  false);
     document_free(&card);
     taking->card = file;
     add_name(&taking->stored, file->path);
@@ -641,8 +642,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
     return err;
 }
 
-/* Returns the text of a document, which the caller frees; NULL without memory. */
-static char *document_text(json_t *files)
+char *contents_json(json_t *files)
 {
     json_t *document = json_pack("{s:i, s:O}", "format", 1, "files", files);
     char *text = json_dumps(document, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(9));
@@ -654,8 +654,9 @@ static char *document_text(json_t *files)
 static enum tally_err commit_document(struct workflow_run *run, const char *kind,
                                       const char *text)
 {
-    return text == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-                        : workflow_commit_optional(run, kind, bytes_of(text, strlen(text)));
+    return text == NULL
+               ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
+               : workflow_commit_derived(run, kind, bytes_of(text, strlen(text)), true);
 }
 
 static enum tally_err take_texts(struct taking *taking)
@@ -673,7 +674,7 @@ static enum tally_err take_texts(struct taking *taking)
             if (ranks[i] == rank)
                 err = take_text(taking, &manifest->files[i], (enum text_rank)rank);
     if (err == TALLY_OK && json_object_size(taking->texts) > 0) {
-        char *text = document_text(taking->texts);
+        char *text = contents_json(taking->texts);
 
         err = commit_document(taking->run, CONTENTS_TEXTS, text);
         free(text);
@@ -721,7 +722,7 @@ static enum tally_err take_tensors(struct taking *taking, struct tensors *tensor
     static const char too_large[] = "{\"format\":1,\"state\":\"too_large\"}";
     const struct names before = taking->stored;
     json_t *files = headers_of(taking, tensors);
-    char *text = document_text(files);
+    char *text = contents_json(files);
     enum tally_err err = TALLY_OK;
 
     if (tensors_are_too_many(tensors) || (text != NULL && strlen(text) > TENSORS_SIZE_MAX)) {
@@ -761,7 +762,7 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
                      "a review cannot show which files change",
                      MODEL_CARD_SIZE_MAX);
     if (err == TALLY_OK && listed && is_wanted(run, MODEL_CARD_FILES))
-        err = workflow_commit_optional(run, MODEL_CARD_FILES, list);
+        err = workflow_commit_derived(run, MODEL_CARD_FILES, list, true);
     if (err == TALLY_OK && listed && is_wanted(run, CONTENTS_TEXTS)) err = take_texts(&taking);
     if (err == TALLY_OK && listed && tensors != NULL && is_wanted(run, CONTENTS_TENSORS))
         err = take_tensors(&taking, tensors);

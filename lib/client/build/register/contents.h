@@ -19,6 +19,7 @@ struct json_t;
 /* The kinds of the commitments, beside those of model_card.h. */
 #define CONTENTS_TEXTS   "texts"
 #define CONTENTS_TENSORS "tensors"
+#define CONTENTS_KINDS   "model_card file_list texts tensors"
 
 /* Every state but the first means "cannot tell". The last four are the registrant's word. */
 enum content_state {
@@ -109,11 +110,13 @@ enum content_state contents_tensors(struct contents *contents,
     "matches anything"
 
 /* Stage the documents of run->manifest, except for the files of the option "withhold", and say
- * in a note what they hold. Each is a commitment with a new salt, so the ledger does not help
- * to guess a text, and no two registrations share a document. `tensors` was opened with
+ * in a note what they hold. `tally documents add` repeats this to supply them again, so a
+ * folder and its options must keep giving the same bytes. `tensors` was opened with
  * tensors_open_listed(), or is NULL. A remote caller's texts are those that it has uploaded.
  * Errors, reported: TALLY_E_INVALID (a pattern matches no file), TALLY_E_MISMATCH (a file
  * changed after it was hashed), TALLY_E_NO_MEMORY, and those of files. */
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
+/* Returns the document with this member `files`; free it. NULL without memory. */
+char *contents_json(struct json_t *files);
 
 #endif

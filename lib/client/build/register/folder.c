@@ -191,7 +191,7 @@ json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
                      out_json_number(manifest->files_count), "aliases", aliases);
 }
 
-static enum tally_err hash_files(struct workflow_run *run, struct tensors *tensors)
+enum tally_err folder_hash(struct workflow_run *run, struct tensors *tensors)
 {
     const struct command_context *context = run->context;
     struct tally_diag diag = {""};
@@ -212,7 +212,7 @@ static enum tally_err read_manifest(struct workflow_run *run, struct tensors *te
 {
     const struct command_context *context = run->context;
     struct tally_manifest whole = {0};
-    enum tally_err err = hash_files(run, tensors);
+    enum tally_err err = folder_hash(run, tensors);
 
     if (err != TALLY_OK) return err;
     if (recorded != NULL && folder_recorded(context, context->directory, &run->manifest,

@@ -51,8 +51,11 @@ enum tally_err folder_check(const struct command_context *context, const char *d
 
 /* ---- the artifact of an event ------------------------------------------------------------ */
 
+struct tensors;
 struct weight_digests;
 
+/* Only read run->manifest, and `tensors` unless it is NULL. Errors: as folder_read(). */
+TALLY_NODISCARD enum tally_err folder_hash(struct workflow_run *run, struct tensors *tensors);
 /* Read the directory into run->manifest, and add it to the event as the artifact with this
  * `role`. Leftovers are ignored and listed in a note. A retry keeps the artifact of the earlier
  * event. `recorded` is the manifest root (32 bytes) that the ledger expects, or NULL. If an

@@ -1,10 +1,18 @@
 /* `tally documents check`, `add`, `upload`, `restore` and `purge`: maintain a document store
  * according to an audited log. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
-#include "client/documents/documents_client.h"
+#include "artifact/file_list.h"
+#include "artifact/location.h"
+#include "artifact/texts.h"
+#include "client/build/register/contents.h"
+#include "client/build/register/folder.h"
+#include "client/build/workflow_documents.h"
 #include "command/options.h"
+#include "crypto/hash.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
 
@@ -36,33 +44,191 @@ static enum tally_err check(struct cli *cli, const struct inventory *inventory,
 
 /* ---- add ----------------------------------------------------------------------------- */
 
+/* The work for one argument. */
+struct adding {
+    struct cli *cli;
+    const struct inventory *inventory;
+    const struct documents *store;
+    json_t *added;
+    const char *path;
+    uint32_t named, erased, lacking; /* counts of its documents */
+};
+
+static enum tally_err put(struct adding *adding, const struct inventory_entry *entry,
+                          const struct document *document)
+{
+    struct cli *cli = adding->cli;
+    struct tally_diag diag = {""};
+    char hex[OUT_HEX_SIZE];
+    const enum tally_err err = documents_put(adding->store, document, &diag);
+
+    if (err != TALLY_OK)
+        return cli_failf(cli, err, "cannot store '%s': %s", adding->path, diag.text);
+    (void)out_hex(entry->id.hash.bytes, hex);
+    if (!cli_flag(cli, "json"))
+        out_line(cli->output, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
+                 entry->role, (unsigned long long)entry->index);
+    return workflow_append(&cli->context, adding->added,
+                           json_pack("{s:s, s:b, s:o}", "hash", hex, "salted", entry->id.salted,
+                                     "index", out_json_number(entry->index)));
+}
+
+/* Counts a document that an event names, and returns whether it may be stored. */
+static bool admit(struct adding *adding, const struct inventory_entry *entry)
+{
+    adding->named++;
+    adding->erased += entry->erased;
+    return !entry->erased;
+}
+
 /* Stores the file under its SHA-256 or its commitment, if an event needs it in that form. */
-static enum tally_err add_form(struct cli *cli, const struct inventory *inventory,
-                               const struct documents *store, const char *path, bool salted,
-                               json_t *added, bool *erased)
+static enum tally_err add_file(struct adding *adding, bool salted)
 {
     struct tally_diag diag = {""};
     struct document document;
-    char hex[OUT_HEX_SIZE];
-    enum tally_err err = salted ? document_load_salted(path, false, &document, &diag)
-                                : document_load(path, NULL, &document, &diag);
+    enum tally_err err = salted ? document_load_salted(adding->path, false, &document, &diag)
+                                : document_load(adding->path, NULL, &document, &diag);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    const struct inventory_entry *entry = inventory_find(inventory, &document.id);
-    if (entry != NULL && !entry->erased) err = documents_put(store, &document, &diag);
+    if (err != TALLY_OK) return cli_fail(adding->cli, err, &diag);
+    const struct inventory_entry *entry = inventory_find(adding->inventory, &document.id);
+    if (entry != NULL && admit(adding, entry)) err = put(adding, entry, &document);
     document_free(&document);
-    if (err != TALLY_OK) return cli_failf(cli, err, "cannot store '%s': %s", path, diag.text);
-    if (entry != NULL && entry->erased) *erased = true;
-    if (entry == NULL || entry->erased) return TALLY_OK;
-    (void)out_hex(entry->id.hash.bytes, hex);
-    if (!cli_flag(cli, "json"))
-        out_line(cli->output, "stored", "%s as %s, the %s in record %llu", path, hex,
-                 entry->role, (unsigned long long)entry->index);
-    return json_array_append_new(added,
-                                 json_pack("{s:s, s:b, s:o}", "hash", hex, "salted", salted,
-                                           "index", out_json_number(entry->index))) == 0
-               ? TALLY_OK
-               : cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    return err;
+}
+
+/* The ledger does not say which texts were left out, so each set of the first texts is
+ * tried as those that were withheld, that were not uploaded, and that alone were uploaded. */
+static bool find_texts(const struct document *usual, const struct tally_hash *wanted,
+                       struct document *ret_found)
+{
+    enum { WITHHELD, ABSENT, UPLOADED, WAYS, SETS = 1 << 12, BYTES_MAX = 128 << 20 };
+    json_t *json = json_loads((const char *)usual->data, 0, NULL), *entry;
+    bool found = false;
+
+    for (uint32_t n = 0; !found && n < SETS * WAYS && n * usual->size < BYTES_MAX; n++) {
+        json_t *files = json_copy(json_object_get(json, "files"));
+        uint32_t set = n / WAYS, way = n % WAYS;
+        const char *path;
+
+        json_object_foreach(json_object_get(json, "files"), path, entry)
+        {
+            if (texts_rank(path) == TEXT_BINARY) continue;
+            if (set % 2 == 1 && way == WITHHELD)
+                (void)json_object_set_new(files, path, json_pack("{s:s}", "state", "withheld"));
+            else if (set % 2 == 1 ? way == ABSENT : way == UPLOADED)
+                (void)json_object_del(files, path);
+            set /= 2;
+        }
+        char *text = contents_json(files);
+        document_free(ret_found);
+        found = text != NULL &&
+                document_of(bytes_of(text, strlen(text)), usual->salt, ret_found, NULL) ==
+                    TALLY_OK &&
+                hash_equal(&ret_found->id.hash, wanted);
+        free(text);
+        json_decref(files);
+    }
+    json_decref(json);
+    return found;
+}
+
+/* Stores only what matches the commitment, so nothing that was left out can come back. */
+static enum tally_err put_staged(struct adding *adding, const struct inventory_entry *entry,
+                                 const struct workflow_run *run)
+{
+    const struct document *made, *texts = NULL;
+    struct document found = {0};
+    enum tally_err err = TALLY_OK;
+    const char *kind;
+    bool derived = false; /* the registration's salts can be computed */
+
+    for (size_t n = 0; (made = workflow_staged_at(run, n, &kind)) != NULL; n++) {
+        if (hash_equal(&made->id.hash, &entry->id.hash)) return put(adding, entry, made);
+        if (inventory_find(adding->inventory, &made->id) != NULL) derived = true;
+        if (strcmp(kind, CONTENTS_TEXTS) == 0 && strcmp(kind, entry->role) == 0) texts = made;
+    }
+    if (derived && texts != NULL && find_texts(texts, &entry->id.hash, &found)) {
+        err = put(adding, entry, &found);
+    } else if (documents_verify(adding->store, &entry->id, NULL) != TALLY_OK) {
+        adding->lacking++;
+        cli_note(
+            adding->cli, "cannot make the %s of %s: %s", entry->role, entry->subject,
+            derived
+                ? "the registration chose other files; repeat its options, such as --withhold"
+                : "an earlier release gave it a random salt, which only a backup has");
+    }
+    document_free(&found);
+    return err;
+}
+
+static void say_errors(void *output, enum tally_err err, const char *text)
+{
+    if (err != TALLY_OK) (void)output_failf(output, err, "%s", text);
+}
+
+/* Stages the documents of each registration of the folder again, without its notes. */
+static enum tally_err add_folder(struct adding *adding)
+{
+    struct command_context context = adding->cli->context;
+    struct workflow row = {.type = EVENT_VERSION_REGISTERED};
+    struct workflow_run run = {
+        .context = &context, .row = &row, .arena = adding->cli->arena, .event = json_object()};
+    struct tensors *tensors = NULL;
+
+    context.say = say_errors;
+    context.directory = adding->path;
+    enum tally_err err = tensors_open_listed(&tensors);
+    err = err == TALLY_OK ? folder_hash(&run, tensors) : context_fail(&context, err, NULL);
+    for (uint32_t i = 0; err == TALLY_OK && i < adding->inventory->count; i++) {
+        const struct inventory_entry *entry = &adding->inventory->entries[i];
+
+        if (!hash_equal(&entry->files_root, &run.manifest.root) ||
+            !workflow_word_in(CONTENTS_KINDS, entry->role) || !admit(adding, entry))
+            continue;
+        row.type = entry->type;
+        run.now_ms = entry->claimed_time_ms;
+        (void)snprintf(run.subject, sizeof run.subject, "%s", entry->subject);
+        err = row.type == EVENT_DATASET_REGISTERED
+                  ? workflow_commit_derived(&run, entry->role,
+                                            file_list_of(&run.manifest, run.arena), false)
+                  : contents_take(&run, tensors);
+        if (err == TALLY_OK) err = put_staged(adding, entry, &run);
+        workflow_drop_staged(&run);
+    }
+    tensors_close(tensors);
+    workflow_end(&run);
+    return err;
+}
+
+static enum tally_err add_argument(struct adding *adding)
+{
+    const char *path = adding->path;
+    char salt[DISK_PATH_MAX];
+    struct stat info;
+    const bool exists = stat(path, &info) == 0;
+    const bool folder = exists ? S_ISDIR(info.st_mode) : location_is_virtual(path);
+    enum tally_err err = folder || location_is_virtual(path) ? add_folder(adding) : TALLY_OK;
+
+    (void)snprintf(salt, sizeof salt, "%s.salt", path);
+    if (err == TALLY_OK && !folder && adding->named == 0) err = add_file(adding, false);
+    if (err == TALLY_OK && !folder && disk_exists(salt)) err = add_file(adding, true);
+    if (err == TALLY_OK && adding->lacking > 0)
+        return cli_failf(adding->cli, TALLY_E_MISMATCH,
+                         "'%s' cannot supply every document; copy the rest from a backup with "
+                         "'tally documents restore'. If there is none, erase them, or give "
+                         "--allow-missing-documents to 'tally snapshot save'",
+                         path);
+    if (err != TALLY_OK || adding->named > adding->erased) return err;
+    if (adding->erased > 0)
+        return cli_failf(adding->cli, TALLY_E_CONFLICT,
+                         "'%s' was erased, so it is not stored again%s", path,
+                         folder ? "" : "; destroy this copy");
+    return cli_failf(adding->cli, TALLY_E_NOT_FOUND,
+                     "no allowed event names '%s', so it is not stored; %s", path,
+                     folder ? "no registration with documents has exactly these files, and "
+                              "'tally check' names those that differ from a version's"
+                            : "record the event first, and keep a committed file beside its "
+                              "FILE.salt");
 }
 
 static enum tally_err add(struct cli *cli, const struct inventory *inventory,
@@ -71,26 +237,9 @@ static enum tally_err add(struct cli *cli, const struct inventory *inventory,
     json_t *added = json_array();
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; err == TALLY_OK && i < cli->arguments_count; i++) {
-        const char *path = cli->arguments[i];
-        const size_t before = json_array_size(added);
-        char salt[DISK_PATH_MAX];
-        bool erased = false;
-
-        (void)snprintf(salt, sizeof salt, "%s.salt", path);
-        err = add_form(cli, inventory, store, path, false, added, &erased);
-        if (err == TALLY_OK && disk_exists(salt))
-            err = add_form(cli, inventory, store, path, true, added, &erased);
-        if (err != TALLY_OK || json_array_size(added) > before) continue;
-        err = erased
-                  ? cli_failf(cli, TALLY_E_CONFLICT,
-                              "'%s' was erased, so it is not stored again; destroy this copy",
-                              path)
-                  : cli_failf(cli, TALLY_E_NOT_FOUND,
-                              "no allowed event names '%s', so it is not stored; record the "
-                              "event first, and keep a committed file beside its FILE.salt",
-                              path);
-    }
+    for (uint32_t i = 0; err == TALLY_OK && i < cli->arguments_count; i++)
+        err = add_argument(
+            &(struct adding){cli, inventory, store, added, .path = cli->arguments[i]});
     if (err == TALLY_OK && cli_flag(cli, "json"))
         err = print_json(cli, store, json_pack("{s:O}", "added", added));
     json_decref(added);
@@ -246,10 +395,10 @@ static enum tally_err run(struct cli *cli)
     return err;
 }
 
-static const struct cli_option options[] = {
-    CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA,
-    CLI_TIMEOUT,           CLI_JSON,
-};
+#define SHARED_OPTIONS                                                                         \
+    CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT,     \
+        CLI_JSON
+static const struct cli_option options[] = {SHARED_OPTIONS};
 #define COMMON(exits_)                                                                         \
     CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run
 #define AUDITS "The command audits the log first, and can fail as 'tally audit' does."
@@ -274,23 +423,30 @@ const struct cli_command command_documents_check = {
                 "tally documents check --from-log=acme-log --documents=acme-log/documents",
 };
 
+static const struct cli_option add_options[] = {
+    OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, "as when the folder was registered"),
+    SHARED_OPTIONS};
 static const struct cli_exit add_exits[] = {
-    {TALLY_E_NOT_FOUND, "FILE does not exist, or no allowed event names it"},
-    {TALLY_E_IO, "FILE cannot be read, or the store cannot be written"},
+    {TALLY_E_MISMATCH, "a missing document cannot be made from the folder"},
+    {TALLY_E_NOT_FOUND, "PATH does not exist, or no allowed event names it"},
+    {TALLY_E_IO, "PATH cannot be read, or the store cannot be written"},
     {TALLY_E_CONFLICT, "the document was erased"},
-    {TALLY_E_TOO_LARGE, "FILE is larger than 64 MiB"},
+    {TALLY_E_TOO_LARGE, "the file is larger than 64 MiB"},
 };
 const struct cli_command command_documents_add = {
     .name = "documents add",
-    .arguments = "FILE...",
-    COMMON(add_exits),
-    .summary = "put files that recorded events name into the document store",
+    .arguments = "PATH...",
+    CLI_OPTIONS(add_options),
+    CLI_EXITS(add_exits),
+    .run = run,
+    .summary = "supply the documents of recorded events from files or registered folders",
     .description =
         "Commands store their files themselves. Use this one for an event that was recorded "
         "with 'tally append' or with only a hash, and to replace a missing or damaged "
-        "document. "
-        "A file that was committed to needs its FILE.salt beside it.\n\n" AUDITS,
-    .examples = "tally documents add report.pdf",
+        "document. A file that was committed to needs its FILE.salt beside it.\n\nA folder "
+        "supplies the model card, the texts and the lists of files and tensors of each of its "
+        "registrations. Erased and withheld texts are never stored.\n\n" AUDITS,
+    .examples = "tally documents add report.pdf adapter/",
 };
 
 static const struct cli_exit upload_exits[] = {

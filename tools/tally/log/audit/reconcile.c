@@ -199,8 +199,8 @@ enum tally_err reconcile_verdict(struct output *output, const struct reconciliat
     if (complete && counts[STORED_MISSING] > 0)
         return output_failf(output, TALLY_E_NOT_FOUND,
                             "the store '%s' lacks documents; supply them with 'tally documents "
-                            "upload' where they were recorded, 'tally documents add' or 'tally "
-                            "documents restore'",
+                            "upload' where they were recorded, 'tally documents add' with the "
+                            "file or the registered folder, or 'tally documents restore'",
                             store->path);
     return TALLY_OK;
 }
