@@ -238,7 +238,7 @@ tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernet
 foreach(peer litellm mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py ${peer})
 endforeach()
-foreach(peer examples open_log witnesses)
+foreach(peer examples minio_bucket open_log witnesses)
   tally_test(peers/${peer} 1800 THOROUGH RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 

@@ -75,6 +75,7 @@ MAY = {
     "tools/tally/output": LIB,
     "tools/tally/submit/pending": LIB,  # `tally policy explain` reads these files too
     "tools/tally/cli": TOOL,
+    "tools/tally/bucket": TOOL,
     "tools/tally/log": TOOL,
     "tools/tally/log/source": TOOL | tally("log"),
     "tools/tally/log/audit": TOOL | tally("log log/source"),
@@ -95,12 +96,12 @@ MAY = {
     "tools/tally/server/runtime": HTTP | tally("output"),
     "tools/tally/server/delivery": TOOL | tally("server/runtime"),
     "tools/tally/server/signatures": TOOL,
-    "tools/tally/server/api": TOOL | LOG | ANSWERS | SERVER | tally("report"),
+    "tools/tally/server/api": TOOL | LOG | ANSWERS | SERVER | tally("bucket report"),
     "tools/tally/server/console": TOOL | LOG | ANSWERS | HTTP | tally("report evidence server/api"),
     "tools/tally/server/notify": TOOL | LOG | ANSWERS | SERVER | tally("report"),
     "tools/tally/server/tiles": TOOL | LOG | HTTP | tally("server/runtime"),
     "tools/tally/server/witness": TOOL | LOG | SERVER | tally("report server/notify server/tiles"),
-    "tools/tally/server/serve": TOOL | LOG | SERVER | below("tools/tally/server", "api console notify tiles"),
+    "tools/tally/server/serve": TOOL | LOG | SERVER | tally("bucket") | below("tools/tally/server", "api console notify tiles"),
     "tools/signers": CRYPTO,
 }
 MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/tally/"))}
@@ -126,6 +127,7 @@ THIRD = {
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
+    "expat.h": r"tools/tally/bucket/bucket\.c",
     "p11-kit": r"tools/signers/\w+\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",

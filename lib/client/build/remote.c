@@ -1,10 +1,13 @@
 #include "client/build/remote.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "artifact/manifest.h"
-#include "base/text/text.h"
+#include "base/os/file.h"
 #include "client/build/notes.h"
 #include "client/build/register/prompts.h"
 #include "client/build/register/register.h"
@@ -125,11 +128,41 @@ static enum tally_err fetch(const struct command_remote *remote, const struct do
     return err == TALLY_OK ? documents_get(remote->store, id, ret_document, NULL) : err;
 }
 
-/* Replaces a digest with the path of its document in the store. */
-static enum tally_err admit_document(const struct workflow_run *run, bool needed,
+/* A document that an option names. */
+struct remote_copy {
+    struct remote_copy *next;
+    const char *digest;
+    int fd;
+    char path[32];
+};
+
+static enum tally_err copy_document(struct workflow_run *run, const struct document *document,
+                                    struct tally_option *given)
+{
+    struct remote_copy *copy = arena_alloc(run->arena, sizeof *copy);
+
+    if (copy == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    *copy = (struct remote_copy){run->copies, given->value,
+                                 memfd_create("document", MFD_CLOEXEC), ""};
+    if (copy->fd >= 0) run->copies = copy;
+    if (copy->fd < 0 ||
+        !file_write_on(copy->fd, bytes_of(document->data, (size_t)document->size)))
+        return context_failf(run->context, TALLY_E_IO, "--%s: cannot copy the document: %s",
+                             given->name, strerror(errno));
+    (void)snprintf(copy->path, sizeof copy->path, "/proc/self/fd/%d", copy->fd);
+    given->value = copy->path;
+    return TALLY_OK;
+}
+
+void remote_end(struct workflow_run *run)
+{
+    for (; run->copies != NULL; run->copies = run->copies->next) (void)close(run->copies->fd);
+}
+
+/* Replaces a digest with the path of a copy of its document. */
+static enum tally_err admit_document(struct workflow_run *run, bool needed,
                                      struct tally_option *given)
 {
-    const struct documents *store = run->context->remote->store;
     struct document_id id = {.salted = false};
     struct document document;
     enum tally_err err = TALLY_E_NOT_FOUND;
@@ -138,17 +171,16 @@ static enum tally_err admit_document(const struct workflow_run *run, bool needed
         err = fetch(run->context->remote, &id, &document);
     if (err == TALLY_E_NOT_FOUND && !needed) return TALLY_OK;
     if (err != TALLY_OK)
-        return context_failf(run->context, err, "--%s: the document %s is %s; upload it first",
-                             given->name, given->value,
-                             err == TALLY_E_NOT_FOUND ? "not in the store" : "unreadable");
+        return context_failf(
+            run->context, err, "--%s: the document %s is %s", given->name, given->value,
+            err == TALLY_E_NOT_FOUND ? "not in the store; upload it first"
+                                     : "unreadable; upload it again, or try later");
+    err = copy_document(run, &document, given);
     document_free(&document);
-    char *path = arena_alloc(run->arena, DISK_PATH_MAX);
-    if (path == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    given->value = documents_path(store, &id, path);
-    return TALLY_OK;
+    return err;
 }
 
-static enum tally_err admit(const struct workflow_run *run, struct tally_option *given)
+static enum tally_err admit(struct workflow_run *run, struct tally_option *given)
 {
     struct workflow_option option;
     enum remote_form form = REMOTE_REFUSED;
@@ -168,20 +200,29 @@ static enum tally_err admit(const struct workflow_run *run, struct tally_option 
     return admit_document(run, form == REMOTE_DOCUMENT, given);
 }
 
+/* The context of a run whose options were admitted. */
+struct confined {
+    struct command_context context, given;
+    const struct remote_copy *copies;
+};
+
 /* Passes a message on, with a document's digest in place of its path. */
 static void say(void *context, enum tally_err err, const char *text)
 {
-    const struct command_context *given = context;
-    const struct documents *store = given->remote->store;
-    const char *path = store == NULL ? NULL : strstr(text, store->path);
-    const char *folder = path == NULL ? NULL : path + strlen(store->path);
+    const struct confined *confined = context;
     char line[1024];
 
-    if (folder != NULL && text_begins(folder, "/sha256/") && strlen(folder) > 11) {
-        (void)snprintf(line, sizeof line, "%.*s%s", (int)(path - text), text, folder + 11);
+    for (const struct remote_copy *copy = confined->copies; copy != NULL; copy = copy->next) {
+        const char *path = strstr(text, copy->path);
+        const char *rest = path == NULL ? NULL : path + strlen(copy->path);
+
+        if (rest == NULL || (*rest >= '0' && *rest <= '9')) continue;
+        (void)snprintf(line, sizeof line, "%.*s%s%s", (int)(path - text), text, copy->digest,
+                       rest);
         text = line;
+        break;
     }
-    given->say(given->context, err, text);
+    confined->given.say(confined->given.context, err, text);
 }
 
 static enum tally_err check_artifact(const struct workflow_run *run)
@@ -200,10 +241,10 @@ static enum tally_err check_artifact(const struct workflow_run *run)
 enum tally_err remote_admit(struct workflow_run *run)
 {
     const size_t count = run->context->options_count;
-    struct command_context *contexts = arena_zalloc(run->arena, 2, sizeof *contexts);
+    struct confined *confined = arena_alloc(run->arena, sizeof *confined);
     struct tally_option *options = arena_zalloc(run->arena, count, sizeof *options);
 
-    if (contexts == NULL || options == NULL)
+    if (confined == NULL || options == NULL)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = check_artifact(run);
 
@@ -213,25 +254,31 @@ enum tally_err remote_admit(struct workflow_run *run)
         if (options[i].value != NULL) err = admit(run, &options[i]);
     }
     if (err != TALLY_OK) return err;
-    contexts[0] = *run->context;
-    contexts[1] = (struct command_context){.options = options,
-                                           .options_count = count,
-                                           .remote = run->context->remote,
-                                           .say = say,
-                                           .context = &contexts[0]};
-    run->context = &contexts[1];
+    confined->given = *run->context;
+    confined->copies = run->copies;
+    confined->context = (struct command_context){.options = options,
+                                                 .options_count = count,
+                                                 .remote = run->context->remote,
+                                                 .say = say,
+                                                 .context = confined};
+    run->context = &confined->context;
     run->policy = NULL;
     run->recipe = NULL;
     return TALLY_OK;
 }
 
-bool remote_file(const struct workflow_run *run, const char *path,
-                 struct document *ret_document)
+enum tally_err remote_file(const struct workflow_run *run, const char *path,
+                           struct document *ret_document)
 {
     const struct tally_manifest_file *file =
         run->manifest.files_count == 0 ? NULL : manifest_find(&run->manifest, path);
 
-    return file != NULL &&
-           fetch(run->context->remote, &(struct document_id){file->digest, false},
-                 ret_document) == TALLY_OK;
+    *ret_document = (struct document){0};
+    if (file == NULL || fetch(run->context->remote, &(struct document_id){file->digest, false},
+                              ret_document) != TALLY_E_IO)
+        return TALLY_OK;
+    return context_failf(run->context, TALLY_E_IO,
+                         "the document store cannot be read, so it is unknown whether %s was "
+                         "uploaded; try again later",
+                         path);
 }

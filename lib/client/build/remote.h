@@ -4,8 +4,8 @@
  * Such options must never name a file of this machine. If the command context has a `remote`,
  * workflow_begin() calls remote_admit() before any code of the row runs. That function accepts
  * an option only if remote_form() knows what it holds, so a new kind of option is refused until
- * it is classified here. The only paths that the row then sees are those of verified documents
- * in the store, which are derived from digests. One thread. */
+ * it is classified here. The only paths that the row then sees are those of verified copies of
+ * documents, which are anonymous files in memory. One thread. */
 #ifndef BUILD_REMOTE_H
 #define BUILD_REMOTE_H
 
@@ -46,10 +46,13 @@ bool remote_offers(const struct workflow *row);
  * run->arena. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
  * documents_get(). */
 TALLY_NODISCARD enum tally_err remote_admit(struct workflow_run *run);
+/* Closes the copies of the documents that the options name. */
+void remote_end(struct workflow_run *run);
 
-/* Reads the listed file with this path from the store. Returns false if the artifact has no
- * such file, or if it was not uploaded. Free the result with document_free(). */
-bool remote_file(const struct workflow_run *run, const char *path,
-                 struct document *ret_document);
+/* Reads the listed file with this path from the store. `data` stays NULL if the artifact has no
+ * such file, or if it was not uploaded. Free the result with document_free(). Errors, reported:
+ * TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err remote_file(const struct workflow_run *run, const char *path,
+                                           struct document *ret_document);
 
 #endif

@@ -863,6 +863,7 @@ enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_co
 void workflow_end(struct workflow_run *run)
 {
     workflow_drop_staged(run);
+    remote_end(run);
     json_decref(run->payload);
     json_decref(run->event);
     json_decref(run->earlier);

@@ -106,6 +106,7 @@ struct workflow_run {
     struct json_t *earlier;             /* `before`, when it is of this type and subject */
     const struct tally_approvals_result *approvals; /* a cached query result, or NULL */
     const struct tally_serving_result *serving;     /* a cached query result, or NULL */
+    struct remote_copy *copies;                     /* see remote.h */
 };
 
 /* Set run->subject from run->context and run->row. A remote context also needs run->arena.

@@ -269,7 +269,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
             continue;
         }
         if (err != TALLY_E_TOO_LARGE &&
-            (store.server != NULL || (opened != TALLY_OK && store.configured)))
+            (store.backend != NULL || (opened != TALLY_OK && store.configured)))
             return context_failf(
                 run->context, err,
                 "nothing was recorded, because the document '%s' cannot be stored: %s",

@@ -116,33 +116,47 @@ void document_free(struct document *document)
     secret_wipe(document, sizeof *document);
 }
 
-enum tally_err document_salt_read(const char *path, uint8_t ret_salt[DOCUMENT_SALT_SIZE],
-                                  struct tally_diag *diag)
+struct bytes document_salt_line(const uint8_t salt[DOCUMENT_SALT_SIZE],
+                                char to[DOCUMENT_SALT_LINE_SIZE])
 {
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err = file_read(path, SALT_FILE_MAX, &data, &size, diag);
+    bytes_hex(salt, DOCUMENT_SALT_SIZE, to);
+    to[DOCUMENT_SALT_LINE_SIZE - 1] = '\n';
+    return bytes_of(to, DOCUMENT_SALT_LINE_SIZE);
+}
 
-    if (err != TALLY_OK) return err;
+enum tally_err document_salt_parse(uint8_t *data, size_t size,
+                                   uint8_t ret_salt[DOCUMENT_SALT_SIZE],
+                                   struct tally_diag *diag)
+{
     struct tally_diag fault = {
         "the salt file must contain 64 lower-case hex digits and a newline"};
     size_t tidy = size;
     const bool good = lines_tidy(data, &tidy, true, &fault) == TALLY_OK && tidy > 0 &&
                       bytes_unhex((const char *)data, tidy - 1, ret_salt, DOCUMENT_SALT_SIZE);
+
     secret_wipe(data, size);
+    return good ? TALLY_OK : fail(diag, TALLY_E_MALFORMED, "%s", fault.text);
+}
+
+enum tally_err document_salt_read(const char *path, uint8_t ret_salt[DOCUMENT_SALT_SIZE],
+                                  struct tally_diag *diag)
+{
+    struct tally_diag fault;
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read(path, SALT_FILE_MAX, &data, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    err = document_salt_parse(data, size, ret_salt, &fault);
     free(data);
-    if (good) return TALLY_OK;
-    return fail(diag, TALLY_E_MALFORMED, "%s: %s", path, fault.text);
+    return err == TALLY_OK ? err : fail(diag, err, "%s: %s", path, fault.text);
 }
 
 enum tally_err document_salt_write(const char *path, const uint8_t salt[DOCUMENT_SALT_SIZE],
                                    uint32_t mode, bool replace, struct tally_diag *diag)
 {
-    char text[2 * DOCUMENT_SALT_SIZE + 2] = "";
-    const struct bytes line = bytes_of(text, sizeof text - 1);
-
-    bytes_hex(salt, DOCUMENT_SALT_SIZE, text);
-    text[2 * DOCUMENT_SALT_SIZE] = '\n';
+    char text[DOCUMENT_SALT_LINE_SIZE];
+    const struct bytes line = document_salt_line(salt, text);
     const enum tally_err err =
         replace ? file_write(path, line, mode, diag) : file_create(path, line, mode, diag);
     secret_wipe(text, sizeof text);

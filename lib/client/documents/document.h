@@ -12,6 +12,7 @@
 #include "formats/event/event_documents.h"
 
 enum { DOCUMENT_SIZE_MAX = 64 * 1024 * 1024, DOCUMENT_SALT_SIZE = 32 };
+enum { DOCUMENT_SALT_LINE_SIZE = 2 * DOCUMENT_SALT_SIZE + 1 };
 
 struct document {
     struct document_id id;
@@ -40,8 +41,14 @@ TALLY_NODISCARD enum tally_err document_load_salted(const char *path, bool make,
 /* Frees the content and wipes the salt. A zeroed struct is accepted. */
 void document_free(struct document *document);
 
-/* Reads a salt file, which holds 64 hex digits and a newline. Errors: those of file_read(), and
- * TALLY_E_MALFORMED. */
+/* Returns the content of a salt file, which is 64 hex digits and a newline. */
+struct bytes document_salt_line(const uint8_t salt[DOCUMENT_SALT_SIZE],
+                                char to[DOCUMENT_SALT_LINE_SIZE]);
+/* Parses and wipes that content. Errors: TALLY_E_MALFORMED. */
+TALLY_NODISCARD enum tally_err document_salt_parse(uint8_t *data, size_t size,
+                                                   uint8_t ret_salt[DOCUMENT_SALT_SIZE],
+                                                   struct tally_diag *diag);
+/* Reads a salt file. Errors: those of file_read(), and TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err document_salt_read(const char *path,
                                                   uint8_t ret_salt[DOCUMENT_SALT_SIZE],
                                                   struct tally_diag *diag);

@@ -12,13 +12,11 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "client/documents/documents_server.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "wire/http/url.h"
 
 enum { HEX_DIGITS = 2 * TALLY_HASH_BYTES };
-static const char salt_ending[] = ".salt";
 
 /* ---- paths ----------------------------------------------------------------------------- */
 
@@ -27,14 +25,34 @@ static const char *area_of(bool salted)
     return salted ? "salted" : "sha256";
 }
 
-static const char *path_of(const struct documents *store, const struct document_id *id,
-                           const char *ending, char to[DISK_PATH_MAX])
+const char *documents_name(const struct document_id *id, bool salt, char to[DOCUMENT_NAME_SIZE])
 {
     char hex[HEX_DIGITS + 1];
 
     bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
-    (void)snprintf(to, DISK_PATH_MAX, "%s/%s/%.2s/%s%.5s", store->path, area_of(id->salted),
-                   hex, hex, ending);
+    (void)snprintf(to, DOCUMENT_NAME_SIZE, "%s/%.2s/%s%s", area_of(id->salted), hex, hex,
+                   salt ? ".salt" : "");
+    return to;
+}
+
+bool documents_parse_name(const char *name, struct document_id *ret_id)
+{
+    const char *hex = text_last_segment(name);
+    char expected[DOCUMENT_NAME_SIZE];
+
+    ret_id->salted = text_begins(name, area_of(true));
+    return strlen(hex) >= HEX_DIGITS &&
+           bytes_unhex(hex, HEX_DIGITS, ret_id->hash.bytes, TALLY_HASH_BYTES) &&
+           text_same(name, documents_name(ret_id, ret_id->salted && hex[HEX_DIGITS] != '\0',
+                                          expected));
+}
+
+static const char *path_of(const struct documents *store, const struct document_id *id,
+                           bool salt, char to[DISK_PATH_MAX])
+{
+    char name[DOCUMENT_NAME_SIZE];
+
+    (void)snprintf(to, DISK_PATH_MAX, "%s/%s", store->path, documents_name(id, salt, name));
     return to;
 }
 
@@ -94,7 +112,7 @@ enum tally_err documents_open(const char *folder, const struct tally_hash *ledge
 const char *documents_path(const struct documents *store, const struct document_id *id,
                            char to[DISK_PATH_MAX])
 {
-    return path_of(store, id, "", to);
+    return path_of(store, id, false, to);
 }
 
 static enum tally_err fail_at(const char *path, struct tally_diag *diag)
@@ -102,7 +120,7 @@ static enum tally_err fail_at(const char *path, struct tally_diag *diag)
     return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
 }
 
-/* ---- writing --------------------------------------------------------------------------- */
+/* ---- writing a folder ------------------------------------------------------------------ */
 
 /* Creates a folder unless it exists. `like` is the store's folder; NULL makes a private one. */
 static enum tally_err make_folder(const char *path, const struct stat *like,
@@ -142,26 +160,21 @@ static enum tally_err make_folders(const struct documents *store, char *path,
     return err;
 }
 
-enum tally_err documents_put(const struct documents *store, const struct document *document,
-                             struct tally_diag *diag)
+static enum tally_err folder_put(const struct documents *store, const struct document *document,
+                                 struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX], salt_path[DISK_PATH_MAX];
     uint32_t mode = 0;
 
-    if (document->data == NULL)
-        return fail(diag, TALLY_E_TOO_LARGE,
-                    "the document has %llu bytes, over the limit of %d",
-                    (unsigned long long)document->size, (int)DOCUMENT_SIZE_MAX);
-    if (store->server != NULL) return server_put(store->server, document, diag);
     /* A process that was killed after it renamed the file has not made that durable. */
     if (documents_verify(store, &document->id, NULL) == TALLY_OK) {
-        (void)!file_sync_directory(path_of(store, &document->id, "", path), NULL);
+        (void)!file_sync_directory(path_of(store, &document->id, false, path), NULL);
         return TALLY_OK;
     }
-    (void)path_of(store, &document->id, "", path);
+    (void)path_of(store, &document->id, false, path);
     enum tally_err err = make_folders(store, path, &mode, diag);
     if (err == TALLY_OK && document->id.salted)
-        err = document_salt_write(path_of(store, &document->id, salt_ending, salt_path),
+        err = document_salt_write(path_of(store, &document->id, true, salt_path),
                                   document->salt, mode, true, diag);
     if (err == TALLY_OK)
         err = file_write(path, bytes_of(document->data, (size_t)document->size), mode, diag);
@@ -175,22 +188,19 @@ enum tally_err documents_put(const struct documents *store, const struct documen
     return err;
 }
 
-enum tally_err documents_remove(const struct documents *store, const struct document_id *id,
-                                bool *ret_deleted, struct tally_diag *diag)
+static enum tally_err folder_remove(const struct documents *store, const struct document_id *id,
+                                    bool *ret_deleted, struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX];
-    bool unused;
 
-    if (ret_deleted == NULL) ret_deleted = &unused;
-    if (store->server != NULL) return server_purge(store->server, &id->hash, ret_deleted, diag);
     *ret_deleted = documents_has(store, id);
-    const enum tally_err err = disk_remove(path_of(store, id, "", path), diag);
+    const enum tally_err err = disk_remove(path_of(store, id, false, path), diag);
 
     if (err != TALLY_OK || !id->salted) return err;
-    return disk_remove(path_of(store, id, salt_ending, path), diag);
+    return disk_remove(path_of(store, id, true, path), diag);
 }
 
-/* ---- reading --------------------------------------------------------------------------- */
+/* ---- reading a folder ------------------------------------------------------------------ */
 
 static bool may_exist(const char *path)
 {
@@ -199,16 +209,16 @@ static bool may_exist(const char *path)
     return lstat(path, &info) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
-bool documents_has(const struct documents *store, const struct document_id *id)
+static enum tally_err folder_probe(const struct documents *store, const struct document_id *id,
+                                   struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX];
-    bool erased = false;
 
-    if (store->server != NULL)
-        return server_probe(store->server, &id->hash, &erased, NULL) != TALLY_E_NOT_FOUND ||
-               erased;
-    return may_exist(path_of(store, id, "", path)) ||
-           (id->salted && may_exist(path_of(store, id, salt_ending, path)));
+    (void)diag;
+    return may_exist(path_of(store, id, false, path)) ||
+                   (id->salted && may_exist(path_of(store, id, true, path)))
+               ? TALLY_OK
+               : TALLY_E_NOT_FOUND;
 }
 
 /* Reads the files of a document, and computes its hash from them. */
@@ -219,10 +229,10 @@ static enum tally_err read_files(const struct documents *store, const struct doc
     char path[DISK_PATH_MAX];
     size_t size = 0;
     enum tally_err err =
-        file_read(path_of(store, id, "", path), DOCUMENT_SIZE_MAX, &data, &size, diag);
+        file_read(path_of(store, id, false, path), DOCUMENT_SIZE_MAX, &data, &size, diag);
 
     if (err == TALLY_OK && id->salted)
-        err = document_salt_read(path_of(store, id, salt_ending, path), salt, diag);
+        err = document_salt_read(path_of(store, id, true, path), salt, diag);
     if (err == TALLY_OK)
         err = document_of(bytes_of(data, size), id->salted ? salt : NULL, ret_document, diag);
     secret_wipe(salt, sizeof salt);
@@ -230,22 +240,17 @@ static enum tally_err read_files(const struct documents *store, const struct doc
     return err;
 }
 
-enum tally_err documents_get(const struct documents *store, const struct document_id *id,
-                             struct document *ret_document, struct tally_diag *diag)
+enum tally_err documents_end_read(const struct documents *store, const struct document_id *id,
+                                  bool has_content, enum tally_err err,
+                                  struct document *document, struct tally_diag *diag)
 {
-    char hex[HEX_DIGITS + 1], path[DISK_PATH_MAX];
+    char hex[HEX_DIGITS + 1];
 
-    *ret_document = (struct document){0};
-    if (store->get != NULL) return store->get(store, id, ret_document, diag);
-    /* The content is written last and removed first, so a concurrent change looks missing. */
-    const bool has_content = may_exist(path_of(store, id, "", path));
-    const enum tally_err err =
-        has_content ? read_files(store, id, ret_document, diag) : TALLY_E_NOT_FOUND;
-    if (err == TALLY_OK && hash_equal(&ret_document->id.hash, &id->hash)) return TALLY_OK;
-    document_free(ret_document);
+    if (err == TALLY_OK && hash_equal(&document->id.hash, &id->hash)) return TALLY_OK;
+    document_free(document);
     if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
     bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
-    if (!has_content || !may_exist(path_of(store, id, "", path)))
+    if (!has_content)
         return fail(diag, TALLY_E_NOT_FOUND, "document %s is not in the store %s", hex,
                     store->path);
     return fail(diag, TALLY_E_CORRUPT, "document %s is damaged: %s; restore it in the store %s",
@@ -254,13 +259,78 @@ enum tally_err documents_get(const struct documents *store, const struct documen
                 store->path);
 }
 
+/* The content is written last and removed first, so a concurrent change looks missing. */
+static enum tally_err folder_get(const struct documents *store, const struct document_id *id,
+                                 struct document *ret_document, struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+    const bool has_content = may_exist(path_of(store, id, false, path));
+    const enum tally_err err =
+        has_content ? read_files(store, id, ret_document, diag) : TALLY_E_NOT_FOUND;
+
+    return documents_end_read(store, id, has_content && may_exist(path), err, ret_document,
+                              diag);
+}
+
+/* Returns whether the file stands for a document. A salt does so only if it is alone. */
+static bool names_document(const struct documents *store, const char *name,
+                           struct document_id *ret_id)
+{
+    char path[DISK_PATH_MAX];
+
+    return documents_parse_name(name, ret_id) &&
+           (!text_ends(name, ".salt") || !disk_exists(path_of(store, ret_id, false, path)));
+}
+
+static enum tally_err folder_list(const struct documents *store, documents_visit *visit,
+                                  void *context, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (unsigned n = 0; err == TALLY_OK && n < 2 * 256; n++) {
+        const char *area = area_of(n >= 256);
+        const struct dirent *entry;
+        struct document_id id;
+        char path[DISK_PATH_MAX];
+
+        (void)snprintf(path, sizeof path, "%s/%s/%02x", store->path, area, n % 256);
+        DIR *folder = opendir(path);
+        if (folder == NULL && errno == ENOENT) continue;
+        if (folder == NULL) return fail_at(path, diag);
+        while (err == TALLY_OK && (entry = readdir(folder)) != NULL) {
+            (void)snprintf(path, sizeof path, "%s/%02x/%s", area, n % 256, entry->d_name);
+            if (names_document(store, path, &id)) err = visit(context, &id);
+        }
+        (void)closedir(folder);
+    }
+    return err;
+}
+
+/* ---- any store ------------------------------------------------------------------------- */
+
+static const struct documents_backend *backend_of(const struct documents *store)
+{
+    static const struct documents_backend folder = {folder_get, folder_probe, folder_put,
+                                                    folder_remove, .list = folder_list};
+
+    return store->backend != NULL ? store->backend : &folder;
+}
+
+enum tally_err documents_get(const struct documents *store, const struct document_id *id,
+                             struct document *ret_document, struct tally_diag *diag)
+{
+    *ret_document = (struct document){0};
+    /* The WebAssembly verifier could not link the rest of the folder's table. */
+    return (store->backend != NULL ? store->backend->get : folder_get)(store, id, ret_document,
+                                                                       diag);
+}
+
 enum tally_err documents_verify(const struct documents *store, const struct document_id *id,
                                 struct tally_diag *diag)
 {
     struct document document;
-    bool erased;
 
-    if (store->server != NULL) return server_probe(store->server, &id->hash, &erased, diag);
+    if (backend_of(store)->verify != NULL) return backend_of(store)->verify(store, id, diag);
     const enum tally_err err = documents_get(store, id, &document, diag);
     document_free(&document);
     return err;
@@ -269,7 +339,8 @@ enum tally_err documents_verify(const struct documents *store, const struct docu
 enum tally_err documents_find(const struct documents *store, const struct tally_hash *hash,
                               struct document *ret_document, struct tally_diag *diag)
 {
-    if (store->server != NULL) return server_get(store->server, hash, ret_document, diag);
+    if (backend_of(store)->find != NULL)
+        return backend_of(store)->find(store, hash, ret_document, diag);
     const enum tally_err err =
         documents_get(store, &(struct document_id){*hash, false}, ret_document, diag);
 
@@ -277,40 +348,42 @@ enum tally_err documents_find(const struct documents *store, const struct tally_
     return documents_get(store, &(struct document_id){*hash, true}, ret_document, diag);
 }
 
-/* Returns whether the file stands for a document. A salt does so only if it is alone. */
-static bool names_document(const struct documents *store, const char *name, unsigned prefix,
-                           struct document_id *id)
+enum tally_err documents_probe(const struct documents *store, const struct document_id *id,
+                               struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
+    return backend_of(store)->probe(store, id, diag);
+}
 
-    if (strlen(name) < HEX_DIGITS ||
-        !bytes_unhex(name, HEX_DIGITS, id->hash.bytes, TALLY_HASH_BYTES) ||
-        id->hash.bytes[0] != prefix)
-        return false;
-    return name[HEX_DIGITS] == '\0' ||
-           (id->salted && strcmp(name + HEX_DIGITS, salt_ending) == 0 &&
-            !disk_exists(path_of(store, id, "", path)));
+bool documents_has(const struct documents *store, const struct document_id *id)
+{
+    return documents_probe(store, id, NULL) != TALLY_E_NOT_FOUND;
+}
+
+bool documents_writable(const struct documents *store)
+{
+    return store->backend != NULL || access(store->path, W_OK) == 0;
+}
+
+enum tally_err documents_put(const struct documents *store, const struct document *document,
+                             struct tally_diag *diag)
+{
+    if (document->data != NULL) return backend_of(store)->put(store, document, diag);
+    return fail(diag, TALLY_E_TOO_LARGE, "the document has %llu bytes, over the limit of %d",
+                (unsigned long long)document->size, (int)DOCUMENT_SIZE_MAX);
+}
+
+enum tally_err documents_remove(const struct documents *store, const struct document_id *id,
+                                bool *ret_deleted, struct tally_diag *diag)
+{
+    bool unused;
+
+    return backend_of(store)->remove(store, id, ret_deleted == NULL ? &unused : ret_deleted,
+                                     diag);
 }
 
 enum tally_err documents_list(const struct documents *store, documents_visit *visit,
                               void *context, struct tally_diag *diag)
 {
-    enum tally_err err = TALLY_OK;
-
-    ASSERT(store->server == NULL);
-    for (unsigned n = 0; err == TALLY_OK && n < 2 * 256; n++) {
-        struct document_id id = {.salted = n >= 256};
-        const struct dirent *entry;
-        char path[DISK_PATH_MAX];
-
-        (void)snprintf(path, sizeof path, "%s/%s/%02x", store->path, area_of(id.salted),
-                       n % 256);
-        DIR *folder = opendir(path);
-        if (folder == NULL && errno == ENOENT) continue;
-        if (folder == NULL) return fail_at(path, diag);
-        while (err == TALLY_OK && (entry = readdir(folder)) != NULL)
-            if (names_document(store, entry->d_name, n % 256, &id)) err = visit(context, &id);
-        (void)closedir(folder);
-    }
-    return err;
+    ASSERT(backend_of(store)->list != NULL);
+    return backend_of(store)->list(store, visit, context, diag);
 }

@@ -1,5 +1,5 @@
-/* documents - The content-addressed store of documents, which is a folder beside the ledger,
- * or a server that has such a folder (documents_client.h).
+/* documents - The content-addressed store of documents, which is a folder beside the ledger, a
+ * server (documents_client.h), or a server's bucket (tools/tally/bucket).
  *
  *   sha256/ab/<hex>        a document whose SHA-256 is <hex>
  *   salted/ab/<hex>        a document whose commitment is <hex>
@@ -10,10 +10,11 @@
  * folder, whatever the umask is; other users get access only if they may write to that folder.
  * A store that does not exist is empty, and the first write creates it with mode 0700.
  *
- * A struct documents does not change after it is opened, and needs no closing. A folder is
- * thread-safe, and a server belongs to the thread of its client. With a server, each function
- * can also fail with TALLY_E_IO, TALLY_E_ACCESS, TALLY_E_INVALID and the errors of a signer,
- * and TALLY_E_NOT_FOUND always means that the server itself said so. */
+ * A struct documents can be copied, and needs no closing. A folder and a bucket are
+ * thread-safe, and a server belongs to the thread of its client. With a server or a bucket,
+ * each function can also fail with TALLY_E_IO, and with a server with TALLY_E_ACCESS,
+ * TALLY_E_INVALID and the errors of a signer. TALLY_E_NOT_FOUND always means that the store
+ * itself said so. */
 #ifndef DOCUMENTS_DOCUMENTS_H
 #define DOCUMENTS_DOCUMENTS_H
 
@@ -29,14 +30,13 @@
 enum { DOCUMENTS_STRANGER_BODY_MAX = 16 * 1024 };
 
 struct documents {
-    char path[DISK_PATH_MAX - 128];  /* the folder, or the server's URL */
-    bool configured;                 /* false: it is the default folder */
-    struct documents_server *server; /* NULL: the store is a folder */
-    /* If set, it replaces documents_get(). Without `server`, no other function may be
-     * called. */
-    enum tally_err (*get)(const struct documents *store, const struct document_id *id,
-                          struct document *ret_document, struct tally_diag *diag);
-    const void *context;
+    char path[DISK_PATH_MAX - 128];          /* the folder, or a URL */
+    bool configured;                         /* false: it is the default folder */
+    const struct documents_backend *backend; /* NULL: the store is a folder */
+    struct documents_server *server;         /* NULL: the store is no server */
+    struct bucket *bucket;                   /* NULL: the store is no bucket */
+    const void *context;                     /* for another backend */
+    uint64_t deadline_ms; /* the clock_monotonic_ms() after which a bucket fails, or 0 */
 };
 
 /* Returns whether a location begins with a URL's scheme, and therefore names no folder. */
@@ -57,7 +57,7 @@ TALLY_NODISCARD enum tally_err documents_open_default(const struct tally_hash *l
                                                       struct documents *ret_store,
                                                       struct tally_diag *diag);
 
-/* Writes the path at which the store keeps a document, and returns `to`. */
+/* Writes the path at which a folder keeps a document, and returns `to`. */
 const char *documents_path(const struct documents *store, const struct document_id *id,
                            char to[DISK_PATH_MAX]);
 
@@ -82,9 +82,15 @@ TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
 TALLY_NODISCARD enum tally_err documents_verify(const struct documents *store,
                                                 const struct document_id *id,
                                                 struct tally_diag *diag);
-/* Returns whether the content or the salt exists, without verifying it. The result is also true
- * if the folder cannot be searched or the server cannot be asked. */
+/* Finds out whether the content or the salt exists, without verifying it. Errors:
+ * TALLY_E_NOT_FOUND (neither does), and those of a server or a bucket that cannot be asked. */
+TALLY_NODISCARD enum tally_err documents_probe(const struct documents *store,
+                                               const struct document_id *id,
+                                               struct tally_diag *diag);
+/* Returns false only if the store certainly has neither. */
 bool documents_has(const struct documents *store, const struct document_id *id);
+/* Returns false for a folder that this process cannot write. Other stores are not asked. */
+bool documents_writable(const struct documents *store);
 /* Deletes a document and its salt durably. A missing file is no error. `ret_deleted` may be
  * NULL. Errors: TALLY_E_IO, and TALLY_E_CONFLICT from a server, which deletes only what the
  * ledger has erased. */
@@ -93,10 +99,36 @@ TALLY_NODISCARD enum tally_err documents_remove(const struct documents *store,
                                                 struct tally_diag *diag);
 
 typedef enum tally_err documents_visit(void *context, const struct document_id *id);
-/* Calls `visit` once for each document of which documents_has() is true. The store must be a
- * folder. Errors: TALLY_E_IO, and the first error of `visit`. */
+/* Calls `visit` once for each document of which documents_has() is true. The store must not be
+ * a server. `visit` may remove documents. Errors: TALLY_E_IO, and the first error of `visit`. */
 TALLY_NODISCARD enum tally_err documents_list(const struct documents *store,
                                               documents_visit *visit, void *context,
                                               struct tally_diag *diag);
+
+/* ---- backends -------------------------------------------------------------------------- */
+
+/* The functions above call these. `find` and `verify` default to `get`. A backend that lacks
+ * another one does not support that function. */
+struct documents_backend {
+    __typeof__(documents_get) *get;
+    __typeof__(documents_probe) *probe;
+    __typeof__(documents_put) *put;
+    __typeof__(documents_remove) *remove;
+    __typeof__(documents_list) *list;
+    __typeof__(documents_find) *find;
+    __typeof__(documents_verify) *verify;
+};
+
+enum { DOCUMENT_NAME_SIZE = sizeof "sha256/ab/.salt" + (size_t)2 * TALLY_HASH_BYTES };
+/* Writes the path of a document or of its salt below the store, and returns `to`. */
+const char *documents_name(const struct document_id *id, bool salt,
+                           char to[DOCUMENT_NAME_SIZE]);
+/* Returns whether `name` is one of these two paths. */
+bool documents_parse_name(const char *name, struct document_id *ret_id);
+/* Completes documents_get(). `err` is the result of reading the content and the salt. After an
+ * error, the document is freed. */
+enum tally_err documents_end_read(const struct documents *store, const struct document_id *id,
+                                  bool has_content, enum tally_err err,
+                                  struct document *document, struct tally_diag *diag);
 
 #endif

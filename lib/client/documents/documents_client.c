@@ -18,7 +18,6 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/documents/documents_server.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/signer.h"
@@ -116,17 +115,7 @@ static enum tally_err read_trust(const char *path, struct ledger *ledger,
     return err;
 }
 
-static enum tally_err get_from_server(const struct documents *store,
-                                      const struct document_id *id,
-                                      struct document *ret_document, struct tally_diag *diag)
-{
-    const enum tally_err err = server_get(store->server, &id->hash, ret_document, diag);
-
-    if (err != TALLY_OK || ret_document->id.salted == id->salted) return err;
-    document_free(ret_document);
-    return fail(diag, TALLY_E_NOT_FOUND, "the store %s has the document only %s a salt",
-                store->path, id->salted ? "without" : "with");
-}
+static const struct documents_backend *server_backend(void);
 
 static enum tally_err open_server(struct documents_client *client, const char *url,
                                   bool from_trust, const struct ledger *ledger,
@@ -154,7 +143,7 @@ static enum tally_err open_server(struct documents_client *client, const char *u
         client->server->ledger_id = ledger->id;
     }
     ret_store->server = client->server;
-    ret_store->get = get_from_server;
+    ret_store->backend = server_backend();
     (void)snprintf(ret_store->path, sizeof ret_store->path, "%s", base);
     return TALLY_OK;
 }
@@ -589,9 +578,10 @@ static enum tally_err not_served(struct documents_server *server, const struct t
 
 /* ---- operations ------------------------------------------------------------------------ */
 
-enum tally_err server_get(struct documents_server *server, const struct tally_hash *hash,
-                          struct document *ret_document, struct tally_diag *diag)
+static enum tally_err server_find(const struct documents *store, const struct tally_hash *hash,
+                                  struct document *ret_document, struct tally_diag *diag)
 {
+    struct documents_server *server = store->server;
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct http_reply reply;
     enum tally_err err =
@@ -613,8 +603,19 @@ enum tally_err server_get(struct documents_server *server, const struct tally_ha
     return fail_damaged(server, hash, diag);
 }
 
-enum tally_err server_probe(struct documents_server *server, const struct tally_hash *hash,
-                            bool *ret_erased, struct tally_diag *diag)
+static enum tally_err server_get(const struct documents *store, const struct document_id *id,
+                                 struct document *ret_document, struct tally_diag *diag)
+{
+    const enum tally_err err = server_find(store, &id->hash, ret_document, diag);
+
+    if (err != TALLY_OK || ret_document->id.salted == id->salted) return err;
+    document_free(ret_document);
+    return fail(diag, TALLY_E_NOT_FOUND, "the store %s has the document only %s a salt",
+                store->path, id->salted ? "without" : "with");
+}
+
+static enum tally_err ask_state(struct documents_server *server, const struct tally_hash *hash,
+                                bool *ret_erased, struct tally_diag *diag)
 {
     struct http_reply reply;
     const enum tally_err err =
@@ -628,9 +629,27 @@ enum tally_err server_probe(struct documents_server *server, const struct tally_
     return TALLY_OK;
 }
 
-enum tally_err server_put(struct documents_server *server, const struct document *document,
-                          struct tally_diag *diag)
+static enum tally_err server_verify(const struct documents *store, const struct document_id *id,
+                                    struct tally_diag *diag)
 {
+    bool erased;
+
+    return ask_state(store->server, &id->hash, &erased, diag);
+}
+
+static enum tally_err server_probe(const struct documents *store, const struct document_id *id,
+                                   struct tally_diag *diag)
+{
+    bool erased;
+    const enum tally_err err = ask_state(store->server, &id->hash, &erased, diag);
+
+    return erased || err == TALLY_E_CORRUPT ? TALLY_OK : err;
+}
+
+static enum tally_err server_put(const struct documents *store, const struct document *document,
+                                 struct tally_diag *diag)
+{
+    struct documents_server *server = store->server;
     struct http_reply reply;
     const enum tally_err err =
         exchange(server, &(struct request){"PUT", "documents", &document->id.hash, document},
@@ -643,13 +662,14 @@ enum tally_err server_put(struct documents_server *server, const struct document
     return TALLY_OK;
 }
 
-enum tally_err server_purge(struct documents_server *server, const struct tally_hash *hash,
-                            bool *ret_deleted, struct tally_diag *diag)
+static enum tally_err server_purge(const struct documents *store, const struct document_id *id,
+                                   bool *ret_deleted, struct tally_diag *diag)
 {
+    struct documents_server *server = store->server;
     struct tally_diag detail = {""};
     struct http_reply reply;
     const enum tally_err err =
-        exchange(server, &(struct request){"POST", "purges", hash, NULL}, &reply, diag);
+        exchange(server, &(struct request){"POST", "purges", &id->hash, NULL}, &reply, diag);
 
     *ret_deleted = err == TALLY_OK && reply.status == 200 && states(&reply, "deleted");
     if (err != TALLY_OK) return err;
@@ -661,4 +681,13 @@ enum tally_err server_purge(struct documents_server *server, const struct tally_
     free(reply.body);
     if (kept) tally_diag_set(diag, "%s", detail.text);
     return kept ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
+static const struct documents_backend *server_backend(void)
+{
+    static const struct documents_backend backend = {
+        server_get,   server_probe,        server_put,
+        server_purge, .find = server_find, .verify = server_verify};
+
+    return &backend;
 }

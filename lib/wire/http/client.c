@@ -306,7 +306,7 @@ static const char *check_request(struct http_exchange *exchange)
 
     if (!http_url_parse(call->url, &exchange->url) || exchange->url.host[0] == '.')
         return "the URL is not valid; use the form https://HOST[:PORT]/PATH";
-    if (only_reads(call)
+    if (only_reads(call) || (call->signing != NULL && strcmp(call->method, "DELETE") == 0)
             ? call->body.size > 0
             : strcmp(call->method, "POST") != 0 && strcmp(call->method, "PUT") != 0)
         return "the request must be a POST, a PUT, or a GET or HEAD without a body";
@@ -316,6 +316,10 @@ static const char *check_request(struct http_exchange *exchange)
             return "a request header contains a control character or has an invalid name";
         exchange->headers[exchange->headers_count++] = call->headers.items[i];
     }
+    if (call->signing != NULL)
+        return http_transport_signs()
+                   ? NULL
+                   : "a bucket needs libcurl 7.87 or later; " HTTP_INSTALL_CURL;
     add_default(exchange, "User-Agent", "tally/" TALLY_VERSION);
     add_default(exchange, "Accept-Encoding", "gzip");
     return NULL;

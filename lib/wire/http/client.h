@@ -23,8 +23,13 @@ enum {
 /* A connection that stays open between calls. */
 struct http_client_connection;
 
+/* The key with which libcurl signs a request to S3 (AWS Signature Version 4). */
+struct http_signing {
+    const char *region, *key_id, *secret;
+};
+
 struct http_call {
-    const char *method; /* "GET", "HEAD", "POST" or "PUT" */
+    const char *method; /* "GET", "HEAD", "POST" or "PUT"; with `signing`, also "DELETE" */
     const char *url;    /* see http_url_parse() */
     /* The client adds Host and the headers that frame the request, and defaults for User-Agent
      * and Accept-Encoding. */
@@ -39,6 +44,9 @@ struct http_call {
      * starts as NULL, and leaves its connection there. All calls that share it must have the
      * same `ca_file`. */
     struct http_client_connection **kept;
+    /* If set, the headers must have a Content-Type, because libcurl 7.88 signs even a header
+     * that it omits. The defaults are not added, because a proxy may change them. */
+    const struct http_signing *signing;
 };
 struct http_reply {
     unsigned status;

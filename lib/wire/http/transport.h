@@ -46,6 +46,8 @@ struct http_transport {
 /* Loads libcurl at the first call. Returns NULL if that is impossible. */
 const struct http_transport *http_transport_curl(void);
 const struct http_transport *http_transport_basic(void);
+/* Returns whether libcurl is loaded and can sign a request to S3. */
+bool http_transport_signs(void);
 
 /* Sets `failure` unless it is set already, and returns TALLY_E_IO. */
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure);

@@ -14,7 +14,10 @@
 #include "base/text/inert.h"
 #include "wire/http/transport.h"
 
-enum { VERSION_MIN = 0x074400 /* 7.68 */ };
+enum {
+    VERSION_MIN = 0x074400,         /* 7.68 */
+    SIGNING_VERSION_MIN = 0x075700, /* 7.87, which signs all headers and a given body hash */
+};
 
 #define FUNCTIONS(X)                                                                           \
     X(version_info)                                                                            \
@@ -29,7 +32,7 @@ enum { VERSION_MIN = 0x074400 /* 7.68 */ };
 static struct {
 #define MEMBER(name) __typeof__(curl_##name) *(name);
     FUNCTIONS(MEMBER)
-    bool loaded;
+    bool loaded, signs;
 } curl;
 
 struct transfer {
@@ -57,6 +60,7 @@ static void load(void)
     const curl_version_info_data *version = curl.version_info(CURLVERSION_FIRST);
     curl.loaded =
         version->version_num >= VERSION_MIN && (version->features & CURL_VERSION_SSL) != 0;
+    curl.signs = version->version_num >= SIGNING_VERSION_MIN;
 }
 
 /* ---- callbacks ----------------------------------------------------------------------- */
@@ -152,12 +156,23 @@ static void set_request(struct transfer *transfer)
         SET(POSTFIELDS, call->body.size == 0 ? "" : (const char *)call->body.data);
         SET(CUSTOMREQUEST, call->method);
     }
+    if (strcmp(call->method, "DELETE") == 0) SET(CUSTOMREQUEST, call->method);
     for (size_t i = 0; i < exchange->headers_count; i++) {
         add_header(transfer, exchange->headers[i].name, exchange->headers[i].value);
         has_type = has_type || strcasecmp(exchange->headers[i].name, "Content-Type") == 0;
     }
     if (!has_type) add_header(transfer, "Content-Type", NULL);
     SET(HTTPHEADER, transfer->headers);
+}
+
+static void set_signing(struct transfer *transfer, const struct http_signing *signing)
+{
+    char provider[128];
+
+    (void)snprintf(provider, sizeof provider, "aws:amz:%s:s3", signing->region);
+    SET(AWS_SIGV4, provider);
+    SET(USERNAME, signing->key_id);
+    SET(PASSWORD, signing->secret);
 }
 
 /* OpenSSL's two variables replace the system's authorities, as in the basic transport. */
@@ -276,6 +291,7 @@ static enum tally_err send_request(struct http_exchange *exchange, void **state)
     set_connection(&transfer);
     set_authorities(&transfer);
     set_request(&transfer);
+    if (exchange->call->signing != NULL) set_signing(&transfer, exchange->call->signing);
     const enum tally_err err =
         transfer.refused
             ? http_exchange_fail(exchange, "the system's libcurl refuses an option")
@@ -297,4 +313,9 @@ const struct http_transport *http_transport_curl(void)
 
     (void)pthread_once(&once, load);
     return curl.loaded ? &transport : NULL;
+}
+
+bool http_transport_signs(void)
+{
+    return http_transport_curl() != NULL && curl.signs;
 }

@@ -560,8 +560,9 @@ static enum tally_err load_file(const struct workflow_run *run,
 
     *ret_file = (struct document){0};
     if (context->remote != NULL) {
-        if (!remote_file(run, file->path, ret_file) || ret_file->size == file->size)
-            return TALLY_OK;
+        const enum tally_err err = remote_file(run, file->path, ret_file);
+
+        if (ret_file->data == NULL || ret_file->size == file->size) return err;
         document_free(ret_file);
         return context_failf(context, TALLY_E_INVALID, "the listed size of %s is wrong",
                              file->path);
@@ -745,7 +746,7 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
     struct taking taking = {.run = run, .manifest = &run->manifest};
 
     if (run->manifest.files_count == 0) return TALLY_OK;
-    if (remote != NULL && (remote->store == NULL || access(remote->store->path, W_OK) != 0)) {
+    if (remote != NULL && (remote->store == NULL || !documents_writable(remote->store))) {
         context_note(run->context, "the server has no document store that it can write, so a "
                                    "review cannot show which files change");
         return TALLY_OK;

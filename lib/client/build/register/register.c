@@ -53,7 +53,8 @@ static enum tally_err inspect_described(struct workflow_run *run, struct adapter
         if (pickle_by_name(path) != PICKLE_NONE) adapter->pickles_count = 1;
         if (strcmp(path, name) == 0) view->adapter = name;
     }
-    if (!remote_file(run, name, &config)) return TALLY_OK;
+    err = remote_file(run, name, &config);
+    if (config.data == NULL) return err;
     const struct bytes json =
         config.size > ADAPTER_CONFIG_SIZE_MAX
             ? (struct bytes){0}

@@ -7,6 +7,7 @@
 #include "command/options.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
+#include "server/serve/config.h"
 
 extern const struct cli_command command_documents_check, command_documents_add,
     command_documents_purge, command_documents_upload;
@@ -224,8 +225,27 @@ static enum tally_err work(struct cli *cli, const struct inventory *inventory,
                                                                      store);
 }
 
+static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledger_id,
+                                 struct server_config **ret_config, struct documents *ret_store)
+{
+    const char *file = cli_text(cli, "server-config"), *location = cli_text(cli, "documents");
+    struct tally_diag diag = {""};
+
+    if (file == NULL)
+        return reconcile_open_store(&cli->context, location, ledger_id, ret_store);
+    enum tally_err err = server_config_load(cli->output, file, ret_config);
+    if (err != TALLY_OK) return err;
+    const struct api_settings *api = &server_config_settings(*ret_config)->api;
+
+    if (api->documents == NULL)
+        return cli_failf(cli, TALLY_E_INVALID, "%s switches the documents off", file);
+    err = api_store_open(api, ret_store, &diag);
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
 static enum tally_err run(struct cli *cli)
 {
+    struct server_config *config = NULL;
     struct inventory inventory = {0};
     struct source source = {0};
     struct tally_hash ledger_id;
@@ -236,19 +256,26 @@ static enum tally_err run(struct cli *cli)
         err = reconcile_read_log(cli->output, &source, options_threads(cli), &inventory,
                                  &ledger_id);
     source_close(&source);
-    if (err == TALLY_OK)
-        err =
-            reconcile_open_store(&cli->context, cli_text(cli, "documents"), &ledger_id, &store);
+    if (err == TALLY_OK) err = open_store(cli, &ledger_id, &config, &store);
     if (err == TALLY_OK && !cli_flag(cli, "json"))
         out_line(cli->output, "store", "%s", store.path);
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
+    if (config != NULL) server_config_close(config);
     inventory_close(&inventory);
     return err;
 }
 
 static const struct cli_option options[] = {
-    CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA,
-    CLI_TIMEOUT,           CLI_JSON,
+    OPTION_TEXT(
+        "server-config", "FILE",
+        "file of 'tally serve', whose store is then used directly, in place of --documents"),
+    CLI_DOCUMENTS_AND_KEY,
+    SOURCE_FROM_LOG,
+    SOURCE_TRUST,
+    AUDIT_JOBS,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
 };
 #define COMMON(exits_)                                                                         \
     CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run

@@ -51,7 +51,7 @@ static enum tally_err put_back(struct restore *restore, struct reconcile_changes
         err = server_state_restore(restore->snapshot, &restore->manifest,
                                    restore->source.checkpoint.note, server, &diag);
         if (err == TALLY_OK && server->api.documents != NULL)
-            err = documents_open(server->api.documents, NULL, &to, &diag);
+            err = api_store_open(&server->api, &to, &diag);
         if (err != TALLY_OK) (void)cli_fail(cli, err, &diag);
     }
     (void)reconcile_open_export(restore->snapshot, &from);

@@ -112,9 +112,10 @@ static enum tally_err copy_documents(struct save *save, const struct tally_hash 
     struct tally_diag diag = {""};
     const bool exists = reconcile_open_export(save->directory, &save->documents);
 
-    if (location == NULL && save->config != NULL) location = server_of(save)->api.documents;
     const enum tally_err err =
-        documents_choose(cli->context.documents, location, ledger_id, &from, &diag);
+        location == NULL && save->config != NULL && server_of(save)->api.documents != NULL
+            ? api_store_open(&server_of(save)->api, &from, &diag)
+            : documents_choose(cli->context.documents, location, ledger_id, &from, &diag);
 
     save->has_documents =
         exists || save->strict || cli_flag(cli, "with-documents") || from.configured;
@@ -156,7 +157,7 @@ static enum tally_err save_documents(struct save *save)
     if (err != TALLY_OK && missing > 0 && !save->manifest.confirmed && save->config == NULL)
         cli_note(cli, "the documents may still exist: without a quorum, a server sends none to "
                       "an enrolled key; save again on the server's machine with "
-                      "--server-config=FILE, which reads its folder");
+                      "--server-config=FILE, which reads its store");
     if (missing > 0)
         cli_note(cli,
                  "warning: the snapshot lacks %llu of the documents that the log names; %s",

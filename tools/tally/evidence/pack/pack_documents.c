@@ -318,5 +318,7 @@ static enum tally_err get_document(const struct documents *store, const struct d
 
 struct documents pack_store(const struct pack *pack)
 {
-    return (struct documents){.get = get_document, .context = pack};
+    static const struct documents_backend backend = {.get = get_document};
+
+    return (struct documents){.backend = &backend, .context = pack};
 }

@@ -63,7 +63,7 @@ static struct progress progress_of(struct output *output)
 
 /* ---- checking ------------------------------------------------------------------------ */
 
-/* A server that cannot be asked is an error, and not a state of the document. */
+/* A server or a bucket that cannot be asked is an error, and not a state of the document. */
 static enum tally_err state_of(const struct documents *store,
                                const struct inventory_entry *entry,
                                enum stored_state *ret_state, struct tally_diag *diag)
@@ -77,7 +77,7 @@ static enum tally_err state_of(const struct documents *store,
                  : err != TALLY_E_NOT_FOUND ? STORED_UNREADABLE
                  : entry->erased            ? STORED_ERASED
                                             : STORED_MISSING;
-    return store->server == NULL || err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT
+    return store->backend == NULL || err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT
                ? TALLY_OK
                : err;
 }
@@ -131,7 +131,7 @@ enum tally_err reconcile_check(struct output *output, const struct inventory *in
     progress_end(&progress);
     if (err == TALLY_OK && store->server != NULL)
         output_note(output, "a server does not list its documents; to find unreferenced ones, "
-                            "run this command on the server's folder");
+                            "run this command on its machine with --server-config");
     else if (err == TALLY_OK)
         err =
             documents_list(store, see_stored, &(struct listing){inventory, comparison}, &diag);

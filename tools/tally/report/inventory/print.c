@@ -310,7 +310,7 @@ static void print_purpose(struct output *output, const json_t *purpose)
     if (strcmp(state, "present") == 0)
         document_view_print(output->out, "  purpose  ", purpose, TEXT_LINES_MAX);
     else if (strcmp(state, "unavailable") == 0)
-        out_line(output, "  purpose", "unavailable: the document store has no such text");
+        out_line(output, "  purpose", "unavailable: the document store cannot supply the text");
     else
         out_line(output, "  purpose", "%s",
                  strcmp(state, "erased") == 0 ? state : "not recorded");

@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "bucket/bucket.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "crypto/hash.h"
@@ -339,6 +340,15 @@ enum tally_err api_check(struct api *api)
     return err == TALLY_OK ? err : output_fail(api->output, err, &diag);
 }
 
+enum tally_err api_store_open(const struct api_settings *settings, struct documents *ret_store,
+                              struct tally_diag *diag)
+{
+    if (settings->bucket == NULL)
+        return documents_open(settings->documents, NULL, ret_store, diag);
+    *ret_store = settings->bucket->store;
+    return bucket_check(settings->bucket, diag);
+}
+
 enum tally_err api_open_documents(struct api *api)
 {
     const char *folder = api->settings.documents;
@@ -346,12 +356,12 @@ enum tally_err api_open_documents(struct api *api)
     struct stat info;
 
     if (folder == NULL) return TALLY_OK;
-    if (documents_is_url(folder))
+    if (api->settings.bucket == NULL && documents_is_url(folder))
         return output_failf(api->output, TALLY_E_INVALID,
                             "a server needs the folder of the document store, and not a URL");
-    const enum tally_err err = documents_open(folder, NULL, &api->store, &diag);
+    const enum tally_err err = api_store_open(&api->settings, &api->store, &diag);
     if (err != TALLY_OK) return output_fail(api->output, err, &diag);
-    if (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode))
+    if (api->store.backend == NULL && (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode)))
         return output_failf(api->output, TALLY_E_NOT_FOUND,
                             "--documents=%s is not a directory; create it first", folder);
     api->documents = &api->store;

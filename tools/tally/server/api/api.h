@@ -25,8 +25,15 @@ enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
 /* The strings are borrowed, and must outlive the API. */
 struct api_settings {
     struct cluster_options cluster; /* proofs are verified against its trust file, if any */
-    const char *documents;          /* the folder of the document store to serve, or NULL */
+    const char *documents;          /* the document store to serve, or NULL */
+    struct bucket *bucket;          /* at the URL `documents`; NULL: that is a folder */
+    const char *state;              /* with a bucket, the folder for the server's own files */
 };
+
+/* Opens the store that the settings name, without accessing it. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err api_store_open(const struct api_settings *settings,
+                                              struct documents *ret_store,
+                                              struct tally_diag *diag);
 
 /* Returns the options with which the server reads the nodes' log. */
 struct source_options api_log_source(const struct api_settings *settings);

@@ -1,9 +1,11 @@
 /* The routes that download, upload and delete documents. */
 #include <fcntl.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "output/out.h"
@@ -55,22 +57,34 @@ static enum tally_err refuse_erased(struct call *call, const struct document_id 
         call_refuse(call, 410, "the ledger has erased this document%s", remedy));
 }
 
-/* Finds the form in which the store has the document of the path. A plain document can have the
- * hash of a commitment, and must not hide the salted one. */
-static bool find_stored(const struct call *call, struct document_id *ret_id)
+/* A bucket's failure gets the status 503, after which a client asks for no other document. */
+static enum tally_err of_store(struct call *call, enum tally_err err)
 {
+    if (err == TALLY_E_IO && call->api->documents->bucket != NULL) call->error_status = 503;
+    return err;
+}
+
+/* Finds the form in which the store has the document of the path. A plain document can have the
+ * hash of a commitment, and must not hide the salted one. *ret_err is set if the store fails. */
+static bool find_stored(struct call *call, struct document_id *ret_id, enum tally_err *ret_err)
+{
+    enum tally_err err = TALLY_E_NOT_FOUND;
+
     (void)call_hash(call, "hash", &ret_id->hash);
-    ret_id->salted = true;
-    if (documents_has(call->api->documents, ret_id)) return true;
-    ret_id->salted = false;
-    return documents_has(call->api->documents, ret_id);
+    for (int salted = 1; salted >= 0 && err == TALLY_E_NOT_FOUND; salted--) {
+        ret_id->salted = salted;
+        err = documents_probe(call->api->documents, ret_id, &call->diag);
+    }
+    if (err != TALLY_E_NOT_FOUND) *ret_err = of_store(call, err);
+    return err == TALLY_OK;
 }
 
 /* A store whose folder has vanished, such as a share that is not mounted, is not empty. */
 static enum tally_err require_store(struct call *call)
 {
     if (call->api->documents == NULL) return no_store(call);
-    if (disk_exists(call->api->documents->path)) return TALLY_OK;
+    if (call->api->documents->bucket != NULL || disk_exists(call->api->documents->path))
+        return TALLY_OK;
     return call_fail(call, TALLY_E_IO, "the folder of the document store, '%s', is gone",
                      call->api->documents->path);
 }
@@ -88,7 +102,22 @@ static int open_unchanged(const char *path, const struct stat *before)
     return -1;
 }
 
-/* A large document is sent from its file after it was verified, so that slow callers hold no
+/* Returns a file without a name that holds the document, or -1. */
+static int open_copy(const char *folder, const struct document *document)
+{
+    char path[DISK_PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/.download-XXXXXX", folder);
+    const int fd = mkostemp(path, O_CLOEXEC);
+
+    if (fd < 0 || (unlink(path) == 0 &&
+                   file_write_on(fd, bytes_of(document->data, (size_t)document->size))))
+        return fd;
+    (void)close(fd);
+    return -1;
+}
+
+/* A large document is sent from a file after it was verified, so that slow callers hold no
  * copies of it in memory. */
 static enum tally_err set_content(struct call *call, const char *path,
                                   const struct stat *before, const struct document *document)
@@ -97,7 +126,9 @@ static enum tally_err set_content(struct call *call, const char *path,
 
     if (document->size <= COPIED_SIZE_MAX)
         return call_bytes(call, type, bytes_of(document->data, (size_t)document->size));
-    const int fd = open_unchanged(path, before);
+    const int fd = call->api->documents->bucket == NULL
+                       ? open_unchanged(path, before)
+                       : open_copy(call->api->settings.state, document);
     if (fd < 0)
         return call_fail(
             call, TALLY_E_BUSY,
@@ -110,14 +141,17 @@ static enum tally_err set_content(struct call *call, const char *path,
 static enum tally_err attach(struct call *call, const struct document_id *id)
 {
     static pthread_mutex_t one_large = PTHREAD_MUTEX_INITIALIZER; /* bounds the memory */
-    char path[DISK_PATH_MAX], hex[OUT_HEX_SIZE], disposition[128];
+    char path[DISK_PATH_MAX] = "", hex[OUT_HEX_SIZE], disposition[128];
     struct document document;
     struct stat before = {0};
 
-    (void)stat(documents_path(call->api->documents, id, path), &before);
+    /* No thread may wait for another one that waits for a bucket. */
+    if (call->api->documents->bucket == NULL)
+        (void)stat(documents_path(call->api->documents, id, path), &before);
     const bool large = before.st_size > COPIED_SIZE_MAX;
     if (large) (void)pthread_mutex_lock(&one_large);
-    enum tally_err err = documents_get(call->api->documents, id, &document, &call->diag);
+    enum tally_err err =
+        of_store(call, documents_get(call->api->documents, id, &document, &call->diag));
     if (err == TALLY_OK) err = set_content(call, path, &before, &document);
     if (err == TALLY_OK) {
         (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
@@ -139,7 +173,7 @@ static enum tally_err get_document(struct call *call)
     enum tally_err err = require_store(call);
 
     if (err != TALLY_OK) return err;
-    if (!find_stored(call, &id)) return no_document(call);
+    if (!find_stored(call, &id, &err)) return err == TALLY_OK ? no_document(call) : err;
     if (id.salted && call->caller.access < ACCESS_FULL)
         return call_refuse(call, 403, "a salted document needs the access level full");
     err = refuse_erased(call, &id, "");
@@ -191,7 +225,8 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
     if (err != TALLY_OK || call->response.status != 0) return err;
     if (!call->route->dry_run) {
         err = uploads_admit(call, uploads_cost(call, document), true);
-        if (err == TALLY_OK) err = documents_put(call->api->documents, document, &call->diag);
+        if (err == TALLY_OK)
+            err = of_store(call, documents_put(call->api->documents, document, &call->diag));
     }
     if (err != TALLY_OK) return err;
     return call_json(
@@ -293,7 +328,7 @@ static enum tally_err post_purge(struct call *call)
     enum tally_err err = require_store(call);
 
     /* The store can have the hash in both forms. */
-    while (err == TALLY_OK && find_stored(call, &id)) {
+    while (err == TALLY_OK && find_stored(call, &id, &err)) {
         err = erased_check(call, &id, &erased);
         if (err == TALLY_OK && !erased)
             return refuse_stating(call, "present",

@@ -115,10 +115,9 @@ enum tally_err reads_pending(struct call *call)
 {
     const struct documents *store = call->api->documents;
 
-    return reads_review(call,
-                        (struct review_query){.all = call_flag(call, "all"),
-                                              .with_documents = store != NULL,
-                                              .documents = store == NULL ? NULL : store->path});
+    return reads_review(call, (struct review_query){.all = call_flag(call, "all"),
+                                                    .with_documents = store != NULL,
+                                                    .store = store});
 }
 
 static const struct api_field pending_parameters[] = {

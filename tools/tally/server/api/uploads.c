@@ -55,29 +55,37 @@ size_t uploads_document_max(const struct uploads *uploads)
     return uploads->document_max;
 }
 
+/* A bucket is not asked about a salted document, which is nearly always new, so that the
+ * comment of a stop does not delay it. */
 uint64_t uploads_cost(const struct call *call, const struct document *document)
 {
-    return documents_has(call->api->documents, &document->id) ? 0 : document->size + OVERHEAD;
+    const struct documents *store = call->api->documents;
+    const bool stored = (store->bucket == NULL || !document->id.salted) &&
+                        documents_probe(store, &document->id, NULL) == TALLY_OK;
+
+    return stored ? 0 : document->size + OVERHEAD;
 }
 
 /* ---- counts ---- */
 
 /* Opens and locks the caller's file, which gets the permissions of the store. Returns -1 if
  * that is not possible. */
-static int open_count(const struct documents *store, const char *caller, bool create)
+static int open_count(const struct api *api, const char *caller, bool create)
 {
+    const char *folder =
+        api->settings.bucket == NULL ? api->documents->path : api->settings.state;
     char path[DISK_PATH_MAX], hex[OUT_HEX_SIZE];
     struct tally_hash name;
     struct stat like;
 
-    if (stat(store->path, &like) != 0) return -1;
-    (void)snprintf(path, sizeof path, "%s/quota", store->path);
+    if (stat(folder, &like) != 0) return -1;
+    (void)snprintf(path, sizeof path, "%s/quota", folder);
     if (create && mkdir(path, 0700) == 0) {
         (void)!chown(path, (uid_t)-1, like.st_gid);
         (void)chmod(path, (like.st_mode & 0770U) | S_ISGID);
     }
     hash_sha256(caller, strlen(caller), &name);
-    (void)snprintf(path, sizeof path, "%s/quota/%s", store->path, out_hex(name.bytes, hex));
+    (void)snprintf(path, sizeof path, "%s/quota/%s", folder, out_hex(name.bytes, hex));
     const int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
     int fd = create ? open(path, flags | O_CREAT | O_EXCL, 0600) : -1;
 
@@ -125,7 +133,7 @@ static bool count_bytes(const struct call *call, enum action action, uint64_t co
     const uint64_t now_ms = clock_wall_ms();
 
     (void)pthread_mutex_lock(&uploads->lock);
-    const int fd = open_count(call->api->documents, caller, action != CHECK);
+    const int fd = open_count(call->api, caller, action != CHECK);
     struct count count = read_count(uploads, caller, fd);
 
     /* A day that ends much later began before the clock was set back. */
@@ -153,7 +161,8 @@ static enum tally_err check_disk(struct call *call, uint64_t cost)
 enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count)
 {
     if (cost == 0) return TALLY_OK;
-    const enum tally_err err = check_disk(call, cost);
+    const enum tally_err err =
+        call->api->documents->bucket == NULL ? check_disk(call, cost) : TALLY_OK;
 
     if (err != TALLY_OK || count_bytes(call, count ? CHECK_AND_COUNT : CHECK, cost)) return err;
     return call_refuse(

@@ -134,23 +134,30 @@ static enum tally_err check_store(struct write_draft *draft)
                     "the %s belongs in a document store, but the gateway has none; start it "
                     "with --documents=DIR",
                     kind);
-    if (access(draft->store->path, W_OK) == 0) return TALLY_OK;
+    if (documents_writable(draft->store)) return TALLY_OK;
     return fail(draft->diag, TALLY_E_INVALID,
                 "the server cannot store the %s; give it write access to its --documents",
                 kind);
 }
 
+enum { STOP_MS = 2000 }; /* how long the draft of a stop waits for a bucket */
+
 static enum tally_err store_staged(struct write_draft *draft)
 {
+    struct documents store = *draft->store;
     const struct document *document;
     const char *kind = NULL;
     uint64_t cost = 0;
 
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
         cost += uploads_cost(draft->call, document);
-    const enum tally_err err = uploads_admit(draft->call, cost, true);
+    enum tally_err err = uploads_admit(draft->call, cost, true);
 
-    return err == TALLY_OK ? workflow_store_staged(&draft->run, false) : err;
+    if (event_is_stop(&draft->event)) store.deadline_ms = clock_monotonic_ms() + STOP_MS;
+    draft->remote.store = &store;
+    if (err == TALLY_OK) err = workflow_store_staged(&draft->run, false);
+    draft->remote.store = draft->store;
+    return err;
 }
 
 enum tally_err write_draft_store(struct write_draft *draft, bool later)

@@ -165,7 +165,7 @@ static enum tally_err attempt_pack(struct job *job, struct output *output, const
     report.source = &source;
     report.subject = report.subject_buffer;
     report.trust_file = api->settings.cluster.trust_file;
-    report.documents.folder = api->settings.documents;
+    report.pack_store = api->documents;
     report.pack_without = api->settings.documents == NULL ? "documents" : NULL;
     report.pack_folder = folder;
     report.abandoned = is_abandoned;

@@ -11,6 +11,7 @@
 #include "base/text/address.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
+#include "bucket/bucket.h"
 #include "config/config.h"
 #include "server/console/readers.h"
 #include "server/tiles/cosigning_policy.h"
@@ -41,10 +42,15 @@ struct part_keys {
     struct config_location location;
     struct config_number enabled;
 };
+struct bucket_keys {
+    struct config_location location;
+    struct config_text url, region, credentials, profile, ca, timeout;
+};
 struct documents_keys {
     struct config_location location;
     struct config_number enabled, enrolled_keys, upload_quota_mib, upload_size_mib;
     struct config_text folder;
+    struct bucket_keys bucket;
 };
 struct tiles_keys {
     struct config_location location;
@@ -93,10 +99,20 @@ static const struct config_field access_keys_fields[] = {
 TABLE(access_keys);
 static const struct config_field part_keys_fields[] = {{KEY(part_keys, enabled, CONFIG_BOOL)}};
 TABLE(part_keys);
+static const struct config_field bucket_keys_fields[] = {
+    {TEXT(bucket_keys, url, CONFIG_TEXT), .required = true},
+    {TEXT(bucket_keys, region, CONFIG_TEXT), .required = true},
+    {TEXT(bucket_keys, credentials, CONFIG_PATH), .required = true},
+    {TEXT(bucket_keys, profile, CONFIG_TEXT)},
+    {TEXT(bucket_keys, ca, CONFIG_PATH)},
+    {TEXT(bucket_keys, timeout, CONFIG_TEXT)},
+};
+TABLE(bucket_keys);
 static const struct config_field documents_keys_fields[] = {
     {KEY(documents_keys, enabled, CONFIG_BOOL)},
     {KEY(documents_keys, enrolled_keys, CONFIG_BOOL)},
     {TEXT(documents_keys, folder, CONFIG_PATH)},
+    {KEY(documents_keys, bucket, CONFIG_MAP), .table = &bucket_keys_table},
     {KEY(documents_keys, upload_quota_mib, CONFIG_NUMBER), .max = SERVER_QUOTA_MIB_MAX},
     {KEY(documents_keys, upload_size_mib, CONFIG_NUMBER), .min = 1,
      .max = DOCUMENT_SIZE_MAX / MIB},
@@ -145,6 +161,7 @@ struct server_config {
     struct server_settings settings;
     struct tiles_settings tiles;
     struct notifier_options notifier;
+    struct bucket bucket;
 };
 
 /* ---- values ---------------------------------------------------------------------------- */
@@ -230,6 +247,31 @@ static void take_tiles(struct server_config *config)
     if (number_or(&keys->enabled, true)) config->settings.tiles = &config->tiles;
 }
 
+static void take_bucket(struct server_config *config)
+{
+    const struct bucket_keys *keys = &config->keys.documents.bucket;
+    struct api_settings *api = &config->settings.api;
+    struct tally_diag diag = {""};
+
+    /* The absence of a required key is a fault already. */
+    if (api->documents == NULL || keys->url.text == NULL || keys->region.text == NULL) return;
+    config->bucket = (struct bucket){
+        .url = keys->url.text,
+        .region = keys->region.text,
+        .credentials_file = keys->credentials.text,
+        .profile = keys->profile.text == NULL ? "default" : keys->profile.text,
+        .ca_file = keys->ca.text,
+        .timeout_ms = (uint32_t)duration_or(config, &keys->timeout, BUCKET_TIMEOUT_MS)};
+
+    if (config->keys.documents.folder.text != NULL)
+        config_fault(config->file, keys->location, "give either 'bucket' or 'folder'");
+    if (bucket_open(&config->bucket, &diag) != TALLY_OK)
+        config_fault(config->file, keys->location, "%s", diag.text);
+    api->bucket = &config->bucket;
+    api->documents = config->bucket.store.path;
+    api->state = config->keys.state.text;
+}
+
 static void take_notify(struct server_config *config)
 {
     struct notify_settings *notify = &config->keys.notify;
@@ -298,6 +340,7 @@ static void take_settings(struct server_config *config)
         settings->upload_size =
             number_or(&keys->documents.upload_size_mib, SERVER_UPLOAD_MIB) * MIB;
     }
+    take_bucket(config);
     take_log_access(keys);
     take_tiles(config);
     take_notify(config);
@@ -369,6 +412,8 @@ static void check_paths(struct config *file, const struct keys *keys)
                                                &keys->access.tokens,
                                                &keys->access.proxy_secret,
                                                &keys->documents.folder,
+                                               &keys->documents.bucket.credentials,
+                                               &keys->documents.bucket.ca,
                                                &keys->signature_requests,
                                                &keys->tiles.witness_ca};
 
@@ -438,6 +483,7 @@ enum tally_err server_config_load(struct output *output, const char *path,
 
 void server_config_close(struct server_config *config)
 {
+    bucket_close(&config->bucket);
     config_close(config->file);
     arena_close(config->arena);
     free(config);
@@ -456,7 +502,8 @@ enum tally_err server_config_make_folders(struct output *output,
     enum tally_err err = state_folder_create(config->keys.state.text, &diag);
 
     /* A folder that the file names may be a mount that is missing. */
-    if (err == TALLY_OK && documents != NULL && config->keys.documents.folder.text == NULL)
+    if (err == TALLY_OK && documents != NULL && config->keys.documents.folder.text == NULL &&
+        config->settings.api.bucket == NULL)
         err = state_folder_create(documents, &diag);
     return err == TALLY_OK ? err : output_fail(output, err, &diag);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "bucket/bucket.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/console/pages.h"
@@ -297,7 +298,9 @@ struct http_server_options dispatch_options(struct server *server)
         .any_site = tiles_alone && settings->access.client_ca == NULL &&
                     settings->access.proxy_secret_file == NULL,
         .body_max = body_max(settings),
-        .workers = settings->gateway ? GATEWAY_WORKERS : HTTP_WORKERS,
+        /* A slow bucket can hold only the workers that are added for it. */
+        .workers = (settings->gateway ? GATEWAY_WORKERS : HTTP_WORKERS) +
+                   (settings->api.bucket == NULL ? 0U : BUCKET_REQUESTS_MAX),
         .connections = settings->connections,
         .probe = probe,
         .screen = screen,

@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "bucket/bucket.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
 #include "server/api/api_mirror.h"
@@ -123,6 +124,14 @@ static void put_mirror(const struct server *server, FILE *out)
     metrics_put_free_space(out, server->settings->copy.folder.directory);
 }
 
+static void put_bucket(const struct bucket *bucket, FILE *out)
+{
+    metrics_put(out, "tally_bucket_requests_total", "Requests to the bucket of the documents.",
+                (double)bucket->requests);
+    metrics_put(out, "tally_bucket_failures_total", "Those that failed after any retries.",
+                (double)bucket->failures);
+}
+
 static struct expiry next_token(void *context, char *ret_name, size_t size)
 {
     const struct callers *callers = context;
@@ -151,6 +160,7 @@ static void put_metrics(void *context, FILE *out)
     const struct server *server = context;
 
     if (server->follower != NULL) put_mirror(server, out);
+    if (server->settings->api.bucket != NULL) put_bucket(server->settings->api.bucket, out);
     if (server->tiles != NULL) tile_server_metrics(server->tiles, out);
     if (server->notifier != NULL) notifier_metrics(server->notifier, out);
 }
@@ -319,6 +329,14 @@ static void follow_nodes(struct server *server)
     api_mirror_share(server->mirror, server->follower);
 }
 
+static enum tally_err check_bucket(void *context)
+{
+    const struct server *server = context;
+
+    bucket_warn_of_versions(server->settings->api.bucket, server->output);
+    return TALLY_OK;
+}
+
 enum tally_err server_run(struct output *output, const struct server_settings *settings)
 {
     struct server server = {
@@ -333,6 +351,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     struct tally_diag diag = {""};
     enum tally_err err = open_access(&server);
 
+    if (settings->api.bucket != NULL) settings->api.bucket->log = output;
     if (err == TALLY_OK) err = open_parts(&server);
     if (err == TALLY_OK)
         err = printed(
@@ -348,6 +367,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     }
     if (server.api != NULL) server.api->server = listener;
     if (server.mirror != NULL) follow_nodes(&server);
+    if (settings->api.bucket != NULL) runtime_start(check_bucket, &server); /* it may be slow */
     mirror_sweep();
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
@@ -375,6 +395,10 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     }
     if (err == TALLY_OK && options.address != NULL)
         err = printed(&server, http_site_open(&options, &site, &diag), &diag);
+    if (err == TALLY_OK && settings->api.bucket != NULL) {
+        err = api_open_documents(server.api);
+        if (err == TALLY_OK) err = check_bucket(&server);
+    }
     http_site_close(&site);
     close_parts(&server);
     return err;
