@@ -35,7 +35,7 @@ PAGE = 1000
 def minio(program: str) -> Iterator[tuple[Service, subprocess.Popen[bytes]]]:
     Path("certs").mkdir()
     words = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=minio"
-    good(*words.split(), "-addext", f"subjectAltName=IP:{HOST}", "-keyout", "certs/private.key", "-out", "certs/public.crt")
+    good(*f"{words} -addext subjectAltName=IP:{HOST} -keyout certs/private.key -out certs/public.crt".split())
     s3 = Service(f"{HOST}:9000", str(Path("certs/public.crt").resolve()))
     settings = {"UPDATE": "off", "BROWSER": "off", "CALLHOME_ENABLE": "off", "SITE_REGION": REGION}
     settings |= {"ROOT_USER": ROOT.name, "ROOT_PASSWORD": ROOT.secret, "CI_CD": "on"}  # allows the root disk
@@ -58,7 +58,8 @@ def minio(program: str) -> Iterator[tuple[Service, subprocess.Popen[bytes]]]:
 
 def temporary_key(s3: Service) -> Key:
     reply = s3.ask("POST /", b"Action=AssumeRole&Version=2011-06-15", "sts").decode()
-    return Key(*(re.findall(f"<{name}>(.*?)<", reply)[0] for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")))
+    names = "AccessKeyId", "SecretAccessKey", "SessionToken"
+    return Key(*(re.findall(f"<{name}>(.*?)<", reply)[0] for name in names))
 
 
 def isolated(program: str) -> None:

@@ -88,7 +88,7 @@ def enrol() -> dict[str, object]:
     public = base64.b64decode(good("openssl", "pkey", "-in", "own.pem", "-pubout").out.split("\n")[1])[-32:].hex()
     Path("enrol.json").write_text(json.dumps({"subject": "principal/own", "key_enrolled": {"public_key": public}}))
     tally(f"principal register {ADMINS} --principal=own --kind=human")
-    tally(f"append enrol.json {ADMINS}")
+    tally(f"append enrol.json {ADMINS} --ack=committed")
     tally(f"role grant {ADMINS} --principal=own --role=approver")
     return {"actor": "own", "signers": [{"public_key": public}]}
 
@@ -107,8 +107,9 @@ def drafts_read_and_write_the_bucket(s3: Mock, own) -> None:
         s3.script = lambda _: error(403, "AccessDenied")
         artifact = {"files": [{"path": "system.txt", "size": 13, "sha256": digest}]}
         options = {"model": "scorer", "version": "2", "base": "tiny-llama"}
-        problem = client.ask("/v1/drafts/register", {**own, "options": options, "artifact": artifact}, 500).json()
-        check("unknown whether system.txt was uploaded" in problem["detail"], problem)
+        client.ask("/v1/drafts/register", {**own, "options": options, "artifact": artifact}, 500)
+        log = Path("disk.log").read_text()
+        check("unknown whether system.txt was uploaded" in log, log)
         s3.script = lambda _: None
 
 

@@ -100,7 +100,7 @@ TALLY_NODISCARD enum tally_err documents_remove(const struct documents *store,
 
 typedef enum tally_err documents_visit(void *context, const struct document_id *id);
 /* Calls `visit` once for each document of which documents_has() is true. The store must not be
- * a server. `visit` may remove documents. Errors: TALLY_E_IO, and the first error of `visit`. */
+ * a server. `visit` may remove documents. Errors: TALLY_E_IO, and the first of `visit`. */
 TALLY_NODISCARD enum tally_err documents_list(const struct documents *store,
                                               documents_visit *visit, void *context,
                                               struct tally_diag *diag);

@@ -12,10 +12,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from support import Result, check, run, until
-
 from runner.http_api import Client
 from runner.mock_s3 import REGION, ROOT, Key, Service
+from support import Result, check, run, until
 
 INVALID, MALFORMED, CORRUPT, NOT_FOUND, IO = 1, 2, 6, 7, 11
 HOST = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
@@ -145,7 +144,8 @@ def replicas_share_only_the_bucket(s3: Service) -> None:
         tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes --commit=personal")
         check(len(set(s3.keys("docs")) - stored) == len(["content", "salt"]), "the document is not stored")
         tally("erase request --key=alice --subject=model/scorer --commitments=personal --ground=no-purpose --due=1d")
-        tally(f"erase execute --key=alice --with=bob,carol --subject=model/scorer --method=destroyed --documents=http://{REPLICA}")
+        signers, there = "--key=alice --with=bob,carol", f"--documents=http://{REPLICA}"
+        tally(f"erase execute {signers} --subject=model/scorer --method=destroyed {there}")
         check(set(s3.keys("docs")) == stored, "the erased document or its salt remains")
 
 
@@ -198,7 +198,8 @@ def versioning_is_reported(s3: Service) -> None:
     """Suspended versioning keeps old versions too."""
     check("versioning" not in tally("serve --config=third/server.yaml --check").text, "a needless warning")
     for status in b"Enabled", b"Suspended":
-        s3.ask("PUT /spare?versioning=", b"<VersioningConfiguration><Status>%b</Status></VersioningConfiguration>" % status)
+        setting = b"<VersioningConfiguration><Status>%b</Status></VersioningConfiguration>" % status
+        s3.ask("PUT /spare?versioning=", setting)
         tally("serve --config=third/server.yaml --check", says="erased documents remain")
     with serving("third"):
         until(lambda: "erased documents remain" in Path("third.log").read_text(), "the warning")

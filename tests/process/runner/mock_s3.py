@@ -108,14 +108,16 @@ class Mock(Service):
         shown = keys[:size] if after or not more or query.get("continuation-token") == "a/b=&" else []
         text = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in shown)
         text += "<NextContinuationToken>a/b=&amp;</NextContinuationToken>" * more
-        return 200, {}, f"<ListBucketResult><IsTruncated>{str(more).lower()}</IsTruncated>{text}</ListBucketResult>".encode()
+        text += f"<IsTruncated>{str(more).lower()}</IsTruncated>"
+        return 200, {}, f"<ListBucketResult>{text}</ListBucketResult>".encode()
 
     def admits(self, request: str, headers: dict[str, str], body: bytes) -> bool:
         """Return whether a request is signed as S3 requires."""
         given = headers.get("authorization", "")
         names = given.partition("SignedHeaders=")[2].split(",")[0].split(";")
         required = {"host", "x-amz-content-sha256", *(name for name in headers if name.startswith("x-amz-"))}
-        if not required <= set(names) <= set(headers) or headers["x-amz-content-sha256"] != hashlib.sha256(body).hexdigest():
+        digest = hashlib.sha256(body).hexdigest()
+        if not required <= set(names) <= set(headers) or headers["x-amz-content-sha256"] != digest:
             return False
         signed = {name: headers[name] for name in names}
         token = headers.get("x-amz-security-token", "")

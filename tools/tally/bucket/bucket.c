@@ -328,8 +328,8 @@ static void put_value(struct text *text, const char *before, const char *value)
 }
 
 /* Visits the documents whose names begin with `start`, and returns TALLY_E_NOT_FOUND in place
- * of TALLY_OK if `visit` is NULL and there is none. A page continues after the last key, because
- * libcurl 8.14 signs a plus sign in a continuation token wrongly. */
+ * of TALLY_OK if `visit` is NULL and there is none. A page continues after the last key,
+ * because libcurl 8.14 signs a plus sign in a continuation token wrongly. */
 static enum tally_err list_from(const struct documents *store, const char *start,
                                 documents_visit *visit, void *context, struct tally_diag *diag)
 {

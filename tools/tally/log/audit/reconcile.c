@@ -68,9 +68,11 @@ static enum tally_err state_of(const struct documents *store,
                                const struct inventory_entry *entry,
                                enum stored_state *ret_state, struct tally_diag *diag)
 {
-    const bool kept = entry->erased && documents_has(store, &entry->id);
-    const enum tally_err err = documents_verify(store, &entry->id, diag);
+    enum tally_err err =
+        entry->erased ? documents_probe(store, &entry->id, diag) : TALLY_E_NOT_FOUND;
+    const bool kept = err == TALLY_OK;
 
+    if (kept || err == TALLY_E_NOT_FOUND) err = documents_verify(store, &entry->id, diag);
     *ret_state = kept                       ? STORED_NOT_DELETED
                  : err == TALLY_OK          ? STORED_INTACT
                  : err == TALLY_E_CORRUPT   ? STORED_DAMAGED

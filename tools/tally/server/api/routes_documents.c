@@ -65,7 +65,7 @@ static enum tally_err of_store(struct call *call, enum tally_err err)
 }
 
 /* Finds the form in which the store has the document of the path. A plain document can have the
- * hash of a commitment, and must not hide the salted one. *ret_err is set if the store fails. */
+ * hash of a commitment, and must not hide the salted one. A failing store sets *ret_err. */
 static bool find_stored(struct call *call, struct document_id *ret_id, enum tally_err *ret_err)
 {
     enum tally_err err = TALLY_E_NOT_FOUND;

@@ -3,8 +3,8 @@
  *
  * A caller's day begins with its first document. The counts are files in the store's subfolder
  * `quota`, so they survive a restart, and replicas share them. If the file system cannot change
- * a file in place, each process counts in memory. With a bucket, `quota` is in the state folder.
- * Thread-safe. */
+ * a file in place, each process counts in memory. With a bucket, `quota` is in the state
+ * folder. Thread-safe. */
 #ifndef API_UPLOADS_H
 #define API_UPLOADS_H
 
