@@ -223,6 +223,7 @@ tally_test(process/python_sdist 1800 THOROUGH FIRST RELEASE COMMAND ${here}/proc
 
 # What was released keeps working.
 tally_test(released/test_lists 900 COMMAND ${here}/released/test_lists.py)
+tally_test(released/test_move 900 COMMAND ${here}/released/test_move.py)
 tally_test(released/test_packs 900 COMMAND ${here}/released/test_packs.py)
 tally_test(released/test_services 900 COMMAND ${here}/released/test_services.py)
 tally_test(released/test_ledger 1800 THOROUGH FIRST COMMAND ${here}/released/test_ledger.py)

@@ -457,6 +457,11 @@ void client_set_terms(struct tally_client *client, struct client_terms terms)
     client->fresh = terms.fresh;
 }
 
+const char *client_ca_file(const struct tally_client *client)
+{
+    return client == NULL ? NULL : client->tls.path;
+}
+
 struct trust_memo *client_trust_memo(struct tally_client *client)
 {
     return &client->trust_memo;

@@ -40,6 +40,9 @@ TALLY_NODISCARD enum tally_err client_validity(struct tally_client *client,
  * nodes a load balancer has, and an outdated trust file must still fail promptly. */
 enum { CLIENT_TRIES_MAX = 12 };
 
+/* Returns the client's option `ca_file`, or NULL. `client` may be NULL. */
+const char *client_ca_file(const struct tally_client *client);
+
 /* Returns the client's memo for verifying status proofs. It lives as long as the client. */
 struct trust_memo *client_trust_memo(struct tally_client *client);
 

@@ -15,6 +15,7 @@
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
+#include "client/terms.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "formats/event/roles.h"
@@ -193,7 +194,8 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
                            struct tally_diag *diag)
 {
     struct listener listener = {.workflow = workflow, .diag = diag};
-    struct documents_client documents = {.signer = workflow->signers};
+    struct documents_client documents = {.signer = workflow->signers,
+                                         .nodes_ca_file = client_ca_file(client)};
     const struct command_context context = {.options = workflow->options,
                                             .options_count = workflow->options_count,
                                             .directory = workflow->directory,
@@ -305,6 +307,7 @@ static struct workflow_run *run_for(const struct tally_documents *store,
     if (user != NULL)
         to->documents =
             (struct documents_client){.trust_file = user->trust_file, .signer = user->signer};
+    to->documents.nodes_ca_file = client_ca_file(store->client);
     if (store->ledger_id != NULL) {
         memcpy(to->ledger_id.bytes, store->ledger_id, TALLY_HASH_BYTES);
         to->run.ledger_id = &to->ledger_id;

@@ -217,6 +217,7 @@ enum tally_err remote_admit(struct workflow_run *run)
     contexts[1] = (struct command_context){.options = options,
                                            .options_count = count,
                                            .remote = run->context->remote,
+                                           .documents = run->context->documents,
                                            .say = say,
                                            .context = &contexts[0]};
     run->context = &contexts[1];

@@ -245,6 +245,30 @@ static void keep_privately(struct workflow_run *run, const struct workflow_stage
                                        : "supply the file later with 'tally documents add'");
 }
 
+void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
+                            const struct tally_hash *ledger_id, const struct document_id *id)
+{
+    struct documents_client *client = context->documents;
+    struct documents named;
+
+    if (!documents_open_named(client, used, ledger_id, &named) || client->told) return;
+    /* Only the server can tell whether `used` is its folder, or itself under another URL. */
+    const enum tally_err err = id == NULL ? TALLY_E_IO : documents_verify(&named, id, NULL);
+    const bool served = client->own_url != NULL; /* callers must not learn a server's paths */
+
+    client->told = err != TALLY_OK;
+    if (client->told)
+        context_note(context,
+                     "warning: approvers read documents from %s, which the trust file names, "
+                     "and not from %s%s; %s, and run 'tally documents restore %s "
+                     "--documents=%s'",
+                     named.path, served ? "this server's store" : used->path,
+                     err == TALLY_E_NOT_FOUND ? "" : ", unless that is the same store",
+                     served ? "use that server or its store from now on"
+                            : "set " DOCUMENTS_VARIABLE " to that URL from now on",
+                     served || used->server != NULL ? "DIR" : used->path, named.path);
+}
+
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 {
     struct tally_diag diag = {""};
@@ -262,6 +286,9 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         const enum tally_err err =
             opened == TALLY_OK ? documents_put(&store, &at->document, &diag) : opened;
 
+        if (err == TALLY_OK) /* a stop waits for no other server */
+            workflow_warn_of_store(run->context, &store, run->ledger_id,
+                                   stop ? NULL : &at->document.id);
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
         if (err != TALLY_E_TOO_LARGE && stop) {

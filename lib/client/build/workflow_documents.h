@@ -46,6 +46,10 @@ TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const c
 TALLY_NODISCARD enum tally_err workflow_commit_optional(struct workflow_run *run,
                                                         const char *kind, struct bytes content);
 
+/* Call it for a document that is in `used`. It warns, once for each command, if approvers read
+ * another store that lacks the document. With a NULL `id`, it does not ask that store. */
+void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
+                            const struct tally_hash *ledger_id, const struct document_id *id);
 /* Stores the staged documents. A file that is too large, and a default store that cannot be
  * written, cause only a note. Errors, reported: TALLY_E_INVALID, and those of documents_put().
  * With `stop` (event_is_stop()), it does not fail: it keeps what the store does not take in the

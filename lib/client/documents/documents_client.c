@@ -27,7 +27,7 @@
 #include "wire/http/client.h"
 #include "wire/http/token_file.h"
 
-enum { DOCUMENTS_URL_SIZE = 256 };
+enum { DOCUMENTS_URL_SIZE = 256, NAMED_TIMEOUT_MS = 2000 };
 
 struct documents_server {
     struct documents_client *client;
@@ -199,6 +199,35 @@ enum tally_err documents_choose(struct documents_client *client, const char *loc
     return err;
 }
 
+static const char *host_of(const struct http_url *url)
+{
+    return strcmp(url->host, "localhost") == 0 ? "127.0.0.1" : url->host;
+}
+
+bool documents_open_named(struct documents_client *client, const struct documents *used,
+                          const struct tally_hash *ledger_id, struct documents *ret_store)
+{
+    struct http_url own;
+
+    if (client != NULL && client->named == NULL) client->named = calloc(1, sizeof *client);
+    if (client == NULL || client->named == NULL) return false;
+    struct documents_client *named = client->named;
+
+    named->trust_file = client->trust_file;
+    named->ca_file = client->ca_file != NULL ? client->ca_file : client->nodes_ca_file;
+    named->signer = client->signer;
+    named->key_file = client->key_file;
+    named->timeout_ms = NAMED_TIMEOUT_MS;
+    if (choose_store(named, NULL, ledger_id, ret_store, NULL) != TALLY_OK ||
+        ret_store->server == NULL)
+        return false;
+    const struct http_url *url = &ret_store->server->url;
+
+    return !http_url_parse_base(client->own_url != NULL ? client->own_url : used->path, &own) ||
+           own.port != url->port || strcmp(host_of(&own), host_of(url)) != 0 ||
+           strcmp(own.target, url->target) != 0;
+}
+
 enum tally_err documents_client_failure(const struct documents_client *client,
                                         struct tally_diag *diag)
 {
@@ -206,13 +235,21 @@ enum tally_err documents_client_failure(const struct documents_client *client,
     return fail(diag, client->failure, "%s", client->why.text);
 }
 
-void documents_client_close(struct documents_client *client)
+static void disconnect(struct documents_client *client)
 {
-    if (client->server == NULL) return;
+    if (client == NULL || client->server == NULL) return;
     http_connection_close(client->server->connection);
     secret_wipe(client->server, sizeof *client->server);
     free(client->server);
     client->server = NULL;
+}
+
+void documents_client_close(struct documents_client *client)
+{
+    disconnect(client);
+    disconnect(client->named);
+    free(client->named);
+    client->named = NULL;
 }
 
 /* ---- credentials ----------------------------------------------------------------------- */
@@ -340,7 +377,7 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
     if (err != TALLY_OK) return err;
     if (client->signer != NULL && client->signer->sign != NULL)
         return sign_credential(server, client->signer, ret_text, diag);
-    if (path == NULL) return TALLY_OK;
+    if (text_or_null(path) == NULL) return TALLY_OK;
     /* The path may be the secret itself by mistake, so it is not repeated. */
     if (!disk_exists(path))
         return fail(diag, TALLY_E_INVALID, "the key file of %s does not exist",

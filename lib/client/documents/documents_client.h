@@ -29,12 +29,17 @@ struct documents_client {
      * $TALLY_TRUST replaces a missing `trust_file`. */
     const char *trust_file, *ca_file;
     const struct tally_signer *signer;
-    const char *key_file; /* is loaded if there is no `signer`; NULL: $TALLY_KEY */
+    const char *key_file; /* is loaded if there is no `signer`; NULL: $TALLY_KEY; "": none */
     uint32_t timeout_ms;  /* of a request with its retries; 0: 30 seconds */
     bool warned;          /* for the caller, which has told the user about the failure */
+    /* Only for documents_open_named(): a last file that may be a trust file, and the URL of the
+     * calling server. `told` is for the caller, which has warned that it uses another store. */
+    const char *nodes_ca_file, *own_url;
+    bool told;
 
     /* Private. */
     struct documents_server *server;
+    struct documents_client *named; /* of documents_open_named() */
     enum tally_err failure;
     struct tally_diag why;
 };
@@ -50,6 +55,13 @@ TALLY_NODISCARD enum tally_err documents_choose(struct documents_client *client,
                                                 const struct tally_hash *ledger_id,
                                                 struct documents *ret_store,
                                                 struct tally_diag *diag);
+
+/* Opens the server that the trust file names, which is the store that approvers read. Returns
+ * false if there is none, or if its URL is that of `used`. It may still be the same store under
+ * another name. Nothing is sent. Its requests give up within two seconds, and their failures
+ * are not those of `client`, which may be NULL. */
+bool documents_open_named(struct documents_client *client, const struct documents *used,
+                          const struct tally_hash *ledger_id, struct documents *ret_store);
 
 /* Returns the first error that kept the client from using the server, or TALLY_OK. A missing,
  * erased or damaged document is no such error. `client` may be NULL. */

@@ -1,9 +1,12 @@
 """Commands store their documents, which can be read back and erased."""
 
 import hashlib
+import os
+import secrets
+import shutil
 
 import pytest
-from support import model
+from support import good, model
 
 import tally_ledger
 from tally_ledger import errors
@@ -47,3 +50,16 @@ def test_a_refused_event_leaves_nothing(ledger, note, tmp_path, record_denial):
     with pytest.raises(errors.DeniedError):
         ledger.command("hold release", record_denial=record_denial, **options)
     assert not (tmp_path / "store").exists()
+
+
+@pytest.mark.parametrize("option", ["trust", "ca"])
+def test_another_store_than_the_approvers_is_reported(cluster, note, option, caplog, monkeypatch):
+    """With `ca` alone, the documents go to the private store."""
+    url = f"http://127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1:7700/"
+    trust = shutil.copy(os.environ["TALLY_TRUST"], note.parent)
+    good("tally", "trust", "documents", f"--trust={trust}", url)
+    monkeypatch.delenv("TALLY_TRUST")
+    options = {option: trust, "documents": note.parent / "store" if option == "trust" else None}
+    with tally_ledger.connect(key=cluster.key("author"), **options) as ledger:
+        ledger.draft("annotate", subject="model/any", kind="minutes", file=note, commit=note)
+    assert caplog.text.count(f"approvers read documents from {url}") == 1

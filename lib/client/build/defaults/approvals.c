@@ -16,6 +16,7 @@
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
 #include "client/build/discussion.h"
+#include "client/build/remote.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
 #include "client/documents/inventory.h"
@@ -77,14 +78,51 @@ enum tally_err find_proposal(struct workflow_run *run)
 
 enum { LISTED_MAX = 5 };
 
+/* Adds the events of a subject that have this type (0: any), and its erasures. */
 static enum tally_err add_documents_of(struct workflow_run *run, const char *subject,
-                                       struct inventory *inventory, struct tally_diag *diag)
+                                       enum event_type type, struct inventory *inventory,
+                                       struct tally_diag *diag)
 {
     struct history history;
     enum tally_err err = history_read(run->cluster, subject, 0, run->arena, &history, diag);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = inventory_add(inventory, history.events[i].index, &history.events[i].event);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct history_event *item = &history.events[i];
+
+        if (type == 0 || item->event.type == type ||
+            item->event.type == EVENT_ERASURE_REQUESTED ||
+            item->event.type == EVENT_ERASURE_EXECUTED)
+            err = inventory_add(inventory, item->index, &item->event);
+    }
+    return err;
+}
+
+/* A review shows the documents of the version and of the change request, and compares the
+ * version's files with those of the one that was approved for the environment before it. */
+static enum tally_err list_review(struct workflow_run *run, const struct history_event *change,
+                                  struct inventory *inventory, struct tally_diag *diag)
+{
+    const char *environment = workflow_environment(run->context), *before = NULL;
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    struct history approved;
+
+    (void)snprintf(model, sizeof model, "%.*s",
+                   (int)(strstr(run->subject, "/version/") - run->subject), run->subject);
+    enum tally_err err = history_read(run->cluster, model, EVENT_STAGE_TRANSITIONED, run->arena,
+                                      &approved, diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < approved.count; i++) {
+        const struct event *event = &approved.events[i].event;
+
+        if (strcmp(event->environment, environment) == 0 &&
+            strcmp(event->subject, run->subject) != 0)
+            before = event->subject;
+    }
+    if (err == TALLY_OK) err = add_documents_of(run, run->subject, 0, inventory, diag);
+    if (err == TALLY_OK && change != NULL)
+        err = add_documents_of(run, change->event.subject, 0, inventory, diag);
+    if (err == TALLY_OK && before != NULL)
+        err = add_documents_of(run, before, EVENT_VERSION_REGISTERED, inventory, diag);
+    inventory_finish(inventory);
     return err;
 }
 
@@ -93,12 +131,13 @@ static void warn_lacking(const struct workflow_run *run, const struct documents 
 {
     char hex[OUT_HEX_SIZE];
 
-    context_note(run->context,
-                 "warning: approvers cannot read the %s of record %llu, because it is %s the "
-                 "document store %s (%s)",
-                 entry->role, (unsigned long long)entry->index,
-                 missing ? "not in" : "damaged in", store->path,
-                 out_hex(entry->id.hash.bytes, hex));
+    context_note(
+        run->context,
+        "warning: approvers cannot read the %s of record %llu, because it is %s the "
+        "document store %s (%s)",
+        entry->role, (unsigned long long)entry->index, missing ? "not in" : "damaged in",
+        run->context->remote != NULL && store->server == NULL ? "of this server" : store->path,
+        out_hex(entry->id.hash.bytes, hex));
 }
 
 static enum tally_err warn_of_inventory(struct workflow_run *run,
@@ -106,9 +145,12 @@ static enum tally_err warn_of_inventory(struct workflow_run *run,
                                         struct tally_diag *diag)
 {
     uint32_t stored = run->staged == NULL ? 0 : 1, lacking = 0;
-    struct documents store;
-    enum tally_err err = workflow_store(run, &store, diag);
+    struct documents used, store;
+    enum tally_err err = workflow_store(run, &used, diag);
+    const bool other =
+        documents_open_named(run->context->documents, &used, run->ledger_id, &store);
 
+    if (!other) store = used;
     for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->entries[i];
 
@@ -117,6 +159,9 @@ static enum tally_err warn_of_inventory(struct workflow_run *run,
         stored += err == TALLY_OK;
         if (err != TALLY_E_NOT_FOUND && err != TALLY_E_CORRUPT) continue;
         if (lacking++ < LISTED_MAX) warn_lacking(run, &store, entry, err == TALLY_E_NOT_FOUND);
+        /* Storing the request's own documents gives the same warning. */
+        if (other && run->staged == NULL && documents_has(&used, &entry->id))
+            workflow_warn_of_store(run->context, &used, run->ledger_id, &entry->id);
         err = TALLY_OK;
     }
     if (err != TALLY_OK) return err;
@@ -135,25 +180,23 @@ static enum tally_err warn_of_inventory(struct workflow_run *run,
     return TALLY_OK;
 }
 
-/* Looks in the store for the documents that the events of run->subject name, and those of the
- * change request `change`, which may be NULL. The request does not depend on the result, so a
- * failure is only a further warning. */
+/* Looks for the documents of the review in the store that approvers read. `change` may be NULL.
+ * The request does not depend on the result, so a failure is only a further warning. */
 static void warn_of_unreadable(struct workflow_run *run, const struct history_event *change)
 {
+    const struct command_remote *remote = run->context->remote;
     struct inventory inventory = {0};
     struct tally_diag diag = {""};
 
-    if (run->context->remote != NULL) return; /* the warnings would name the server's files */
-    enum tally_err err = add_documents_of(run, run->subject, &inventory, &diag);
-    if (err == TALLY_OK && change != NULL)
-        err = add_documents_of(run, change->event.subject, &inventory, &diag);
-    inventory_finish(&inventory);
+    if (remote != NULL && remote->store == NULL) return;
+    enum tally_err err = list_review(run, change, &inventory, &diag);
     if (err == TALLY_OK && (inventory.count > 0 || run->staged != NULL))
         err = warn_of_inventory(run, &inventory, &diag);
     inventory_close(&inventory);
     if (err == TALLY_OK) return;
     context_note(run->context,
-                 "warning: cannot check that approvers can read the documents: %s", diag.text);
+                 "warning: cannot check that approvers can read the documents: %s",
+                 remote == NULL ? diag.text : tally_err_text(err)); /* no path of a server */
     if (run->context->documents != NULL) run->context->documents->warned = true;
 }
 

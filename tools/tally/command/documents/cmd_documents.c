@@ -3,10 +3,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "client/documents/documents_client.h"
+#include "client/build/workflow_documents.h"
 #include "command/options.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
+#include "server/serve/config.h"
 
 extern const struct cli_command command_documents_check, command_documents_add,
     command_documents_purge, command_documents_upload;
@@ -144,11 +145,43 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
 
 /* ---- restore and purge --------------------------------------------------------------- */
 
+static enum tally_err add_listed(void *context, const struct document_id *id)
+{
+    struct inventory *listed = context;
+
+    listed->entries =
+        arena_grow(listed->arena, listed->entries, listed->count, sizeof *listed->entries);
+    if (listed->entries == NULL) return TALLY_E_NO_MEMORY;
+    listed->entries[listed->count++] = (struct inventory_entry){.id = *id};
+    return TALLY_OK;
+}
+
+/* Copies all that `from` has after a purge. Only there can the erased documents still show which
+ * of the unreferenced ones are their copies. */
+static enum tally_err copy_all(struct cli *cli, const struct inventory *inventory,
+                               const struct documents *from, const struct documents *to,
+                               struct reconcile_changes *ret_changes)
+{
+    struct inventory listed = {.arena = cli->arena};
+    struct tally_diag diag = {""};
+
+    if (from->server != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--unreferenced needs the folder of %s, because a server does not "
+                         "list its documents",
+                         from->path);
+    enum tally_err err = reconcile_update(cli->output, inventory, NULL, from, ret_changes);
+    if (err != TALLY_OK) return err;
+    err = documents_list(from, add_listed, &listed, &diag);
+    return err == TALLY_OK ? reconcile_copy(cli->output, &listed, from, to, ret_changes)
+                           : cli_fail(cli, err, &diag);
+}
+
 static enum tally_err restore(struct cli *cli, const struct inventory *inventory,
                               const struct tally_hash *ledger_id, const struct documents *store)
 {
     const char *directory = cli->arguments[0];
-    struct reconcile_changes changes;
+    struct reconcile_changes changes, all = {0};
     struct tally_diag diag = {""};
     struct documents from;
     enum tally_err err = TALLY_OK;
@@ -158,8 +191,10 @@ static enum tally_err restore(struct cli *cli, const struct inventory *inventory
     if (!reconcile_open_export(directory, &from))
         err = documents_choose(cli->context.documents, directory, ledger_id, &from, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = reconcile_update(cli->output, inventory, &from, store, &changes);
+    if (cli_flag(cli, "unreferenced")) err = copy_all(cli, inventory, &from, store, &all);
+    if (err == TALLY_OK) err = reconcile_update(cli->output, inventory, &from, store, &changes);
     if (err != TALLY_OK) return err;
+    changes.copied += all.copied;
     if (cli_flag(cli, "json")) return print_json(cli, store, reconcile_json_changes(&changes));
     reconcile_print_changes(cli->output, &changes);
     return TALLY_OK;
@@ -224,8 +259,27 @@ static enum tally_err work(struct cli *cli, const struct inventory *inventory,
                                                                      store);
 }
 
+static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledger_id,
+                                 struct server_config **ret_config, struct documents *ret_store)
+{
+    const char *file = cli_text(cli, "server-config"), *location = cli_text(cli, "documents");
+
+    if (file == NULL)
+        return reconcile_open_store(&cli->context, location, ledger_id, ret_store);
+    enum tally_err err = server_config_load(cli->output, file, ret_config);
+    if (err == TALLY_OK) err = server_config_make_folders(cli->output, *ret_config);
+    if (err != TALLY_OK) return err;
+    location = server_config_settings(*ret_config)->api.documents;
+    return location == NULL
+               ? cli_failf(cli, TALLY_E_INVALID, "%s switches the documents off", file)
+               : reconcile_open_store(&cli->context, location, ledger_id, ret_store);
+}
+
 static enum tally_err run(struct cli *cli)
 {
+    const bool stores =
+        cli->command != &command_documents_check && cli->command != &command_documents_purge;
+    struct server_config *config = NULL;
     struct inventory inventory = {0};
     struct source source = {0};
     struct tally_hash ledger_id;
@@ -236,20 +290,24 @@ static enum tally_err run(struct cli *cli)
         err = reconcile_read_log(cli->output, &source, options_threads(cli), &inventory,
                                  &ledger_id);
     source_close(&source);
-    if (err == TALLY_OK)
-        err =
-            reconcile_open_store(&cli->context, cli_text(cli, "documents"), &ledger_id, &store);
+    if (err == TALLY_OK) err = open_store(cli, &ledger_id, &config, &store);
     if (err == TALLY_OK && !cli_flag(cli, "json"))
         out_line(cli->output, "store", "%s", store.path);
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
+    if (err == TALLY_OK && stores && config == NULL)
+        workflow_warn_of_store(&cli->context, &store, &ledger_id, NULL);
+    if (config != NULL) server_config_close(config);
     inventory_close(&inventory);
     return err;
 }
 
-static const struct cli_option options[] = {
-    CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA,
-    CLI_TIMEOUT,           CLI_JSON,
-};
+#define SHARED_OPTIONS                                                                         \
+    OPTION_TEXT(                                                                               \
+        "server-config", "FILE",                                                               \
+        "file of 'tally serve', whose store is then used directly, in place of --documents"),  \
+        CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, \
+        CLI_JSON
+static const struct cli_option options[] = {SHARED_OPTIONS};
 #define COMMON(exits_)                                                                         \
     CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run
 #define AUDITS "The command audits the log first, and can fail as 'tally audit' does."
@@ -316,6 +374,10 @@ const struct cli_command command_documents_upload = {
                 "tally documents upload --key=alice --documents=https://tally.example/",
 };
 
+static const struct cli_option restore_options[] = {
+    OPTION_FLAG("unreferenced", "purge DIR, and then also copy what no allowed event names, "
+                                "such as the documents of pending events"),
+    SHARED_OPTIONS};
 static const struct cli_exit restore_exits[] = {
     {TALLY_E_NOT_FOUND, "DIR does not exist"},
     {TALLY_E_IO, "DIR cannot be read, or the store cannot be written"},
@@ -323,14 +385,18 @@ static const struct cli_exit restore_exits[] = {
 const struct cli_command command_documents_restore = {
     .name = "documents restore",
     .arguments = "DIR",
-    COMMON(restore_exits),
+    CLI_OPTIONS(restore_options),
+    CLI_EXITS(restore_exits),
+    .run = run,
     .summary = "copy documents from a snapshot or from another store",
     .description =
         "DIR is a snapshot or an export that was saved with --with-documents, or another "
         "document store. The command verifies and copies the documents that the store lacks. "
         "It never restores an erased document, and deletes those that the store still "
         "has.\n\n" AUDITS,
-    .examples = "tally documents restore acme-snapshot",
+    .examples = "tally documents restore acme-snapshot\n"
+                "tally documents restore /srv/tally-documents --unreferenced "
+                "--server-config=server.yaml",
 };
 
 static const struct cli_exit purge_exits[] = {

@@ -4,6 +4,7 @@
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "client/documents/documents_client.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/server_files.h"
 #include "formats/receipt/trust_chain.h"
@@ -28,6 +29,18 @@ static enum tally_err read_ledger(struct cli *cli, struct server_files *files,
 
 static enum tally_err print(struct cli *cli, const struct server_files *files)
 {
+    struct documents store;
+    const bool has_store =
+        documents_choose(cli->context.documents, NULL, NULL, &store, NULL) == TALLY_OK &&
+        (store.configured || disk_exists(store.path));
+
+    if (has_store)
+        cli_note(cli,
+                 "the new server starts without the documents in %s; copy their folder with "
+                 "'tally documents restore %s --unreferenced --server-config=%s/server.yaml'",
+                 store.path, store.server == NULL ? store.path : "DIR", files->folder);
+    cli_note(cli, "if it replaces 'tally gateway', 'console', 'notify' or 'tiles', move their "
+                  "tokens and queues before you start it; see docs/operations/upgrade.md");
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
                         json_pack("{s:s+, s:s, s:s*}", "config", files->folder, "/server.yaml",

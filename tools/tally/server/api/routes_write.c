@@ -15,6 +15,7 @@
 static struct write_draft draft_for(struct call *call)
 {
     return (struct write_draft){.store = call->api->documents,
+                                .documents = api_documents_client(call->api),
                                 .call = call,
                                 .ledger_id = &call->ledger_id,
                                 .arena = call->arena,

@@ -72,6 +72,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
                                               .options_count = request->options_count,
                                               .say = take_message,
                                               .context = draft,
+                                              .documents = &draft->documents,
                                               .remote = &draft->remote};
     *run = (struct workflow_run){.context = &draft->context,
                                  .row = request->row,
@@ -182,6 +183,7 @@ json_t *write_draft_salts(const struct write_draft *draft)
 
 void write_draft_end(struct write_draft *draft)
 {
+    documents_client_close(&draft->documents);
     if (draft->dry_run != NULL) draft->cluster.calls->free_result(draft->dry_run);
     workflow_end(&draft->run);
     json_decref(draft->notes);

@@ -4,13 +4,15 @@
 #ifndef API_WRITE_DRAFT_H
 #define API_WRITE_DRAFT_H
 
+#include "client/documents/documents_client.h"
 #include "server/api/write_request.h"
 
 struct write_draft {
     /* Set by the caller, which zeroes the other members. */
     struct cluster cluster;
-    const struct documents *store; /* or NULL */
-    struct call *call;             /* for erasures, the quota and the log */
+    const struct documents *store;     /* or NULL */
+    struct documents_client documents; /* from api_documents_client() */
+    struct call *call;                 /* for erasures, the quota and the log */
     const struct tally_hash *ledger_id;
     struct arena *arena;
     struct json_t *notes;    /* an array that receives notes, and errors too long for `diag` */

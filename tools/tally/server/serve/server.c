@@ -6,6 +6,9 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "client/build/workflow_documents.h"
+#include "client/documents/inventory.h"
+#include "client/read/history.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
 #include "server/api/api_mirror.h"
@@ -275,6 +278,55 @@ static void close_parts(struct server *server)
     callers_close(&server->callers);
 }
 
+/* ---- the document store ---------------------------------------------------------------- */
+
+struct search {
+    const struct documents *store;
+    struct inventory named;
+};
+
+static enum tally_err stop_at_stored(void *context, const struct history_event *item)
+{
+    struct search *search = context;
+    uint32_t i = search->named.count;
+    const enum tally_err err = inventory_add(&search->named, item->index, &item->event);
+
+    for (; i < search->named.count; i++)
+        if (documents_has(search->store, &search->named.entries[i].id)) return TALLY_E_CONFLICT;
+    return err;
+}
+
+/* Tells the operator if the store is not the one that the ledger's users read and fill. */
+static enum tally_err check_store(void *context)
+{
+    struct api *api = context;
+    struct documents_client documents = api_documents_client(api);
+    struct command_context command = api->output->reporter;
+    struct search search = {.store = api->documents};
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    uint32_t lacking = 0;
+
+    command.documents = &documents;
+    if (!api->read_only) workflow_warn_of_store(&command, api->documents, NULL, NULL);
+    documents_client_close(&documents);
+    if (api_take_client(api, &client, &diag) == TALLY_OK &&
+        history_scan(cluster_of(client), stop_at_stored, &search, &diag) == TALLY_OK) {
+        inventory_finish(&search.named);
+        for (uint32_t i = 0; i < search.named.count; i++)
+            lacking += !search.named.entries[i].erased;
+    }
+    if (lacking > 0)
+        output_note(
+            api->output,
+            "warning: the store %s has none of the %u documents that the log names; "
+            "copy them from the former store or a snapshot with 'tally documents restore'",
+            api->documents->path, lacking);
+    api_return_client(api, client);
+    inventory_close(&search.named);
+    return TALLY_OK;
+}
+
 /* ---- running --------------------------------------------------------------------------- */
 
 enum { URL_SIZE = 1024 };
@@ -348,6 +400,8 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     }
     if (server.api != NULL) server.api->server = listener;
     if (server.mirror != NULL) follow_nodes(&server);
+    if (listener != NULL && settings->api.documents != NULL)
+        runtime_start(check_store, server.api);
     mirror_sweep();
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
