@@ -269,6 +269,20 @@ void workflow_warn_of_store(const struct command_context *context, const struct 
                      served || used->server != NULL ? "DIR" : used->path, named.path);
 }
 
+/* A stop waits for no other server. A server that is asked about an erased document deletes it,
+ * although the new event names it, so the document is stored again after a warning. */
+static enum tally_err put(const struct workflow_run *run, const struct documents *store,
+                          const struct document *document, bool stop, struct tally_diag *diag)
+{
+    const enum tally_err err = documents_put(store, document, diag);
+
+    if (err != TALLY_OK) return err;
+    workflow_warn_of_store(run->context, store, run->ledger_id, stop ? NULL : &document->id);
+    const bool told = run->context->documents != NULL && run->context->documents->told;
+
+    return told && store->server == NULL ? documents_put(store, document, diag) : TALLY_OK;
+}
+
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 {
     struct tally_diag diag = {""};
@@ -284,11 +298,8 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
     }
     for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next) {
         const enum tally_err err =
-            opened == TALLY_OK ? documents_put(&store, &at->document, &diag) : opened;
+            opened == TALLY_OK ? put(run, &store, &at->document, stop, &diag) : opened;
 
-        if (err == TALLY_OK) /* a stop waits for no other server */
-            workflow_warn_of_store(run->context, &store, run->ledger_id,
-                                   stop ? NULL : &at->document.id);
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
         if (err != TALLY_E_TOO_LARGE && stop) {

@@ -156,8 +156,8 @@ static enum tally_err add_listed(void *context, const struct document_id *id)
     return TALLY_OK;
 }
 
-/* Copies all that `from` has after a purge. Only there can the erased documents still show which
- * of the unreferenced ones are their copies. */
+/* Copies all that `from` has after a purge. Only there can the erased documents still show
+ * which of the unreferenced ones are their copies. */
 static enum tally_err copy_all(struct cli *cli, const struct inventory *inventory,
                                const struct documents *from, const struct documents *to,
                                struct reconcile_changes *ret_changes)
