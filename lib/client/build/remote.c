@@ -259,6 +259,7 @@ enum tally_err remote_admit(struct workflow_run *run)
     confined->context = (struct command_context){.options = options,
                                                  .options_count = count,
                                                  .remote = run->context->remote,
+                                                 .documents = run->context->documents,
                                                  .say = say,
                                                  .context = confined};
     run->context = &confined->context;

@@ -295,11 +295,43 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
 
 /* ---- restore and purge --------------------------------------------------------------- */
 
+static enum tally_err add_listed(void *context, const struct document_id *id)
+{
+    struct inventory *listed = context;
+
+    listed->entries =
+        arena_grow(listed->arena, listed->entries, listed->count, sizeof *listed->entries);
+    if (listed->entries == NULL) return TALLY_E_NO_MEMORY;
+    listed->entries[listed->count++] = (struct inventory_entry){.id = *id};
+    return TALLY_OK;
+}
+
+/* Copies all that `from` has after a purge. Only there can the erased documents still show
+ * which of the unreferenced ones are their copies. */
+static enum tally_err copy_all(struct cli *cli, const struct inventory *inventory,
+                               const struct documents *from, const struct documents *to,
+                               struct reconcile_changes *ret_changes)
+{
+    struct inventory listed = {.arena = cli->arena};
+    struct tally_diag diag = {""};
+
+    if (from->server != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--unreferenced needs the folder of %s, because a server does not "
+                         "list its documents",
+                         from->path);
+    enum tally_err err = reconcile_update(cli->output, inventory, NULL, from, ret_changes);
+    if (err != TALLY_OK) return err;
+    err = documents_list(from, add_listed, &listed, &diag);
+    return err == TALLY_OK ? reconcile_copy(cli->output, &listed, from, to, ret_changes)
+                           : cli_fail(cli, err, &diag);
+}
+
 static enum tally_err restore(struct cli *cli, const struct inventory *inventory,
                               const struct tally_hash *ledger_id, const struct documents *store)
 {
     const char *directory = cli->arguments[0];
-    struct reconcile_changes changes;
+    struct reconcile_changes changes, all = {0};
     struct tally_diag diag = {""};
     struct documents from;
     enum tally_err err = TALLY_OK;
@@ -309,8 +341,10 @@ static enum tally_err restore(struct cli *cli, const struct inventory *inventory
     if (!reconcile_open_export(directory, &from))
         err = documents_choose(cli->context.documents, directory, ledger_id, &from, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = reconcile_update(cli->output, inventory, &from, store, &changes);
+    if (cli_flag(cli, "unreferenced")) err = copy_all(cli, inventory, &from, store, &all);
+    if (err == TALLY_OK) err = reconcile_update(cli->output, inventory, &from, store, &changes);
     if (err != TALLY_OK) return err;
+    changes.copied += all.copied;
     if (cli_flag(cli, "json")) return print_json(cli, store, reconcile_json_changes(&changes));
     reconcile_print_changes(cli->output, &changes);
     return TALLY_OK;
@@ -391,6 +425,7 @@ static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledge
     if (file == NULL)
         return reconcile_open_store(&cli->context, location, ledger_id, ret_store);
     enum tally_err err = server_config_load(cli->output, file, ret_config);
+    if (err == TALLY_OK) err = server_config_make_folders(cli->output, *ret_config);
     if (err != TALLY_OK) return err;
     const struct api_settings *api = &server_config_settings(*ret_config)->api;
 
@@ -402,6 +437,8 @@ static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledge
 
 static enum tally_err run(struct cli *cli)
 {
+    const bool stores =
+        cli->command != &command_documents_check && cli->command != &command_documents_purge;
     struct server_config *config = NULL;
     struct inventory inventory = {0};
     struct source source = {0};
@@ -417,6 +454,8 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK && !cli_flag(cli, "json"))
         out_line(cli->output, "store", "%s", store.path);
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
+    if (err == TALLY_OK && stores && config == NULL)
+        workflow_warn_of_store(&cli->context, &store, &ledger_id, NULL);
     if (config != NULL) server_config_close(config);
     inventory_close(&inventory);
     return err;
@@ -502,6 +541,10 @@ const struct cli_command command_documents_upload = {
                 "tally documents upload --key=alice --documents=https://tally.example/",
 };
 
+static const struct cli_option restore_options[] = {
+    OPTION_FLAG("unreferenced", "purge DIR, and then also copy what no allowed event names, "
+                                "such as the documents of pending events"),
+    SHARED_OPTIONS};
 static const struct cli_exit restore_exits[] = {
     {TALLY_E_NOT_FOUND, "DIR does not exist"},
     {TALLY_E_IO, "DIR cannot be read, or the store cannot be written"},
@@ -509,14 +552,18 @@ static const struct cli_exit restore_exits[] = {
 const struct cli_command command_documents_restore = {
     .name = "documents restore",
     .arguments = "DIR",
-    COMMON(restore_exits),
+    CLI_OPTIONS(restore_options),
+    CLI_EXITS(restore_exits),
+    .run = run,
     .summary = "copy documents from a snapshot or from another store",
     .description =
         "DIR is a snapshot or an export that was saved with --with-documents, or another "
         "document store. The command verifies and copies the documents that the store lacks. "
         "It never restores an erased document, and deletes those that the store still "
         "has.\n\n" AUDITS,
-    .examples = "tally documents restore acme-snapshot",
+    .examples = "tally documents restore acme-snapshot\n"
+                "tally documents restore /srv/tally-documents --unreferenced "
+                "--server-config=server.yaml",
 };
 
 static const struct cli_exit purge_exits[] = {
