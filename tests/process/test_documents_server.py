@@ -173,6 +173,8 @@ def only_valid_keys_are_admitted() -> None:
         tally(name, get, None, "not enrolled")
         tally("alice", f"principal register --principal={name} --kind=human --with=bob")
         tally("alice", f"key enrol --principal={name} --public-key={name}.pub --with=bob")
+        tally(name, get, None, "outside the scope")
+        tally("alice", f"role grant --principal={name} --role=auditor --scope=model/scorer --with=bob")
         tally(name, get)
     tally("alice", "principal suspend --principal=dora --cause=investigation --with=bob")
     tally("dora", get, None, "suspended")

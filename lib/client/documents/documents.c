@@ -236,6 +236,9 @@ enum tally_err documents_get(const struct documents *store, const struct documen
     char hex[HEX_DIGITS + 1], path[DISK_PATH_MAX];
 
     *ret_document = (struct document){0};
+    const enum tally_err refusal =
+        store->guard == NULL ? TALLY_OK : store->guard(store->guard_context, id, diag);
+    if (refusal != TALLY_OK) return refusal;
     if (store->get != NULL) return store->get(store, id, ret_document, diag);
     /* The content is written last and removed first, so a concurrent change looks missing. */
     const bool has_content = may_exist(path_of(store, id, "", path));
@@ -254,14 +257,31 @@ enum tally_err documents_get(const struct documents *store, const struct documen
                 store->path);
 }
 
+bool documents_out_of_scope(const struct documents *store, enum tally_err err)
+{
+    return err == TALLY_E_ACCESS &&
+           (store->server != NULL ? server_out_of_scope(store->server) : store->guard != NULL);
+}
+
+const char *documents_state(const struct documents *store, enum tally_err err)
+{
+    return err == TALLY_OK                      ? "present"
+           : err == TALLY_E_NOT_FOUND           ? "missing"
+           : err == TALLY_E_CORRUPT             ? "damaged"
+           : documents_out_of_scope(store, err) ? DOCUMENTS_OUT_OF_SCOPE
+                                                : "unreadable";
+}
+
 enum tally_err documents_verify(const struct documents *store, const struct document_id *id,
                                 struct tally_diag *diag)
 {
+    struct documents unguarded = *store;
     struct document document;
     bool erased;
 
     if (store->server != NULL) return server_probe(store->server, &id->hash, &erased, diag);
-    const enum tally_err err = documents_get(store, id, &document, diag);
+    unguarded.guard = NULL;
+    const enum tally_err err = documents_get(&unguarded, id, &document, diag);
     document_free(&document);
     return err;
 }

@@ -22,7 +22,9 @@
 
 #define DOCUMENTS_VARIABLE "TALLY_DOCUMENTS"
 
-/* A server's response header with "present", "missing", "erased", "damaged" or "deleted". */
+/* A server's response header with "present", "missing", "erased", "damaged", "deleted" or
+ * DOCUMENTS_OUT_OF_SCOPE, which says that the document is intact but not for this caller. */
+#define DOCUMENTS_OUT_OF_SCOPE "out_of_scope"
 #define DOCUMENTS_STATE_HEADER "Tally-Document"
 #define DOCUMENTS_SALT_HEADER  "Tally-Salt"
 /* The largest body that a server takes from a key that it has not yet found in the ledger. */
@@ -37,6 +39,11 @@ struct documents {
     enum tally_err (*get)(const struct documents *store, const struct document_id *id,
                           struct document *ret_document, struct tally_diag *diag);
     const void *context;
+    /* If set, documents_get() asks it first, and fails with its error. TALLY_E_ACCESS means
+     * that the document is outside the reader's scope. No other function asks it. */
+    enum tally_err (*guard)(void *context, const struct document_id *id,
+                            struct tally_diag *diag);
+    void *guard_context;
 };
 
 /* Returns whether a location begins with a URL's scheme, and therefore names no folder. */
@@ -73,6 +80,12 @@ TALLY_NODISCARD enum tally_err documents_get(const struct documents *store,
                                              const struct document_id *id,
                                              struct document *ret_document,
                                              struct tally_diag *diag);
+/* Returns whether the error of the latest read means that the document is outside the reader's
+ * scope. The store still works then. */
+bool documents_out_of_scope(const struct documents *store, enum tally_err err);
+/* Returns "present", "missing", "damaged", DOCUMENTS_OUT_OF_SCOPE or "unreadable" for the
+ * result of the latest read. */
+const char *documents_state(const struct documents *store, enum tally_err err);
 /* As documents_get(), for a hash that may be a SHA-256 or a commitment. */
 TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
                                               const struct tally_hash *hash,

@@ -40,7 +40,8 @@ struct documents_server {
     char authorization[sizeof "Bearer " + HTTP_TOKEN_MAX]; /* or "" */
     uint64_t renew_ms; /* the clock_boot_ms() at which `authorization` is made again */
     struct http_client_connection *connection;
-    bool given_up; /* every further request repeats the client's failure */
+    bool given_up;     /* every further request repeats the client's failure */
+    bool out_of_scope; /* of the latest download */
 };
 
 /* Copies a variable without the quotes and spaces that a file of variables can leave. Returns
@@ -598,7 +599,15 @@ enum tally_err server_get(struct documents_server *server, const struct tally_ha
         exchange(server, &(struct request){"GET", "documents", hash, NULL}, &reply, diag);
 
     *ret_document = (struct document){0};
+    server->out_of_scope = err == TALLY_OK && states(&reply, DOCUMENTS_OUT_OF_SCOPE);
     if (err != TALLY_OK) return err;
+    if (server->out_of_scope) {
+        struct tally_diag detail = {""};
+
+        detail_of(&reply, "the document is outside your scope", &detail);
+        free(reply.body);
+        return fail(diag, TALLY_E_ACCESS, "%s", detail.text);
+    }
     if (reply.status != 200 || strcmp(reply.type, "application/octet-stream") != 0)
         return not_served(server, hash, &reply, diag);
     const char *hex = http_reply_header(&reply, DOCUMENTS_SALT_HEADER);
@@ -613,6 +622,11 @@ enum tally_err server_get(struct documents_server *server, const struct tally_ha
     return fail_damaged(server, hash, diag);
 }
 
+bool server_out_of_scope(const struct documents_server *server)
+{
+    return server->out_of_scope;
+}
+
 enum tally_err server_probe(struct documents_server *server, const struct tally_hash *hash,
                             bool *ret_erased, struct tally_diag *diag)
 {
@@ -622,7 +636,8 @@ enum tally_err server_probe(struct documents_server *server, const struct tally_
 
     *ret_erased = err == TALLY_OK && states(&reply, "erased");
     if (err != TALLY_OK) return err;
-    if (reply.status != 200 || !states(&reply, "present"))
+    if ((reply.status != 200 || !states(&reply, "present")) &&
+        !states(&reply, DOCUMENTS_OUT_OF_SCOPE))
         return not_served(server, hash, &reply, diag);
     free(reply.body);
     return TALLY_OK;

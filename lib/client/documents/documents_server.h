@@ -15,6 +15,8 @@ TALLY_NODISCARD enum tally_err server_get(struct documents_server *server,
                                           const struct tally_hash *hash,
                                           struct document *ret_document,
                                           struct tally_diag *diag);
+/* Did the latest server_get() fail because the document is outside the caller's scope? */
+bool server_out_of_scope(const struct documents_server *server);
 TALLY_NODISCARD enum tally_err server_probe(struct documents_server *server,
                                             const struct tally_hash *hash, bool *ret_erased,
                                             struct tally_diag *diag);

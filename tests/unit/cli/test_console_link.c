@@ -30,7 +30,7 @@ static void open_all(void)
 
 START_TEST(known_answer)
 {
-    const struct link link = {"carol", 4000000000};
+    const struct link link = {.name = "carol", .until_s = 4000000000};
     char text[LINK_TEXT_SIZE];
     struct link found;
 
@@ -82,11 +82,32 @@ START_TEST(longest)
     char host[HTTP_HOST_SIZE], text[LINK_TEXT_SIZE];
 
     memset(link.name, 'n', LIMIT_NAME_SIZE);
+    for (size_t at = 0; at < SCOPE_SIZE - 1; at++) link.scope[at] = "model/m,"[at % 8];
     memset(host, 'h', sizeof host - 1);
     host[sizeof host - 1] = '\0';
     ck_assert_int_eq(link_sign(&link, host, SIGNER_OF_PAIR(&key), text, NULL), TALLY_OK);
     ck_assert(link_verify(text, host, key.public_key, &found));
     ck_assert_str_eq(found.name, link.name);
+    ck_assert_str_eq(found.scope, link.scope);
+}
+END_TEST
+
+START_TEST(the_scope_is_signed)
+{
+    static const char *const others[] = {"", ":", ":all", ":model/a", ":model/a,base"};
+    const struct link link = {"carol", 4000000000, "model/a,base"};
+    char text[LINK_TEXT_SIZE], other[LINK_TEXT_SIZE];
+    struct link found;
+
+    ck_assert_int_eq(link_sign(&link, HOST, SIGNER_OF_PAIR(&key), text, NULL), TALLY_OK);
+    ck_assert_ptr_eq(strstr(text, "4000000000.carol:model/a:base."), text);
+    ck_assert(link_verify(text, HOST, key.public_key, &found));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        (void)snprintf(other, sizeof other, "4000000000.carol%s%s", others[i],
+                       strrchr(text, '.'));
+        ck_assert_msg(!link_verify(other, HOST, key.public_key, &found), "%s", other);
+    }
+    ck_assert(!link_verify("4000000000.carol:all." SIGNATURE, HOST, key.public_key, &found));
 }
 END_TEST
 
@@ -113,6 +134,9 @@ START_TEST(command)
         "--for=carol --until=soon https://" HOST,
         "--for=Carol --until=30d https://" HOST,
         "--for=carol --until=30d http://" HOST,
+        "--for=carol --until=30d --scope=scorer https://" HOST,
+        "--for=carol --until=30d --scope=model/a,,base https://" HOST,
+        "--for=carol --until=30d --scope=model/a,all https://" HOST,
         "--for=carol --until=30d https://",
         "--for=carol --until=30d https://" HOST "/#/live",
         "--for=carol --until=30d https://me@" HOST,
@@ -149,6 +173,7 @@ int main(void)
     tcase_add_test(all, known_answer);
     tcase_add_test(all, changed);
     tcase_add_test(all, longest);
+    tcase_add_test(all, the_scope_is_signed);
     tcase_add_test(all, hosts);
     tcase_add_test(all, command);
     suite_add_tcase(suite, all);

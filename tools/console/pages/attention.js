@@ -81,9 +81,19 @@ function openIncidents(rows) {
 /** @param {string} subject */
 const allowedRecords = async (subject) => (await every({ subject })).filter((row) => row.allowed);
 
-/** Returns the events that wait for a signature, each with its file, its decoded event and any comment. */
-async function signatureRequests() {
-  const { items } = await askRoute('signature-requests');
+/**
+ * Returns the events that wait for a signature, each with its file, its decoded event and any comment.
+ * @param {string} principal The reader's id, or "".
+ * @param {{what: string, message: string}[]} failures Receives the reader's events that are outside the scope.
+ */
+async function signatureRequests(principal, failures) {
+  const { items, out_of_scope: hidden = [] } = await askRoute('signature-requests');
+  for (const { subject, actor, waiting_for: waiting } of hidden)
+    if (waiting.includes(`principal/${principal}`))
+      failures.push({
+        what: `an event about ${subject} that waits for your signature`,
+        message: `it is outside your scope, so ask ${actor} for its link.`,
+      });
   return items.map((/** @type {Json} */ { pending, comment, waiting_for: waiting, expires }) => {
     const file = fromBase64(pending) ?? new Uint8Array();
     const attached = comment && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
@@ -102,7 +112,7 @@ export async function readAttention(principal) {
     attempt('the deadlines', askJson('deadlines')),
     attempt('the open requests', askJson('inbox', { principal })),
     attempt('the incidents', allowedRecords('incident')),
-    attempt('the events that wait for a signature', signatureRequests()),
+    attempt('the events that wait for a signature', signatureRequests(principal, failures)),
   ]);
   /** @type {Json[]} */
   const serving = status?.serving ?? [];

@@ -25,6 +25,7 @@ const REASONS = {
   binary: 'it is not text',
   not_stored: 'it was not stored with the registration',
   restricted: 'this console does not show you documents',
+  out_of_scope: 'it is outside your scope; ask for a link that covers it',
   incomplete: 'not all weights are in a format whose tensors are listed',
 };
 /** @type {Record<string, string>} */

@@ -18,6 +18,7 @@ const SOON_DAYS = 45;
 const NO_PURPOSE = new Map([
   ['none', 'No purpose is stated.'],
   ['erased', 'The purpose was erased.'],
+  ['out_of_scope', 'The purpose is outside your scope.'],
 ]);
 const INPUTS = new Map([
   ['base', 'Base'],

@@ -13,15 +13,15 @@ const pause = (ms) => new Promise((resume) => setTimeout(resume, ms));
  * @param {string} subject
  * @param {ReturnType<typeof progressBar>} bar
  * @param {() => boolean} wanted
- * @returns {Promise<{id: string, size: number, documents: boolean} | null>}
+ * @returns {Promise<{id: string, size: number, documents: boolean, omitted: number} | null>}
  */
 async function prepare(subject, bar, wanted) {
   let id = '';
   for (let delay = 100; wanted(); delay = Math.min(2 * delay, 1000)) {
     try {
       id ||= (await askJson('pack/start', { subject })).id;
-      const { ready, done, total, size, documents } = await askJson('pack/state', { id });
-      if (ready) return wanted() ? { id, size, documents } : null;
+      const { ready, done, total, size, documents, out_of_scope: omitted } = await askJson('pack/state', { id });
+      if (ready) return wanted() ? { id, size, documents, omitted } : null;
       if (done < total)
         bar.show(`Audited ${done.toLocaleString('en')} of ${total.toLocaleString('en')} records`, done / total);
       else bar.show(total > 0 ? 'Collecting the receipts and documents' : 'Reading the ledger');
@@ -66,6 +66,11 @@ async function download(subject) {
             ? 'The pack includes documents, comments and names, so share it with care.'
             : 'The pack has no documents, because this console does not serve them.',
         ),
+        pack.omitted > 0 &&
+          h.p(
+            `${pack.omitted} of its documents are outside your scope, so the report lists them as absent. `,
+            'For a complete pack, ask for a link with a wider scope.',
+          ),
       ),
       h.p({ class: 'quiet' }, 'An auditor verifies it with ', h.code(`tally verify --trust=ledger.trust ${name}`), '.'),
     );

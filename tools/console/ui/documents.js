@@ -26,6 +26,7 @@ const ABSENT = {
   withheld: 'This console shows no documents. Its operator can start it with --documents.',
   missing: "The document store does not have this document. Ask its author to run 'tally documents upload', or " +
     "'tally documents add FILE' if the event was recorded with only the file's hash.",
+  out_of_scope: 'This document is outside your scope. Ask for a link whose scope covers the subject of its record.',
   erased: 'This document was erased.',
 };
 
@@ -72,6 +73,8 @@ async function wasErased({ row, hash }) {
 
 /** @param {Named} named @param {Response} response @returns {Promise<Loaded>} */
 async function refusal(named, response) {
+  if (response.headers.get('Tally-Document') === 'out_of_scope')
+    return { state: (await wasErased(named)) ? 'erased' : 'out_of_scope' };
   if (response.status === 410) return { state: 'erased' };
   if (response.status === 404) return { state: (await wasErased(named)) ? 'erased' : 'missing' };
   const problem = await response.json().catch(() => ({}));

@@ -4,9 +4,9 @@
  * unverified responses of a node; every document is verified against them. One thread.
  *
  * Below, "?" marks a member that may be absent. A REASON says why something is not known:
- * "missing", "erased", "damaged", "unreadable", "withheld" (by the author), "too_large",
- * "binary", "not_stored" or "restricted" (the document store was not read). Beside it,
- * `side` is "from" or "to", the version that it concerns. Paths, keys, names and texts are
+ * "missing", "erased", "damaged", "unreadable", "out_of_scope", "withheld" (by the author),
+ * "too_large", "binary", "not_stored" or "restricted" (the document store was not read). Beside
+ * it, `side` is "from" or "to", the version that it concerns. Paths, keys, names and texts are
  * exact, and so may contain any character but NUL: make those visible before you show them.
  *
  *   {from?: SIDE, to: SIDE, files, weights, hosted?, runs_on?, inputs?, training?}

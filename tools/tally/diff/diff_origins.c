@@ -340,10 +340,7 @@ static const char *read_settings(const struct diff_query *query, const struct ru
     if (err == TALLY_OK)
         err = query->store == NULL ? TALLY_E_NOT_FOUND
                                    : documents_get(query->store, &id, ret_document, NULL);
-    return err == TALLY_OK            ? NULL
-           : err == TALLY_E_NOT_FOUND ? "missing"
-           : err == TALLY_E_CORRUPT   ? "damaged"
-                                      : "unreadable";
+    return err == TALLY_OK ? NULL : documents_state(query->store, err);
 }
 
 /* ---- two runs ------------------------------------------------------------------------ */
@@ -387,9 +384,10 @@ static enum tally_err add_settings(const struct diff_query *query, const struct 
     struct document old = {0}, new = {0};
     const char *old_state = read_settings(query, from, &old),
                *new_state = read_settings(query, to, &new);
+    const char *state = new_state != NULL ? new_state : old_state;
     enum tally_err err = TALLY_OK;
 
-    if (old_state == NULL && new_state == NULL)
+    if (state == NULL)
         err = add_keys(bytes_of(old.data, (size_t)old.size),
                        bytes_of(new.data, (size_t)new.size), part);
     else
@@ -397,7 +395,8 @@ static enum tally_err add_settings(const struct diff_query *query, const struct 
             part, "reason",
             json_sprintf("the file of %s is %s, so no keys are compared",
                          (new_state != NULL ? to : from)->started->event.subject,
-                         new_state != NULL ? new_state : old_state));
+                         strcmp(state, DOCUMENTS_OUT_OF_SCOPE) == 0 ? "outside your scope"
+                                                                    : state));
     document_free(&old);
     document_free(&new);
     return err;
@@ -448,7 +447,8 @@ static void add_missing(const struct diff_query *query, const struct run *run, j
     document_free(&settings);
     if (json_object_size(json_object_get(run->roots, "data")) == 0)
         append_to(training, "missing", json_string("the data sets of the run"));
-    if (state != NULL && strcmp(state, "restricted") != 0)
+    if (state != NULL && strcmp(state, "restricted") != 0 &&
+        strcmp(state, DOCUMENTS_OUT_OF_SCOPE) != 0)
         append_to(training, "missing",
                   json_sprintf("the file of hyper-parameters (%s)", state));
     for (size_t i = 0; i < COUNT(texts); i++)

@@ -52,6 +52,7 @@ static json_t *why_unknown(const json_t *diff, const json_t *part)
         {"erased", "was erased"},
         {"damaged", "is damaged in the document store"},
         {"unreadable", "cannot be read from the document store"},
+        {"out_of_scope", "is outside your scope; ask for a role or a token that covers it"},
         {"withheld", "was withheld by the author"},
         {"too_large", "is too large"},
         {"binary", "is not text"},

@@ -41,11 +41,7 @@ struct json_t *document_view(const struct documents *store, const struct event_d
     const enum tally_err err = erased || store == NULL
                                    ? TALLY_E_NOT_FOUND
                                    : documents_get(store, &named->id, &document, NULL);
-    const char *state = erased                     ? "erased"
-                        : err == TALLY_OK          ? "present"
-                        : err == TALLY_E_NOT_FOUND ? "missing"
-                        : err == TALLY_E_CORRUPT   ? "damaged"
-                                                   : "unreadable";
+    const char *state = erased ? "erased" : documents_state(store, err);
 
     (void)snprintf(role, sizeof role, "%s", named->role);
     if (!named->id.salted && text_ends(role, "_digest"))
@@ -112,6 +108,10 @@ void document_view_print(FILE *out, const char *label, const struct json_t *view
         (void)fprintf(out, "%s%s: tally documents get %s\n", label, role, hash);
     else if (strcmp(state, "erased") == 0)
         (void)fprintf(out, "%s%s: erased (%s)\n", label, role, hash);
+    else if (strcmp(state, DOCUMENTS_OUT_OF_SCOPE) == 0)
+        (void)fprintf(
+            out, "%s%s: outside your scope; ask for a role or a token that covers it (%s)\n",
+            label, role, hash);
     else
         (void)fprintf(out, "%s%s: %s in the document store (%s)\n", label, role, state, hash);
 }

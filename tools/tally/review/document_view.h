@@ -15,7 +15,7 @@ struct json_t;
 enum { DOCUMENT_VIEW_TEXT_MAX = 64 * 1024 };
 
 /* Return {role, hash, state, size, text, truncated}, or NULL without memory. `state` is
- * "present", "missing", "damaged", "unreadable" or "erased"; an erased document is never read.
+ * one of documents_state(), or "erased"; an erased document is never read.
  * Only a present one has a `size`. A reason, comment, purpose, rationale or model card also has
  * `text`, unless it is binary; `truncated` marks a text that was cut at DOCUMENT_VIEW_TEXT_MAX
  * bytes. A NULL store is empty. */

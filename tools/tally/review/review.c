@@ -459,6 +459,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
     struct inbox inbox = {.query = query,
                           .client = client,
                           .diag = diag,
+                          .store = query->store,
                           .me = query->person == NULL ? "" : query->person,
                           .requests = json_array(),
                           .stuck = json_array(),
@@ -467,7 +468,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &inbox.arena);
 
     if (err == TALLY_OK) err = list_all(&inbox);
-    if (err == TALLY_OK && query->with_documents)
+    if (err == TALLY_OK && query->with_documents && query->store == NULL)
         err = diff_choose_store(client, query->documents_client, query->documents, &store,
                                 &inbox.store, diag);
     const size_t count = json_array_size(inbox.requests);

@@ -24,7 +24,8 @@ struct review_query {
     /* Add documents and names (review_documents.h). Do not set it for a reader who may not read
      * the document store. */
     bool with_documents;
-    const char *documents; /* the store's folder; NULL: see documents_choose() */
+    const struct documents *store; /* replaces the next two members; or NULL */
+    const char *documents;         /* the store's folder; NULL: see documents_choose() */
     struct documents_client *documents_client; /* NULL: the store must be a folder */
 };
 

@@ -232,9 +232,9 @@ struct contents {
 
 const char *content_state_word(enum content_state state)
 {
-    static const char *const words[] = {"present",   "missing",    "erased",
-                                        "damaged",   "unreadable", "withheld",
-                                        "too_large", "binary",     "not_stored"};
+    static const char *const words[] = {
+        "present",  "missing",   "erased", "damaged",   "unreadable", DOCUMENTS_OUT_OF_SCOPE,
+        "withheld", "too_large", "binary", "not_stored"};
 
     return words[state];
 }
@@ -285,6 +285,7 @@ static enum content_state fetch_document(const struct contents *contents, const 
     if (contents->store == NULL) return CONTENT_MISSING;
     const enum tally_err err = documents_get(contents->store, &named->id, ret_document, NULL);
 
+    if (documents_out_of_scope(contents->store, err)) return CONTENT_OUT_OF_SCOPE;
     return err == TALLY_OK            ? CONTENT_PRESENT
            : err == TALLY_E_NOT_FOUND ? CONTENT_MISSING
            : err == TALLY_E_CORRUPT   ? CONTENT_DAMAGED

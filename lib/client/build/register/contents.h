@@ -23,17 +23,18 @@ struct json_t;
 /* Every state but the first means "cannot tell". The last four are the registrant's word. */
 enum content_state {
     CONTENT_PRESENT,
-    CONTENT_MISSING,    /* the event names the document, but the store does not have it */
-    CONTENT_ERASED,     /* the ledger has erased it for this event; it is not read */
-    CONTENT_DAMAGED,    /* it does not match its commitment, its format or the file list */
-    CONTENT_UNREADABLE, /* the store cannot be read, or there is no memory */
-    CONTENT_WITHHELD,   /* the registrant chose not to store it */
+    CONTENT_MISSING,      /* the event names the document, but the store does not have it */
+    CONTENT_ERASED,       /* the ledger has erased it for this event; it is not read */
+    CONTENT_DAMAGED,      /* it does not match its commitment, its format or the file list */
+    CONTENT_UNREADABLE,   /* the store cannot be read, or there is no memory */
+    CONTENT_OUT_OF_SCOPE, /* the server does not give it to this reader */
+    CONTENT_WITHHELD,     /* the registrant chose not to store it */
     CONTENT_TOO_LARGE,
     CONTENT_BINARY,     /* it is not UTF-8 text */
     CONTENT_NOT_STORED, /* an earlier release, a vocabulary, a file that was not uploaded */
 };
-/* "present", "missing", "erased", "damaged", "unreadable", "withheld", "too_large", "binary" or
- * "not_stored". */
+/* "present", "missing", "erased", "damaged", "unreadable", "out_of_scope", "withheld",
+ * "too_large", "binary" or "not_stored". */
 const char *content_state_word(enum content_state state);
 
 struct contents;

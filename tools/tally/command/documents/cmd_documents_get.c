@@ -118,7 +118,8 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the store does not have the document"},
     {TALLY_E_IO, "a file cannot be read or written, or the store's server is unreachable"},
     {TALLY_E_CONFLICT, "the file of --out exists"},
-    {TALLY_E_ACCESS, "the store's server refuses the key or the token"},
+    {TALLY_E_ACCESS,
+     "the store's server refuses the key or the token, or the document is outside its scope"},
 };
 const struct cli_command command_documents_get = {
     .name = "documents get",

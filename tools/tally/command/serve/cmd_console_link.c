@@ -26,6 +26,7 @@ static enum tally_err run(struct cli *cli)
     const char *url = cli->arguments[0], *name = cli_text(cli, "for");
     struct http_url parsed;
     struct link link = {.until_s = 0};
+    struct tally_diag diag = {""};
     uint64_t until_ms = 0;
 
     if (!http_url_parse_base(url, &parsed) || !parsed.tls)
@@ -36,6 +37,9 @@ static enum tally_err run(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID,
                          "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -",
                          name);
+    if (cli_text(cli, "scope") != NULL &&
+        scope_read(cli_text(cli, "scope"), link.scope, &diag) != TALLY_OK)
+        return cli_fail(cli, TALLY_E_INVALID, &diag);
     const enum tally_err err = cli_time(cli, "until", &until_ms);
     if (err != TALLY_OK) return err;
     (void)snprintf(link.name, sizeof link.name, "%s", name);
@@ -49,10 +53,11 @@ static const struct cli_option options[] = {
     OPTION_TEXT("until", "TIME",
                 "expiry of the link: a date such as 2027-12-31, or a duration such as 30d",
                 .required = true),
+    OPTION_TEXT("scope", "SCOPE[,...]", SCOPE_HELP),
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID,
-     "the URL is not an HTTPS address, the name is invalid, or the expiry is in the past"},
+    {TALLY_E_INVALID, "the URL is not an HTTPS address, the name or the scope is invalid, or "
+                      "the expiry is in the past"},
     {TALLY_E_NOT_FOUND, "the key file does not exist"},
 };
 const struct cli_command command_console_link = {

@@ -117,6 +117,7 @@ static enum tally_err run(struct cli *cli)
     settings.upload_quota = cli_number(cli, "upload-quota", 0) * MIB;
     settings.upload_size = (size_t)cli_number(cli, "upload-size", SERVER_UPLOAD_MIB) * MIB;
     settings.key_access = cli_flag(cli, "enrolled-keys");
+    settings.keys_read_all = cli_flag(cli, "keys-read-all");
     settings.sidecar_key = cli_text(cli, "key");
     settings.sidecar_state = cli_text(cli, "state");
     enum tally_err err = check_needs(cli, settings.listen.address);
@@ -149,9 +150,12 @@ static const struct cli_option options[] = {
         "access level of a request without credentials (default: none); full requires a "
         "loopback address"),
     OPTION_TEXT("documents", "DIR", "serve the documents of this store (default: none)"),
+    OPTION_FLAG("enrolled-keys",
+                "let every person or service with an enrolled key use the documents without a "
+                "token; it reads those of the subjects that its roles cover"),
     OPTION_FLAG(
-        "enrolled-keys",
-        "let every person or service with an enrolled key use the documents without a token"),
+        "keys-read-all",
+        "with --enrolled-keys, let every key read all documents, whatever its roles are"),
     OPTION_NUMBER("upload-quota", "MIB", 1, SERVER_QUOTA_MIB_MAX,
                   "let each caller with full access upload this many MiB of documents a day "
                   "(default: no uploads)"),

@@ -1,6 +1,7 @@
 /* `tally gateway token`: creates or revokes a bearer token. */
 #include <jansson.h>
 
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
@@ -12,9 +13,10 @@ static enum tally_err revoke_token(struct cli *cli)
     const char *name = cli_text(cli, "name");
     struct tally_diag diag = {""};
 
-    if (cli_text(cli, "access") != NULL || cli_text(cli, "expires") != NULL)
+    if (cli_text(cli, "access") != NULL || cli_text(cli, "expires") != NULL ||
+        cli_text(cli, "scope") != NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--revoke cannot be used with --access or --expires");
+                         "--revoke cannot be used with --access, --expires or --scope");
     const enum tally_err err = tokens_revoke(cli_text(cli, "tokens"), name, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
@@ -28,7 +30,7 @@ static enum tally_err create_token(struct cli *cli)
     const char *name = cli_text(cli, "name"), *level = cli_text(cli, "access");
     const enum access access = level == NULL ? ACCESS_NONE : access_named(level);
     struct tally_diag diag = {""};
-    char token[TOKEN_SIZE];
+    char token[TOKEN_SIZE], scope[SCOPE_SIZE] = "";
     uint64_t expires_ms = 0;
 
     if (access == ACCESS_NONE)
@@ -37,15 +39,18 @@ static enum tally_err create_token(struct cli *cli)
             "give --access=gate for a caller that only checks artifacts, or --access=full");
     if (cli_text(cli, "expires") != NULL && cli_time(cli, "expires", &expires_ms) != TALLY_OK)
         return TALLY_E_INVALID;
+    if (cli_text(cli, "scope") != NULL &&
+        scope_read(cli_text(cli, "scope"), scope, &diag) != TALLY_OK)
+        return cli_fail(cli, TALLY_E_INVALID, &diag);
     expires_ms -= expires_ms % 1000;
     enum tally_err err =
-        tokens_add(cli_text(cli, "tokens"), name, access, expires_ms, token, &diag);
+        tokens_add(cli_text(cli, "tokens"), name, access, scope, expires_ms, token, &diag);
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))
         err = out_json(cli->output,
-                       json_pack("{s:s, s:s, s:s, s:o*}", "name", name, "access", level,
-                                 "token", token, "expires",
+                       json_pack("{s:s, s:s, s:s, s:s*, s:o*}", "name", name, "access", level,
+                                 "token", token, "scope", text_or_null(scope), "expires",
                                  expires_ms == 0 ? NULL : out_json_time(expires_ms)));
     else
         (void)fprintf(cli->output->out, "%s\n", token);
@@ -69,6 +74,7 @@ static const struct cli_option options[] = {
         "access level: gate checks artifacts; full also reads the log and submits events"),
     OPTION_TEXT("expires", "WHEN",
                 "date such as 2027-12-31, or duration such as 90d (default: never)"),
+    OPTION_TEXT("scope", "SCOPE[,...]", SCOPE_HELP),
     OPTION_FLAG("revoke", "revoke the token with this name instead"),
     CLI_JSON,
 };
@@ -87,9 +93,10 @@ const struct cli_command command_gateway_token = {
     .description = "Prints a new token, and adds its hash to the token file. The token is not "
                    "stored, so it cannot be "
                    "shown again. A running gateway applies a change from its next request on.",
-    .examples = "tally gateway token --tokens=gateway.tokens --name=serving --access=gate "
-                ">serving.token\n"
-                "tally gateway token --tokens=gateway.tokens --name=serving --revoke",
+    .examples =
+        "tally gateway token --tokens=gateway.tokens --name=serving --access=gate --scope=none "
+        ">serving.token\n"
+        "tally gateway token --tokens=gateway.tokens --name=serving --revoke",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -316,6 +316,7 @@ static void put_gap(FILE *to, struct version_gap gap)
         [CONTENT_ERASED] = "was erased",
         [CONTENT_DAMAGED] = "does not match its record",
         [CONTENT_UNREADABLE] = "cannot be read",
+        [CONTENT_OUT_OF_SCOPE] = "cannot be read", /* a page reads only its pack */
         [CONTENT_WITHHELD] = "was withheld by the author",
         [CONTENT_TOO_LARGE] = "is too large",
         [CONTENT_BINARY] = "is not text",

@@ -339,10 +339,7 @@ static const char *read_settings(const struct page *page, const struct training 
         return "erased";
     const enum tally_err err = documents_get(&page->store, &id, ret_document, NULL);
 
-    return err == TALLY_OK            ? NULL
-           : err == TALLY_E_NOT_FOUND ? "missing"
-           : err == TALLY_E_CORRUPT   ? "damaged"
-                                      : "unreadable";
+    return err == TALLY_OK ? NULL : documents_state(&page->store, err);
 }
 
 /* Writes the keys in which two files of hyper-parameters differ, or else why it cannot. */

@@ -153,8 +153,11 @@ static enum tally_err copy_documents(struct report *report, const struct documen
         const enum tally_err found = documents_get(store, &file->id, &document, &diag);
         if (found == TALLY_OK)
             err = write_document(out, &document, &report->refusal);
-        else if (store->server != NULL && found != TALLY_E_NOT_FOUND &&
-                 found != TALLY_E_CORRUPT) {
+        else if (documents_out_of_scope(store, found))
+            report->pack_out_of_scope++;
+        else if (found == TALLY_E_BUSY ||
+                 (store->server != NULL && found != TALLY_E_NOT_FOUND &&
+                  found != TALLY_E_CORRUPT)) {
             output_note(report->output, "--without=documents writes a pack without the store");
             report->refusal = diag;
             err = found;
@@ -169,6 +172,12 @@ static enum tally_err copy_documents(struct report *report, const struct documen
                     "the store %s lacks %u of the documents, so the page lists them as absent; "
                     "--documents=DIR selects another store",
                     store->path, missing);
+    if (report->pack_out_of_scope > 0)
+        output_note(
+            report->output,
+            "warning: %u of the documents are outside your scope, so the page lists them "
+            "as absent; a key with a global role writes a complete pack",
+            report->pack_out_of_scope);
     if (personal > 0)
         output_note(
             report->output,
@@ -187,8 +196,12 @@ static enum tally_err add_documents(struct report *report, const struct pack_fol
     if (folder->pack->documents_count == 0 ||
         (without != NULL && strcmp(without, "documents") == 0))
         return TALLY_OK;
-    enum tally_err err = documents_choose(report->documents.client, report->documents.folder,
-                                          &folder->pack->ledger_id, &store, &diag);
+    if (report->pack_store != NULL) store = *report->pack_store;
+    enum tally_err err =
+        report->pack_store != NULL
+            ? TALLY_OK
+            : documents_choose(report->documents.client, report->documents.folder,
+                               &folder->pack->ledger_id, &store, &diag);
     if (err != TALLY_OK && store.configured) {
         report->refusal = diag;
         return err;

@@ -311,6 +311,8 @@ static void print_purpose(struct output *output, const json_t *purpose)
         document_view_print(output->out, "  purpose  ", purpose, TEXT_LINES_MAX);
     else if (strcmp(state, "unavailable") == 0)
         out_line(output, "  purpose", "unavailable: the document store has no such text");
+    else if (strcmp(state, DOCUMENTS_OUT_OF_SCOPE) == 0)
+        out_line(output, "  purpose", "outside your scope");
     else
         out_line(output, "  purpose", "%s",
                  strcmp(state, "erased") == 0 ? state : "not recorded");

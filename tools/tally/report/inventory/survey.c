@@ -194,10 +194,12 @@ static json_t *purpose_of_note(struct survey *survey, const struct replay_item *
     const bool truncated = text[size] != '\0';
 
     while (size > 0 && strchr(" \n", text[size - 1]) != NULL) size--;
-    json_t *purpose = purpose_json(erased     ? "erased"
-                                   : size > 0 ? "present"
-                                              : "unavailable",
-                                   text, size, truncated, &named->id.hash);
+    json_t *purpose =
+        purpose_json(erased                                          ? "erased"
+                     : size > 0                                      ? "present"
+                     : out_is(view, "state", DOCUMENTS_OUT_OF_SCOPE) ? DOCUMENTS_OUT_OF_SCOPE
+                                                                     : "unavailable",
+                     text, size, truncated, &named->id.hash);
 
     (void)survey_has(survey, view);
     json_decref(view);

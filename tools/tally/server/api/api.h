@@ -40,10 +40,12 @@ struct api_file {
 struct api {
     struct output *output; /* the server's log */
     struct api_settings settings;
-    bool read_only;                      /* routes that write do not exist */
-    const struct documents *documents;   /* NULL: there is no store */
-    struct uploads *uploads;             /* must be set if there is a store */
-    struct key_callers *key_callers;     /* NULL: enrolled keys give no access to documents */
+    bool read_only; /* routes that write do not exist */
+    /* NULL: there is no store. Content for a caller comes only from call_documents(). */
+    const struct documents *documents;
+    struct uploads *uploads;         /* must be set if there is a store */
+    struct key_callers *key_callers; /* NULL: enrolled keys give no access to documents */
+    bool keys_read_all; /* such a key is not limited to the subjects of its roles */
     const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased *erased;
     struct selections *selections;

@@ -17,6 +17,7 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
+#include "server/api/guard.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 
@@ -196,6 +197,7 @@ struct http_response call_end(struct call *call, enum tally_err err)
     if (err != TALLY_OK || (call->response.status == 0 && call->response.park_ms == 0))
         (void)call_problem(call, 0, err, NULL);
     api_return_client(call->api, call->client);
+    guard_close(call->guard);
     json_decref(call->parameters);
     json_decref(call->body);
     arena_close(call->arena);

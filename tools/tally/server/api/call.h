@@ -35,6 +35,7 @@ struct call {
     struct tally_hash ledger_id;   /* set by writer_begin() */
     struct tally_client *client;   /* NULL until call_client(), unless the route `asks_nodes` */
     FILE *stream;                  /* private; see call_stream() */
+    struct guard *guard;           /* private; see guard.h */
 };
 
 /* Initialises a call, which must not be moved. The process stops if memory runs out. */

@@ -186,7 +186,9 @@ static enum tally_err admit_caller(struct call *call)
         const enum tally_err err = key_callers_admit(call);
 
         if (err != TALLY_OK) return err;
-        *caller = (struct caller){.access = ACCESS_FULL, .name = "an unconfirmed key"};
+        *caller = (struct caller){.access = ACCESS_FULL,
+                                  .by_roles = !call->api->keys_read_all,
+                                  .name = "an unconfirmed key"};
     }
     if (caller->access >= route->access) return TALLY_OK;
     if (caller->access == ACCESS_NONE || caller->anonymous)

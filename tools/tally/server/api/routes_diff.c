@@ -1,5 +1,6 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
 #include "review/dossier.h"
+#include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -8,7 +9,7 @@
 #define UNKNOWN                                                                                \
     TEXT("reason",                                                                             \
          "Why the state is unknown: missing, erased, damaged, unreadable, withheld, "          \
-         "too_large, binary, not_stored, incomplete or restricted.",                           \
+         "too_large, binary, not_stored, incomplete, restricted or out_of_scope.",             \
          MAYBE),                                                                               \
         TEXT("side", "The version that the reason concerns: from or to.", MAYBE)
 #define SHOWN TEXT("state", "This is shown or unknown."), UNKNOWN
@@ -89,7 +90,7 @@ const struct api_schema diff_schema = {"Diff", "The output of `tally diff --json
 
 enum tally_err reads_diff(struct call *call)
 {
-    const struct documents *store = call->api->documents;
+    const struct documents *store = call_documents(call);
     const char *from = NULL, *to = NULL;
     struct json_t *diff = NULL;
     enum tally_err err = call_subject(call, "from", SUBJECT_VERSION, &from);

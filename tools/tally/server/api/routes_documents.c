@@ -8,6 +8,7 @@
 #include "crypto/secret.h"
 #include "output/out.h"
 #include "server/api/erased.h"
+#include "server/api/guard.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 #include "server/api/uploads.h"
@@ -117,9 +118,15 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     (void)stat(documents_path(call->api->documents, id, path), &before);
     const bool large = before.st_size > COPIED_SIZE_MAX;
     if (large) (void)pthread_mutex_lock(&one_large);
-    enum tally_err err = documents_get(call->api->documents, id, &document, &call->diag);
-    if (err == TALLY_OK) err = set_content(call, path, &before, &document);
-    if (err == TALLY_OK) {
+    enum tally_err err = documents_get(call_documents(call), id, &document, &call->diag);
+    const bool out_of_scope = documents_out_of_scope(call_documents(call), err);
+
+    /* Every caller may learn whether the store is complete. */
+    if (out_of_scope)
+        err = documents_verify(call->api->documents, id, &call->diag);
+    else if (err == TALLY_OK)
+        err = set_content(call, path, &before, &document);
+    if (err == TALLY_OK && !out_of_scope) {
         (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
                        out_hex(id->hash.bytes, hex));
         http_response_header(&call->response, "Content-Disposition", disposition);
@@ -129,6 +136,9 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     }
     document_free(&document);
     if (large) (void)pthread_mutex_unlock(&one_large);
+    if (err == TALLY_OK && out_of_scope)
+        return stating(call, DOCUMENTS_OUT_OF_SCOPE,
+                       call_problem(call, 403, TALLY_E_ACCESS, NULL));
     if (err == TALLY_E_CORRUPT) return refuse_stating(call, "damaged", err);
     return err == TALLY_E_NOT_FOUND ? no_document(call) : stating(call, "present", err);
 }
@@ -155,7 +165,8 @@ const struct route route_document = {
     "getDocument",
     "Download a document",
     "The server verifies the content against its hash. A salted document needs the access "
-    "level `full`, and its salt is in the header Tally-Salt.",
+    "level `full`, and its salt is in the header Tally-Salt. A document outside the caller's "
+    "scope gets status 403, with the header `Tally-Document: out_of_scope`.",
     .access = ACCESS_GATE,
     .takes_keys = true,
     ROUTE_PARAMETERS(hash_parameters),
@@ -190,8 +201,11 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
         err = refuse_erased(call, id, ", so it is not stored again; use another file");
     if (err != TALLY_OK || call->response.status != 0) return err;
     if (!call->route->dry_run) {
-        err = uploads_admit(call, uploads_cost(call, document), true);
+        const uint64_t cost = uploads_cost(call, document);
+
+        err = uploads_admit(call, cost, true);
         if (err == TALLY_OK) err = documents_put(call->api->documents, document, &call->diag);
+        if (err == TALLY_OK) err = call_note_holder(call, document, cost == 0);
     }
     if (err != TALLY_OK) return err;
     return call_json(

@@ -5,6 +5,7 @@
 #include "output/out.h"
 #include "report/inventory/model_inventory.h"
 #include "server/api/api_mirror.h"
+#include "server/api/guard.h"
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
 #include "server/api/selections.h"
@@ -15,7 +16,7 @@ enum { USES_MAX = 100 }; /* of an item in a page */
 
 #define INDEX  NUMBER("index", "The index of its record.")
 #define MISSED TEXT("missed_threshold", "The threshold that it missed, or an empty string.")
-#define STATE  TEXT("state", "This is present, none, unavailable or erased.")
+#define STATE  TEXT("state", "This is present, none, unavailable, erased or out_of_scope.")
 
 SCHEMA(warning_schema, "InventoryWarning", "A warning that accompanies a yes.",
        TEXT("type", "Its identifier."), TEXT("text", "The warning for people."),
@@ -193,7 +194,7 @@ static enum tally_err read_models(struct request *request, struct model_page *pa
 {
     struct call *call = request->call;
     const enum tally_err err = selections_read(call->api->selections, &request->report,
-                                               call->api->documents, &request->filter, page);
+                                               call_documents(call), &request->filter, page);
 
     if (err != TALLY_OK) call->diag = request->report.refusal;
     return err;

@@ -8,6 +8,7 @@
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "output/out.h"
+#include "server/api/guard.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -106,13 +107,36 @@ static bool lists(const json_t *entry, const char *member, const char *principal
     return false;
 }
 
+/* Outside the caller's scope, the file of an event with documents is left out too. Whoever
+ * knows a hash before the log has it could name the document first (guard.h). */
+static enum tally_err add_entry(struct call *call, json_t *entry, json_t *list)
+{
+    struct event_documents named = {0};
+    struct pending pending = {0};
+    bool covered = true;
+    enum tally_err err = open_file(call, entry, &pending);
+
+    if (err == TALLY_OK) err = event_documents(&pending.event, call->arena, &named);
+    if (err == TALLY_OK && named.count > 0) err = call_covers(call, &pending.event, &covered);
+    if (!covered) {
+        (void)json_object_del(entry, "pending");
+        (void)json_object_del(entry, "comment");
+    }
+    ALLOCATED(json_array_append(json_object_get(list, covered ? "items" : "out_of_scope"),
+                                entry) == 0);
+    return err;
+}
+
 static enum tally_err get_requests(struct call *call)
 {
-    json_t *entries = NULL;
-    const enum tally_err err = sweep(call, &entries);
+    json_t *entries = NULL, *list = json_pack("{s:[], s:[]}", "items", "out_of_scope");
+    enum tally_err err = sweep(call, &entries);
 
-    if (err == TALLY_OK) return call_json(call, json_pack("{s:o}", "items", entries));
+    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++)
+        err = add_entry(call, json_array_get(entries, i), list);
     json_decref(entries);
+    if (err == TALLY_OK) return call_json(call, list);
+    json_decref(list);
     return err;
 }
 
@@ -268,9 +292,14 @@ static const struct api_schema entry_schema = {
 static const struct api_schema new_entry_schema = {
     "NewSignatureRequest", "An event that its actor has signed, and that needs other signers.",
     .fields = entry_fields + COUNT(entry_fields) - 2, .fields_count = 2};
+static const struct api_schema summary_schema = {
+    "SignatureRequestSummary", "An event that waits for a signature, without its file.",
+    .fields = entry_fields, .fields_count = COUNT(entry_fields) - 2};
 
 SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signature.",
-       LIST("items", &entry_schema, "The events, oldest first."));
+       LIST("items", &entry_schema, "The events, oldest first."),
+       LIST("out_of_scope", &summary_schema,
+            "The events that have documents outside the caller's scope.", MAYBE));
 
 READ_ROUTE(
     route_signature_requests, get_requests, "/v1/signature-requests", "listSignatureRequests",

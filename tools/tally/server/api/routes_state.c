@@ -5,6 +5,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/review.h"
+#include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -113,12 +114,11 @@ enum tally_err reads_review(struct call *call, struct review_query query)
 
 enum tally_err reads_pending(struct call *call)
 {
-    const struct documents *store = call->api->documents;
+    const struct documents *store = call_documents(call);
 
-    return reads_review(call,
-                        (struct review_query){.all = call_flag(call, "all"),
-                                              .with_documents = store != NULL,
-                                              .documents = store == NULL ? NULL : store->path});
+    return reads_review(call, (struct review_query){.all = call_flag(call, "all"),
+                                                    .with_documents = store != NULL,
+                                                    .store = store});
 }
 
 static const struct api_field pending_parameters[] = {

@@ -5,6 +5,7 @@
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
+#include "server/api/guard.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -14,7 +15,7 @@
 
 static struct write_draft draft_for(struct call *call)
 {
-    return (struct write_draft){.store = call->api->documents,
+    return (struct write_draft){.store = call_documents(call),
                                 .call = call,
                                 .ledger_id = &call->ledger_id,
                                 .arena = call->arena,

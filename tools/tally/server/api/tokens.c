@@ -16,15 +16,18 @@
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "base/text/moment.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
 
-enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 256, LINE_SIZE_MIN = 64 };
+#define SCOPE_WORD "scope="
+enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 256 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };
 
 struct token {
     char name[LIMIT_NAME_SIZE + 1];
+    char scope[SCOPE_SIZE];
     enum access access;
     struct tally_hash hash;
     uint64_t expires_ms; /* 0: never */
@@ -60,9 +63,15 @@ const char *access_name(enum access access)
 
 static bool parse_line(char *line, struct token *ret_token)
 {
+    char *scope = strstr(line, SCOPE_WORD), *rest = NULL;
     const char *words[5];
-    char *rest = NULL;
 
+    if (scope != NULL) {
+        text_cut_end(scope);
+        if (scope_read(scope + strlen(SCOPE_WORD), ret_token->scope, NULL) != TALLY_OK)
+            return false;
+        *scope = '\0';
+    }
     for (size_t i = 0; i < COUNT(words); i++)
         words[i] = strtok_r(i == 0 ? line : NULL, " \t\r", &rest);
     if (words[2] == NULL || words[4] != NULL || !event_segment_valid(words[0])) return false;
@@ -104,11 +113,11 @@ static enum tally_err read_list(const char *path, struct list *ret_list,
         if (parse_line(line, &token)) {
             ret_list->items[ret_list->count++] = token;
         } else if (err == TALLY_OK) {
-            err =
-                fail(diag, TALLY_E_MALFORMED,
-                     "line %zu of the token file '%s' is not 'NAME full|gate SHA256 [EXPIRY]'; "
-                     "correct it or delete it",
-                     number, path);
+            err = fail(diag, TALLY_E_MALFORMED,
+                       "line %zu of the token file '%s' is not 'NAME full|gate SHA256 [EXPIRY] "
+                       "[scope=SCOPE]'; "
+                       "correct it or delete it",
+                       number, path);
         }
     }
     free(data);
@@ -170,6 +179,7 @@ bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_ca
         if (!found) continue;
         *ret_caller = (struct caller){.access = item->access};
         (void)snprintf(ret_caller->name, sizeof ret_caller->name, "token %s", item->name);
+        memcpy(ret_caller->scope, item->scope, SCOPE_SIZE);
     }
     (void)pthread_mutex_unlock(&tokens->lock);
     return found;
@@ -191,6 +201,22 @@ struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size)
     }
     (void)pthread_mutex_unlock(&tokens->lock);
     return expiry_of(0, first_s);
+}
+
+void tokens_warn_unscoped(struct tokens *tokens)
+{
+    (void)pthread_mutex_lock(&tokens->lock);
+    for (size_t i = 0; i < tokens->list.count; i++) {
+        const struct token *item = &tokens->list.items[i];
+
+        if (item->scope[0] == '\0' &&
+            (item->expires_ms == 0 || clock_wall_ms() < item->expires_ms))
+            output_note(tokens->output,
+                        "warning: the token %s has no scope, so it reads the %s of every team; "
+                        "replace it with one from 'tally gateway token --scope'",
+                        item->name, item->access == ACCESS_FULL ? "documents" : "reports");
+    }
+    (void)pthread_mutex_unlock(&tokens->lock);
 }
 
 /* ---- changing ---- */
@@ -226,7 +252,7 @@ static enum tally_err append_line(int fd, const char *path, const char *name, co
 }
 
 enum tally_err tokens_add(const char *path, const char *name, enum access access,
-                          uint64_t expires_ms, char ret_token[TOKEN_SIZE],
+                          const char *scope, uint64_t expires_ms, char ret_token[TOKEN_SIZE],
                           struct tally_diag *diag)
 {
     char line[LINE_SIZE], hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
@@ -242,9 +268,10 @@ enum tally_err tokens_add(const char *path, const char *name, enum access access
     (void)snprintf(ret_token, TOKEN_SIZE, TOKEN_PREFIX "%s", out_hex(secret, hex));
     secret_wipe(secret, sizeof secret);
     hash_sha256(ret_token, strlen(ret_token), &hash);
-    (void)snprintf(line, sizeof line, "\n%s %s %s%s%s\n", name, access_name(access),
+    (void)snprintf(line, sizeof line, "\n%s %s %s%s%s%s%s\n", name, access_name(access),
                    out_hex(hash.bytes, hex), expires_ms == 0 ? "" : " ",
-                   expires_ms == 0 ? "" : out_time_s(expires_ms / 1000, time));
+                   expires_ms == 0 ? "" : out_time_s(expires_ms / 1000, time),
+                   scope[0] == '\0' ? "" : " " SCOPE_WORD, scope);
     const int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0) return cannot_write(path, diag);
     const enum tally_err err = append_line(fd, path, name, line, diag);

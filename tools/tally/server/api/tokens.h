@@ -1,8 +1,9 @@
 /* tokens - The file of bearer tokens, which stores only their SHA-256 hashes.
  *
- * Each line is "NAME ACCESS HASH [EXPIRY]". Empty lines and lines that begin with '#' are
- * ignored. A token has 256 random bits, so a fast hash without a salt is enough. The file is
- * changed in place, which keeps its owner and mode. Thread-safe. */
+ * Each line is "NAME ACCESS HASH [EXPIRY] [scope=SCOPE]". Older releases take a line with a
+ * scope for invalid. Empty lines and lines that begin with '#' are ignored. A token has 256
+ * random bits, so a fast hash without a salt is enough. The file is changed in place, which
+ * keeps its owner and mode. Thread-safe. */
 #ifndef API_TOKENS_H
 #define API_TOKENS_H
 
@@ -12,6 +13,7 @@
 
 #include "crypto/x509/expiry.h"
 #include "output/output.h"
+#include "server/api/scope.h"
 
 #define TOKEN_PREFIX "tally_"
 enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64, CALLER_NAME_SIZE = 256 };
@@ -25,8 +27,10 @@ const char *access_name(enum access access);
 struct caller {
     enum access access;
     bool anonymous;
-    bool browser; /* it sends its documents with the signed event, so drafts store nothing */
+    bool browser;  /* it sends its documents with the signed event, so drafts store nothing */
+    bool by_roles; /* `name` is a principal, whose roles take the place of `scope` */
     char name[CALLER_NAME_SIZE];
+    char scope[SCOPE_SIZE];
 };
 
 struct tokens;
@@ -43,13 +47,16 @@ bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_ca
 /* Returns the expiry of the token that expires next, and its name. Expired tokens stay in the
  * file, so they are ignored after a day. */
 struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size);
+/* Warns about each unexpired token without a scope. */
+void tokens_warn_unscoped(struct tokens *tokens);
 
 /* Creates a token and appends its line; a missing file is created with mode 0600. `expires_ms`
- * is 0 for no expiry. Errors: those of tokens_open(), TALLY_E_INVALID (the name), and
- * TALLY_E_CONFLICT (the name is in use). */
+ * is 0 for no expiry, and `scope` is valid or empty. Errors: those of tokens_open(),
+ * TALLY_E_INVALID (the name), and TALLY_E_CONFLICT (the name is in use). */
 TALLY_NODISCARD enum tally_err tokens_add(const char *path, const char *name,
-                                          enum access access, uint64_t expires_ms,
-                                          char ret_token[TOKEN_SIZE], struct tally_diag *diag);
+                                          enum access access, const char *scope,
+                                          uint64_t expires_ms, char ret_token[TOKEN_SIZE],
+                                          struct tally_diag *diag);
 /* Turns the lines with this name into comments. Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err tokens_revoke(const char *path, const char *name,
                                              struct tally_diag *diag);

@@ -1,6 +1,7 @@
 /* A job is one pack, which a thread of its own writes and then keeps until it expires or a
  * newer job takes its slot. Jobs start in the order of their requests, and at most RUNNING_MAX
- * run at once. No request waits for a job: `lock` is never held while a pack is written.
+ * run at once. A job belongs to the scope of its caller. No request waits for a job: `lock` is
+ * never held while a pack is written.
  *
  * A pack reads the server's mirror. If the trust file requires outside witnesses, it instead
  * reads a private mirror of the witnessed log, and such packs wait for each other. */
@@ -27,6 +28,7 @@
 #include "log/mirror/mirror.h"
 #include "report/report_pass.h"
 #include "server/api/api_mirror.h"
+#include "server/api/guard.h"
 
 enum { KEPT_MAX = 32, QUEUE_MAX = 16, RUNNING_MAX = 4 }; /* jobs */
 enum { ID_SIZE = 17, ERROR_SIZE = 1024, PATH_SIZE = DISK_PATH_MAX + 16 };
@@ -36,6 +38,7 @@ enum { ABANDONED_MS = 90 * 1000 }; /* a page in the background polls once a minu
 /* Its thread owns a job. Requests read it under the lock, and its result only if `finished`. */
 struct job {
     struct api *api;
+    struct caller reader; /* has only the caller's scope */
     char id[ID_SIZE], subject[LIMIT_SUBJECT_SIZE + 1];
     uint64_t number;              /* jobs begin in this order */
     _Atomic uint64_t done, total; /* records */
@@ -45,6 +48,7 @@ struct job {
     char error[ERROR_SIZE];
     int fd;
     size_t size;
+    uint32_t out_of_scope;   /* documents that the pack lacks for that reason */
     pthread_cond_t replaced; /* a newer job has taken the slot */
 };
 
@@ -132,12 +136,16 @@ static enum tally_err write_pack(struct job *job, struct report *report)
 
     if (err != TALLY_OK) return err;
     const uint64_t size = mirror_reader_size(report->reader);
+    struct guard *guard = guard_open(job->api->documents, &job->reader, report->reader);
 
+    report->pack_store = guard_documents(guard);
     if (!witnessed) report->source = NULL;
     report->checkpoint = mirror_checkpoint(report->reader);
     note_progress(job, size, size);
     err = report_pass_mirror(report);
     if (err == TALLY_OK) err = report_pass_end(report);
+    job->out_of_scope = report->pack_out_of_scope;
+    guard_close(guard);
     mirror_reader_close(report->reader);
     return err;
 }
@@ -165,7 +173,6 @@ static enum tally_err attempt_pack(struct job *job, struct output *output, const
     report.source = &source;
     report.subject = report.subject_buffer;
     report.trust_file = api->settings.cluster.trust_file;
-    report.documents.folder = api->settings.documents;
     report.pack_without = api->settings.documents == NULL ? "documents" : NULL;
     report.pack_folder = folder;
     report.abandoned = is_abandoned;
@@ -267,13 +274,14 @@ static void *run_job(void *argument)
 }
 
 /* The caller holds the lock. Returns NULL without memory. */
-static struct job *launch(struct api *api, const char *subject)
+static struct job *launch(const struct call *call, const char *subject)
 {
     struct job *job = calloc(1, sizeof *job);
     pthread_t thread;
 
     if (job == NULL) return NULL;
-    job->api = api;
+    job->api = call->api;
+    memcpy(job->reader.scope, call->caller.scope, SCOPE_SIZE);
     job->fd = -1;
     job->asked_ms = clock_monotonic_ms();
     job->number = launched;
@@ -294,6 +302,11 @@ static struct job *launch(struct api *api, const char *subject)
 
 /* ---- the routes ------------------------------------------------------------------------ */
 
+static bool is_for(const struct job *job, const struct call *call)
+{
+    return job != NULL && strcmp(job->reader.scope, call->caller.scope) == 0;
+}
+
 /* A request for a pack that is not finished joins that job, as after reloading the page. The
  * caller holds the lock. */
 static enum tally_err start_job(struct call *call, const char *subject)
@@ -303,12 +316,13 @@ static enum tally_err start_job(struct call *call, const char *subject)
 
     ASSERT(launched - ended <= QUEUE_MAX);
     for (size_t i = 0; i < KEPT_MAX; i++)
-        if (jobs[i] != NULL && !jobs[i]->finished && strcmp(jobs[i]->subject, subject) == 0)
+        if (is_for(jobs[i], call) && !jobs[i]->finished &&
+            strcmp(jobs[i]->subject, subject) == 0)
             job = jobs[i];
     if (job == NULL && (launched - ended == QUEUE_MAX || (oldest != NULL && !oldest->finished)))
         return call_refuse(call, 409,
                            "too many evidence packs are being prepared; try again later");
-    if (job == NULL) job = launch(call->api, subject);
+    if (job == NULL) job = launch(call, subject);
     if (job == NULL) return call_refuse(call, 503, "the console is out of memory");
     job->asked_ms = clock_monotonic_ms();
     (void)fprintf(call_stream(call, "application/json"), "{\"id\": \"%s\"}\n", job->id);
@@ -337,9 +351,10 @@ static enum tally_err send_state(struct call *call, const struct job *job)
 
     (void)fprintf(call_stream(call, "application/json"),
                   "{\"ready\": %s, \"done\": %llu, \"total\": %llu, \"size\": %zu, "
-                  "\"documents\": %s}\n",
+                  "\"documents\": %s, \"out_of_scope\": %u}\n",
                   job->finished ? "true" : "false", done, total, job->finished ? job->size : 0,
-                  job->api->settings.documents != NULL ? "true" : "false");
+                  job->api->settings.documents != NULL ? "true" : "false",
+                  job->finished ? job->out_of_scope : 0);
     return TALLY_OK;
 }
 
@@ -375,7 +390,8 @@ static enum tally_err send_job(struct call *call,
 
     (void)pthread_mutex_lock(&lock);
     for (size_t i = 0; i < KEPT_MAX; i++)
-        if (jobs[i] != NULL && strcmp(jobs[i]->id, call_text(call, "id")) == 0) job = jobs[i];
+        if (is_for(jobs[i], call) && strcmp(jobs[i]->id, call_text(call, "id")) == 0)
+            job = jobs[i];
     if (job == NULL) {
         err = call_refuse(call, 410,
                           "the console no longer has this evidence pack; request it again");

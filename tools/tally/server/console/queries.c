@@ -18,6 +18,7 @@
 #include "governance/rule_table/rules.h"
 #include "review/document_view.h"
 #include "server/api/api_mirror.h"
+#include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/console/downloads.h"
 #include "server/console/models.h"
@@ -92,7 +93,7 @@ static enum tally_err add_naming(void *index, const struct history_event *item)
 /* Returns an object that maps principal/<id> to its name, for every principal that has one. */
 static enum tally_err answer_names(struct call *call)
 {
-    const struct documents *store = call->api->documents;
+    const struct documents *store = call_documents(call);
     struct tally_log_query query = {.subject = "principal"};
     struct naming_index index = {0};
     json_t *names = json_object();

@@ -1,6 +1,7 @@
-/* The server stores nothing about a link. Its text has an expiry, the reader's name and a
- * signature of both and of the host, and the cookie is that same text. Each request verifies it
- * against the keys as their files are now, so removing a key ends all of its links at once. */
+/* The server stores nothing about a link. Its text has an expiry, the reader's name, any scope
+ * and a signature of these and of the host, and the cookie is that same text. Each request
+ * verifies it against the keys as their files are now, so removing a key ends all of its links
+ * at once. */
 #include "server/console/readers.h"
 
 #include <pthread.h>
@@ -15,6 +16,7 @@
 #include "base/os/watched_file.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
 #include "wire/http/url.h"
@@ -23,11 +25,27 @@
 
 enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
 
-/* Builds the message to sign, and returns its size. */
+/* A cookie cannot contain commas, so a link has colons in their place. No name contains a
+ * colon, so an older release refuses a link with a scope. */
+static void swap_separators(char *text)
+{
+    for (; *text != '\0'; text++)
+        if (*text == ',' || *text == ':') *text = *text == ',' ? ':' : ',';
+}
+
+/* Builds the message to sign, and returns its size. The scope is hashed, because a signer
+ * accepts only short messages. */
 static size_t message_of(const struct link *link, const char *host, char to[MESSAGE_SIZE])
 {
-    return (size_t)snprintf(to, MESSAGE_SIZE, "tally/link/v1\n%s\n%llu.%s", host,
-                            (unsigned long long)link->until_s, link->name);
+    struct text message = text_begin(to, MESSAGE_SIZE);
+    char hex[OUT_HEX_SIZE];
+    struct tally_hash scope;
+
+    hash_sha256(link->scope, strlen(link->scope), &scope);
+    text_put(&message, "tally/link/v1\n%s\n%llu.%s", host, (unsigned long long)link->until_s,
+             link->name);
+    if (link->scope[0] != '\0') text_put(&message, "\n%s", out_hex(scope.bytes, hex));
+    return message.at;
 }
 
 enum tally_err link_sign(const struct link *link, const char *host,
@@ -43,8 +61,10 @@ enum tally_err link_sign(const struct link *link, const char *host,
         signer_sign(key, bytes_of(message, message_of(link, host, message)), signature, diag);
     if (err != TALLY_OK) return err;
     bytes_hex(signature, sizeof signature, hex);
-    (void)snprintf(ret_text, LINK_TEXT_SIZE, "%llu.%s.%s", (unsigned long long)link->until_s,
-                   link->name, hex);
+    (void)snprintf(ret_text, LINK_TEXT_SIZE, "%llu.%s%s%s.%s",
+                   (unsigned long long)link->until_s, link->name,
+                   link->scope[0] == '\0' ? "" : ",", link->scope, hex);
+    swap_separators(ret_text);
     return TALLY_OK;
 }
 
@@ -53,15 +73,20 @@ bool link_verify(const char *text, const char *host,
 {
     const char *name = strchr(text, '.'), *hex = strrchr(text, '.');
     uint8_t signature[SIGN_SIGNATURE_BYTES];
-    char message[MESSAGE_SIZE];
-    struct link link;
+    char message[MESSAGE_SIZE], claims[LINK_TEXT_SIZE];
+    struct link link = {.until_s = 0};
 
-    if (name == hex || hex - name > LIMIT_NAME_SIZE + 1 ||
+    if (name == hex ||
         !decimal_parse(text, (size_t)(name - text), INT64_MAX / 1000, &link.until_s) ||
         !bytes_unhex(hex + 1, strlen(hex + 1), signature, sizeof signature))
         return false;
-    (void)snprintf(link.name, sizeof link.name, "%.*s", (int)(hex - name - 1), name + 1);
-    if (!keyfile_name_valid(link.name) ||
+    (void)snprintf(claims, sizeof claims, "%.*s", (int)(hex - name - 1), name + 1);
+    swap_separators(claims);
+    const size_t size = strcspn(claims, ",");
+
+    (void)snprintf(link.name, sizeof link.name, "%.*s", (int)size, claims);
+    if (size > LIMIT_NAME_SIZE || !keyfile_name_valid(link.name) ||
+        (claims[size] != '\0' && scope_read(claims + size + 1, link.scope, NULL) != TALLY_OK) ||
         sign_verify(public_key, message, message_of(&link, host, message), signature,
                     sizeof signature) != TALLY_OK)
         return false;
@@ -237,6 +262,7 @@ void console_readers_identify(struct console_readers *readers,
     if (check_cookie(readers, request, &link) != TALLY_OK) return;
     *caller = (struct caller){.access = ACCESS_FULL, .browser = true};
     (void)snprintf(caller->name, sizeof caller->name, "link %s", link.name);
+    memcpy(caller->scope, link.scope, SCOPE_SIZE);
 }
 
 struct http_response console_readers_enter(struct console_readers *readers,

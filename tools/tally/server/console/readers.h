@@ -27,7 +27,8 @@ TALLY_NODISCARD enum tally_err console_readers_open(const char *files, struct ou
                                                     struct tally_diag *diag);
 void console_readers_close(struct console_readers *readers); /* NULL is accepted */
 
-/* If the request has the cookie of a valid link, give its caller full access. */
+/* If the request has the cookie of a valid link, give its caller full access with the link's
+ * scope. */
 void console_readers_identify(struct console_readers *readers,
                               const struct http_request *request, struct caller *caller);
 /* Answer a request for the start page that has the parameter `link`, with a redirect that sets
@@ -42,11 +43,15 @@ struct http_response console_readers_refuse(struct console_readers *readers,
 
 /* A link lets a person read a console until it expires. Its text is valid in a URL and in a
  * cookie (docs/reference/formats.md, "Links to a console"). */
-enum { LINK_TEXT_SIZE = DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3 };
+enum {
+    LINK_TEXT_SIZE =
+        DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + SCOPE_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3
+};
 
 struct link {
     char name[LIMIT_NAME_SIZE + 1]; /* the reader; see keyfile_name_valid() */
     uint64_t until_s;               /* the expiry, in seconds since 1970 */
+    char scope[SCOPE_SIZE];         /* valid, or empty */
 };
 
 /* `host` is the console's host name, as http_host() returns it. Errors: those of

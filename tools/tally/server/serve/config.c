@@ -34,7 +34,7 @@ struct tls_keys {
 };
 struct access_keys {
     struct config_location location;
-    struct config_text tokens, proxy_secret, proxy, anonymous;
+    struct config_text tokens, proxy_secret, proxy, anonymous, default_scope;
     struct config_texts links_by, full_clients, gate_clients;
 };
 struct part_keys {
@@ -43,7 +43,8 @@ struct part_keys {
 };
 struct documents_keys {
     struct config_location location;
-    struct config_number enabled, enrolled_keys, upload_quota_mib, upload_size_mib;
+    struct config_number enabled, enrolled_keys, keys_read_all, upload_quota_mib,
+        upload_size_mib;
     struct config_text folder;
 };
 struct tiles_keys {
@@ -89,6 +90,7 @@ static const struct config_field access_keys_fields[] = {
     {TEXT(access_keys, proxy_secret, CONFIG_PATH)},
     {TEXT(access_keys, proxy, CONFIG_CHOICE), .choices = levels},
     {TEXT(access_keys, anonymous, CONFIG_CHOICE), .choices = levels},
+    {TEXT(access_keys, default_scope, CONFIG_TEXT)},
 };
 TABLE(access_keys);
 static const struct config_field part_keys_fields[] = {{KEY(part_keys, enabled, CONFIG_BOOL)}};
@@ -96,6 +98,7 @@ TABLE(part_keys);
 static const struct config_field documents_keys_fields[] = {
     {KEY(documents_keys, enabled, CONFIG_BOOL)},
     {KEY(documents_keys, enrolled_keys, CONFIG_BOOL)},
+    {KEY(documents_keys, keys_read_all, CONFIG_BOOL)},
     {TEXT(documents_keys, folder, CONFIG_PATH)},
     {KEY(documents_keys, upload_quota_mib, CONFIG_NUMBER), .max = SERVER_QUOTA_MIB_MAX},
     {KEY(documents_keys, upload_size_mib, CONFIG_NUMBER), .min = 1,
@@ -218,6 +221,16 @@ static void take_log_access(const struct keys *keys)
     if (keys->log_ca.text != NULL) ALLOCATED(setenv("TALLY_LOG_CA", keys->log_ca.text, 1) == 0);
 }
 
+static void take_default_scope(struct server_config *config)
+{
+    const struct config_text *scope = &config->keys.access.default_scope;
+    struct tally_diag diag = {""};
+
+    if (scope->text != NULL &&
+        scope_read(scope->text, config->settings.access.default_scope, &diag) != TALLY_OK)
+        config_fault(config->file, scope->location, "%s", diag.text);
+}
+
 static void take_tiles(struct server_config *config)
 {
     const struct tiles_keys *keys = &config->keys.tiles;
@@ -295,9 +308,11 @@ static void take_settings(struct server_config *config)
             settings->read_only ? 0
                                 : number_or(&keys->documents.upload_quota_mib, QUOTA_MIB) * MIB;
         settings->key_access = number_or(&keys->documents.enrolled_keys, true);
+        settings->keys_read_all = keys->documents.keys_read_all.value != 0;
         settings->upload_size =
             number_or(&keys->documents.upload_size_mib, SERVER_UPLOAD_MIB) * MIB;
     }
+    take_default_scope(config);
     take_log_access(keys);
     take_tiles(config);
     take_notify(config);

@@ -8,6 +8,7 @@
 #include "server/serve/dispatch.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/text/text.h"
 #include "server/api/key_callers.h"
@@ -66,6 +67,22 @@ static const char *token_in(const struct http_request *request)
     return request->proxied && !text_begins(text, TOKEN_PREFIX) ? NULL : text;
 }
 
+/* A proxy that appends its header to the user's own must not let the user choose. */
+static struct caller proxied_caller(enum access access, const struct http_request *request)
+{
+    struct caller caller = request->user == NULL ? caller_of(access, "the proxy", "")
+                                                 : caller_of(access, "user ", request->user);
+
+    for (size_t i = 0; i < request->headers.count; i++) {
+        const struct http_field *field = &request->headers.items[i];
+
+        if (strcasecmp(field->name, SCOPE_HEADER) == 0)
+            (void)!scope_read(caller.scope[0] == '\0' ? field->value : SCOPE_NONE, caller.scope,
+                              NULL);
+    }
+    return caller;
+}
+
 static struct caller caller_by_credentials(const struct callers *callers,
                                            const struct http_request *request)
 {
@@ -86,8 +103,7 @@ static struct caller caller_by_credentials(const struct callers *callers,
         if (is_listed(settings->gate_clients, request->names[i]))
             return caller_of(ACCESS_GATE, "certificate ", request->names[i]);
     if (request->proxied && settings->proxy != ACCESS_NONE)
-        return request->user == NULL ? caller_of(settings->proxy, "the proxy", "")
-                                     : caller_of(settings->proxy, "user ", request->user);
+        return proxied_caller(settings->proxy, request);
     caller.access = settings->anonymous;
     caller.anonymous = true;
     return caller;
@@ -103,6 +119,8 @@ static struct caller identify(const struct server *server, const struct http_req
     if (server->settings->console &&
         (!server->settings->gateway || http_header(request, "Origin") != NULL))
         caller.browser = true;
+    if (caller.scope[0] == '\0')
+        memcpy(caller.scope, server->settings->access.default_scope, SCOPE_SIZE);
     if (caller.access > ACCESS_NONE && !caller.anonymous)
         http_note_caller(request, caller.name);
     return caller;

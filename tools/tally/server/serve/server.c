@@ -207,6 +207,7 @@ static enum tally_err open_api(struct server *server)
     api->signature_requests = server->signature_requests;
     api->uploads = uploads_open(settings->upload_quota, settings->upload_size);
     if (api->documents != NULL && settings->key_access) api->key_callers = key_callers_open();
+    api->keys_read_all = settings->keys_read_all;
     if (err == TALLY_OK && !settings->read_only && settings->api.cluster.trust_file != NULL)
         err = open_writer(server);
     api->read_only = settings->read_only || (settings->console && api->writer == NULL);
@@ -361,6 +362,26 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     runtime_exit(err);
 }
 
+/* The server stores nothing about links, so it cannot tell whether they have scopes. */
+static void warn_unscoped(const struct server *server)
+{
+    const struct access_settings *access = &server->settings->access;
+    const char *const callers[] = {
+        access->links_by != NULL ? "access links without a scope" : NULL,
+        access->proxy != ACCESS_NONE ? "the proxy's requests without " SCOPE_HEADER : NULL,
+        access->client_ca != NULL ? "callers with a certificate" : NULL,
+        access->anonymous != ACCESS_NONE ? "anonymous callers" : NULL};
+
+    if (server->settings->api.documents == NULL || access->default_scope[0] != '\0') return;
+    if (server->callers.tokens != NULL) tokens_warn_unscoped(server->callers.tokens);
+    for (size_t i = 0; i < COUNT(callers); i++)
+        if (callers[i] != NULL)
+            output_note(server->output,
+                        "warning: %s read documents of every team; set 'default_scope' in "
+                        "'access' to " SCOPE_NONE ", or to " SCOPE_ALL " if that is intended",
+                        callers[i]);
+}
+
 enum tally_err server_check(struct output *output, const struct server_settings *settings)
 {
     struct server server = {.output = output, .settings = settings};
@@ -375,6 +396,7 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     }
     if (err == TALLY_OK && options.address != NULL)
         err = printed(&server, http_site_open(&options, &site, &diag), &diag);
+    if (err == TALLY_OK) warn_unscoped(&server);
     http_site_close(&site);
     close_parts(&server);
     return err;

@@ -27,9 +27,10 @@ struct access_settings {
     const char *links_by;   /* the files of the keys that may sign access links */
     const char *client_ca, *full_clients, *gate_clients;
     const char *proxy_secret_file;
-    enum access proxy;     /* of a request with only the proxy's secret */
-    enum access anonymous; /* of a request without credentials */
-    bool ignores_tokens;   /* a proxy may use the header Authorization as it likes */
+    enum access proxy;              /* of a request with only the proxy's secret */
+    enum access anonymous;          /* of a request without credentials */
+    char default_scope[SCOPE_SIZE]; /* of callers without one, other than keys; or empty */
+    bool ignores_tokens;            /* a proxy may use the header Authorization as it likes */
 };
 
 /* The server's copy of the log, which all parts share. */
@@ -56,6 +57,7 @@ struct server_settings {
     uint64_t upload_quota; /* in bytes for each caller and day; 0: no uploads */
     size_t upload_size;    /* in bytes */
     bool key_access;       /* an enrolled key gives access to the documents */
+    bool keys_read_all;    /* to all of them, whatever its roles are */
     const char *sidecar_key, *sidecar_state; /* both or neither */
     const char *signature_requests;          /* their folder; NULL: they are kept in memory */
 };
