@@ -321,19 +321,40 @@ static const struct documents_backend *backend_of(const struct documents *store)
 enum tally_err documents_get(const struct documents *store, const struct document_id *id,
                              struct document *ret_document, struct tally_diag *diag)
 {
+    const enum tally_err refusal =
+        store->guard == NULL ? TALLY_OK : store->guard(store->guard_context, id, diag);
+
     *ret_document = (struct document){0};
+    if (refusal != TALLY_OK) return refusal;
     /* The WebAssembly verifier could not link the rest of the folder's table. */
     return (store->backend != NULL ? store->backend->get : folder_get)(store, id, ret_document,
                                                                        diag);
 }
 
+bool documents_out_of_scope(const struct documents *store, enum tally_err err)
+{
+    return err == TALLY_E_ACCESS &&
+           (store->server != NULL ? store->backend->out_of_scope(store) : store->guard != NULL);
+}
+
+const char *documents_state(const struct documents *store, enum tally_err err)
+{
+    return err == TALLY_OK                      ? "present"
+           : err == TALLY_E_NOT_FOUND           ? "missing"
+           : err == TALLY_E_CORRUPT             ? "damaged"
+           : documents_out_of_scope(store, err) ? DOCUMENTS_OUT_OF_SCOPE
+                                                : "unreadable";
+}
+
 enum tally_err documents_verify(const struct documents *store, const struct document_id *id,
                                 struct tally_diag *diag)
 {
+    struct documents unguarded = *store;
     struct document document;
 
     if (backend_of(store)->verify != NULL) return backend_of(store)->verify(store, id, diag);
-    const enum tally_err err = documents_get(store, id, &document, diag);
+    unguarded.guard = NULL;
+    const enum tally_err err = documents_get(&unguarded, id, &document, diag);
     document_free(&document);
     return err;
 }

@@ -23,7 +23,9 @@
 
 #define DOCUMENTS_VARIABLE "TALLY_DOCUMENTS"
 
-/* A server's response header with "present", "missing", "erased", "damaged" or "deleted". */
+/* A server's response header with "present", "missing", "erased", "damaged", "deleted" or
+ * DOCUMENTS_OUT_OF_SCOPE, which says that the document is intact but not for this caller. */
+#define DOCUMENTS_OUT_OF_SCOPE "out_of_scope"
 #define DOCUMENTS_STATE_HEADER "Tally-Document"
 #define DOCUMENTS_SALT_HEADER  "Tally-Salt"
 /* The largest body that a server takes from a key that it has not yet found in the ledger. */
@@ -37,6 +39,11 @@ struct documents {
     struct bucket *bucket;                   /* NULL: the store is no bucket */
     const void *context;                     /* for another backend */
     uint64_t deadline_ms; /* the clock_monotonic_ms() after which a bucket fails, or 0 */
+    /* If set, documents_get() asks it first, and fails with its error. TALLY_E_ACCESS means
+     * that the document is outside the reader's scope. No other function asks it. */
+    enum tally_err (*guard)(void *context, const struct document_id *id,
+                            struct tally_diag *diag);
+    void *guard_context;
 };
 
 /* Returns whether a location begins with a URL's scheme, and therefore names no folder. */
@@ -73,6 +80,12 @@ TALLY_NODISCARD enum tally_err documents_get(const struct documents *store,
                                              const struct document_id *id,
                                              struct document *ret_document,
                                              struct tally_diag *diag);
+/* Returns whether the error of the latest read means that the document is outside the reader's
+ * scope. The store still works then. */
+bool documents_out_of_scope(const struct documents *store, enum tally_err err);
+/* Returns "present", "missing", "damaged", DOCUMENTS_OUT_OF_SCOPE or "unreadable" for the
+ * result of the latest read. */
+const char *documents_state(const struct documents *store, enum tally_err err);
 /* As documents_get(), for a hash that may be a SHA-256 or a commitment. */
 TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
                                               const struct tally_hash *hash,
@@ -120,6 +133,7 @@ struct documents_backend {
     __typeof__(documents_list) *list;
     __typeof__(documents_find) *find;
     __typeof__(documents_verify) *verify;
+    bool (*out_of_scope)(const struct documents *store); /* of a server's latest read */
 };
 
 enum { DOCUMENT_NAME_SIZE = sizeof "sha256/ab/.salt" + (size_t)2 * TALLY_HASH_BYTES };

@@ -39,7 +39,8 @@ struct documents_server {
     char authorization[sizeof "Bearer " + HTTP_TOKEN_MAX]; /* or "" */
     uint64_t renew_ms; /* the clock_boot_ms() at which `authorization` is made again */
     struct http_client_connection *connection;
-    bool given_up; /* every further request repeats the client's failure */
+    bool given_up;     /* every further request repeats the client's failure */
+    bool out_of_scope; /* of the latest download */
 };
 
 /* Copies a variable without the quotes and spaces that a file of variables can leave. Returns
@@ -625,7 +626,15 @@ static enum tally_err server_find(const struct documents *store, const struct ta
         exchange(server, &(struct request){"GET", "documents", hash, NULL}, &reply, diag);
 
     *ret_document = (struct document){0};
+    server->out_of_scope = err == TALLY_OK && states(&reply, DOCUMENTS_OUT_OF_SCOPE);
     if (err != TALLY_OK) return err;
+    if (server->out_of_scope) {
+        struct tally_diag detail = {""};
+
+        detail_of(&reply, "the document is outside your scope", &detail);
+        free(reply.body);
+        return fail(diag, TALLY_E_ACCESS, "%s", detail.text);
+    }
     if (reply.status != 200 || strcmp(reply.type, "application/octet-stream") != 0)
         return not_served(server, hash, &reply, diag);
     const char *hex = http_reply_header(&reply, DOCUMENTS_SALT_HEADER);
@@ -638,6 +647,11 @@ static enum tally_err server_find(const struct documents *store, const struct ta
     if (err != TALLY_OK || hash_equal(&ret_document->id.hash, hash)) return err;
     document_free(ret_document);
     return fail_damaged(server, hash, diag);
+}
+
+static bool server_out_of_scope(const struct documents *store)
+{
+    return store->server->out_of_scope;
 }
 
 static enum tally_err server_get(const struct documents *store, const struct document_id *id,
@@ -660,7 +674,8 @@ static enum tally_err ask_state(struct documents_server *server, const struct ta
 
     *ret_erased = err == TALLY_OK && states(&reply, "erased");
     if (err != TALLY_OK) return err;
-    if (reply.status != 200 || !states(&reply, "present"))
+    if ((reply.status != 200 || !states(&reply, "present")) &&
+        !states(&reply, DOCUMENTS_OUT_OF_SCOPE))
         return not_served(server, hash, &reply, diag);
     free(reply.body);
     return TALLY_OK;
@@ -722,9 +737,13 @@ static enum tally_err server_purge(const struct documents *store, const struct d
 
 static const struct documents_backend *server_backend(void)
 {
-    static const struct documents_backend backend = {
-        server_get,   server_probe,        server_put,
-        server_purge, .find = server_find, .verify = server_verify};
+    static const struct documents_backend backend = {server_get,
+                                                     server_probe,
+                                                     server_put,
+                                                     server_purge,
+                                                     .find = server_find,
+                                                     .verify = server_verify,
+                                                     .out_of_scope = server_out_of_scope};
 
     return &backend;
 }

@@ -102,7 +102,8 @@ struct report {
     const char *mirror;                 /* the folder of --state, or NULL */
     const char *pack_folder;            /* to create for an evidence pack */
     const struct documents *pack_store; /* replaces the store of `documents`; or NULL */
-    const char *pack_without; /* the documents to omit: "personal", "documents" or NULL */
+    uint32_t pack_out_of_scope; /* receives the number of documents omitted for that reason */
+    const char *pack_without;   /* the documents to omit: "personal", "documents" or NULL */
 
     uint64_t inside, last_ms;       /* records in the interval; time of the newest record */
     uint64_t clock_ms;              /* wall time when the report was opened */
