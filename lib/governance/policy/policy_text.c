@@ -23,8 +23,8 @@ static const char *const lapses[] = {
     [POLICY_LAPSE_EVIDENCE] =
         "the approval is stale, because a result has since failed or been retracted",
     [POLICY_LAPSE_FACTS] =
-        "the approval is stale, because an input was added, a licence or the kind of the "
-        "environment was corrected, or the risk tier rose after the vote",
+        ("the approval is stale, because an input was added, a licence or the kind of the "
+         "environment was corrected, or the risk tier rose after the vote"),
     [POLICY_LAPSE_VOTER] = "the voter lost the role or was suspended after voting"};
 
 enum policy_void policy_approval_cause(const struct policy_approvals *clause,
