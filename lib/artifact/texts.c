@@ -32,6 +32,14 @@ static bool is_data(const char *path, const char *name)
            matches(path, "data/* dataset/* datasets/* ");
 }
 
+bool texts_holds_credentials(const char *path)
+{
+    return matches(text_last_segment(path),
+                   "*.env *.key .netrc .pgpass kubeconfig credentials credentials.json "
+                   "secrets.json secrets.y*ml secrets.toml secret secret.txt token token.txt "
+                   "hf_token* password password.txt passwords.txt *api*key *api*key.txt ");
+}
+
 enum text_rank texts_rank(const char *path)
 {
     const char *name = text_last_segment(path);
@@ -42,15 +50,13 @@ enum text_rank texts_rank(const char *path)
                 "*.zip *.gz *.so "))
         return TEXT_BINARY;
     if (matches(name, "tokenizer.json tekken.json vocab.json vocab.txt merges.txt *.model "
-                      "*.tiktoken *.vocab *.bpe *.log trainer_state.json *.env *.pem *.key "
-                      "id_rsa* id_ecdsa* id_ed25519* token token.txt hf_token* *.env.* "
-                      "*api[_-]key* *apikey* password password.txt passwords.* kubeconfig ") ||
-        matches(path, ".* */.* logs/* runs/* wandb/* */wandb/* *secret[!a]* *secret "
-                      "*credential* ") ||
-        classify_is_checkpoint(path))
+                      "*.tiktoken *.vocab *.bpe *.log trainer_state.json ") ||
+        matches(path, "logs/* runs/* wandb/* */wandb/* ") || classify_is_checkpoint(path))
         return TEXT_LEFT_OUT;
     if (matches(path, "*prompt* *template* *system* *.jinja *.j2 *modelfile* "))
         return TEXT_PROMPT;
+    if (texts_holds_credentials(path)) return TEXT_SETTINGS;
+    if (matches(path, ".* */.* ")) return TEXT_LEFT_OUT;
     if (is_data(path, name) && !matches(name, "*example* *shot* ")) return TEXT_LEFT_OUT;
     if (documentation_path(path) || matches(name, "*.index.json ")) return TEXT_DOCUMENTATION;
     return matches(name, "*.json *.yaml *.yml *.toml ") ? TEXT_SETTINGS : TEXT_OTHER;

@@ -121,6 +121,7 @@ static enum tally_err make_events(const char *const *json, size_t count,
 
         if (err == TALLY_OK) err = event_decode(events[i], arena, &event, &detail);
         if (err != TALLY_OK) return fail(diag, err, "event %zu: %s", i, detail.text);
+        if (detail.text[0] != '\0') tally_diag_set(diag, "%s", detail.text);
     }
     *ret_events = events;
     return TALLY_OK;

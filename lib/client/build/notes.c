@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/file.h"
+#include "base/text/leak.h"
 #include "base/text/lines.h"
 #include "client/build/defaults/defaults.h"
 #include "client/build/workflow_documents.h"
@@ -61,7 +62,8 @@ const struct workflow_option *notes_options(enum event_type type)
     }
 }
 
-/* The bytes are stored as they were given; only the checks skip a byte order mark. */
+/* The bytes are stored as they were given; only the checks skip a byte order mark. A stop must
+ * not be refused, so its text loses its credentials instead. */
 static enum tally_err commit_text(struct workflow_run *run, const char *kind,
                                   const char *option, struct bytes content)
 {
@@ -80,7 +82,17 @@ static enum tally_err commit_text(struct workflow_run *run, const char *kind,
     while (blank < text.size && strchr(" \t\r\n", text.data[blank]) != NULL) blank++;
     if (blank == text.size)
         return context_failf(run->context, TALLY_E_INVALID, "--%s: the text is empty", option);
-    return workflow_commit(run, kind, content, true);
+    if (!event_is_stop(&(struct event){.type = run->row->type}) ||
+        context_flag(run->context, LEAK_OPTION))
+        return workflow_commit(run, kind, content, true);
+    char *masked = arena_printf(run->arena, "%.*s", (int)content.size, content.data);
+
+    if (masked == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    const char *found = leak_mask(masked);
+    if (found != NULL)
+        context_note(run->context, "warning: %s in the %s was replaced with '" LEAK_MARKER "'",
+                     found, kind);
+    return workflow_commit(run, kind, bytes_of(masked, strlen(masked)), true);
 }
 
 enum tally_err notes_take(struct workflow_run *run)

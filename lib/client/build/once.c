@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "client/build/defaults/defaults.h"
 #include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/level.h"
 
@@ -30,6 +31,8 @@ static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
     struct bytes event = {0};
     enum tally_err err = workflow_encode(run, 1, NULL, &event, &diag);
 
+    /* A stop is recorded without its credentials. Another event is refused only if new. */
+    if (err == TALLY_OK) (void)!event_screen(&event, run->arena, NULL);
     *ret_event = err == TALLY_OK ? workflow_event_json(event, run->arena) : NULL;
     if (err == TALLY_OK && *ret_event == NULL) err = TALLY_E_NO_MEMORY;
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);

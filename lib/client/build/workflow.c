@@ -22,6 +22,7 @@
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
+#include "base/text/leak.h"
 #include "base/text/moment.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -37,6 +38,7 @@
 #include "client/read/history.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
+#include "formats/event/event_leaks.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
@@ -161,9 +163,12 @@ bool workflow_option_at(const struct workflow *row, size_t n,
             return true;
         }
     const struct workflow_option *notes = notes_options(row->type);
-    if (notes == NULL || n >= NOTES_OPTIONS) return false;
-    *ret_option = notes[n];
-    return true;
+    const size_t count = notes == NULL ? 0 : NOTES_OPTIONS;
+
+    *ret_option = n < count ? notes[n]
+                            : (struct workflow_option){LEAK_OPTION, .flag = true,
+                                                       .text = LEAK_OPTION_TEXT};
+    return n <= count;
 }
 
 /* ---- values: subjects -------------------------------------------------------------------- */
@@ -820,13 +825,41 @@ static enum tally_err begin_event(struct workflow_run *run)
     return TALLY_OK;
 }
 
+/* Keeps credentials out of the event and its documents. An event that an earlier release has
+ * signed or recorded stays as it is, so that its retry succeeds. */
+static enum tally_err screen(struct workflow_run *run)
+{
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    struct tally_diag diag = {""};
+    struct bytes event = {0};
+
+    if (run->repeated != NULL) return TALLY_OK;
+    /* The caller reports an event that cannot be encoded, and screens a retry that differs. */
+    if (run->earlier != NULL || workflow_encode(run, 1, NULL, &event, NULL) != TALLY_OK)
+        return workflow_screen_staged(run);
+    const enum tally_err err = event_screen(&event, run->arena, &diag);
+
+    if (err == TALLY_E_INVALID) return context_fail(run->context, err, &diag);
+    if (err == TALLY_OK && diag.text[0] != '\0') {
+        json_t *masked = workflow_event_json(event, run->arena);
+        const int status = json_object_update(
+            run->payload, json_object_get(masked, event_payload_name(run->row->type, name)));
+
+        json_decref(masked);
+        if (status != 0) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+        context_note(run->context, "%s", diag.text);
+    }
+    return workflow_screen_staged(run);
+}
+
 enum tally_err workflow_make(struct workflow_run *run)
 {
     enum tally_err err = begin_event(run);
 
     if (err == TALLY_OK && run->row == &workflow_register) {
         err = register_make(run);
-        return err == TALLY_OK ? once_find(run) : err;
+        if (err == TALLY_OK) err = once_find(run);
+        return err == TALLY_OK ? screen(run) : err;
     }
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
@@ -839,7 +872,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = once_find(run);
     if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)
         err = data_set_take(run);
-    return err;
+    return err == TALLY_OK ? screen(run) : err;
 }
 
 enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_count,

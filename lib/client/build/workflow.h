@@ -137,7 +137,7 @@ TALLY_NODISCARD enum tally_err workflow_check(const struct command_context *cont
                                               const struct workflow *row);
 
 /* Get the n-th option of a row. The subject comes first, then the options in `more`, the
- * fields, and those of notes.h. Returns false after the last option. */
+ * fields, those of notes.h, and LEAK_OPTION. Returns false after the last option. */
 bool workflow_option_at(const struct workflow *row, size_t n,
                         struct workflow_option *ret_option);
 /* Write the name of a field's option, such as "report" for report_digest. Returns `to`. */

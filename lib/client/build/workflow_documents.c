@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/leak.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/remote.h"
@@ -220,6 +221,40 @@ enum tally_err workflow_commit_optional(struct workflow_run *run, const char *ki
                                         struct bytes content)
 {
     return commit_content(run, kind, content, false, true);
+}
+
+enum tally_err workflow_screen_staged(struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
+
+    if (context_flag(context, LEAK_OPTION)) return TALLY_OK;
+    for (struct workflow_staged **link = &run->staged, *at; (at = *link) != NULL;) {
+        const struct document *document = &at->document;
+        struct leak leak;
+
+        /* Contents, a remote caller's uploads and a stop's comment are checked elsewhere. */
+        if (at->optional || document->data == NULL ||
+            (context->remote != NULL && !document->id.salted) ||
+            (at->only_copy && event_is_stop(&(struct event){.type = run->row->type})) ||
+            !leak_find(bytes_of(document->data, (size_t)document->size), &leak)) {
+            link = &at->next;
+            continue;
+        }
+        if (at->only_copy)
+            return context_failf(
+                context, TALLY_E_INVALID,
+                "line %zu of the %s appears to contain %s; remove it, or store "
+                "the text anyway with --" LEAK_OPTION,
+                leak.line, at->name, leak.kind);
+        context_note(context,
+                     "warning: '%s' is withheld from the document store, because line %zu "
+                     "appears to contain %s; 'tally documents add --" LEAK_OPTION
+                     "' stores it anyway",
+                     at->name, leak.line, leak.kind);
+        document_free(&at->document);
+        *link = at->next;
+    }
+    return TALLY_OK;
 }
 
 /* Keeps a document of a stop, which the store did not take, in the private store. */

@@ -46,6 +46,10 @@ TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const c
 TALLY_NODISCARD enum tally_err workflow_commit_optional(struct workflow_run *run,
                                                         const char *kind, struct bytes content);
 
+/* Unless the option LEAK_OPTION is set, drops each staged document that has a credential, and
+ * says so. Errors, reported: TALLY_E_INVALID (the store would hold its only copy). */
+TALLY_NODISCARD enum tally_err workflow_screen_staged(struct workflow_run *run);
+
 /* Stores the staged documents. A file that is too large, and a default store that cannot be
  * written, cause only a note. Errors, reported: TALLY_E_INVALID, and those of documents_put().
  * With `stop` (event_is_stop()), it does not fail: it keeps what the store does not take in the

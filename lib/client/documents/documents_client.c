@@ -386,6 +386,7 @@ struct request {
     const char *method, *route;
     const struct tally_hash *hash;
     const struct document *document; /* to upload, or NULL */
+    const char *query;               /* with its "?", or NULL */
 };
 
 static enum tally_err send_once(struct documents_server *server, const struct request *request,
@@ -393,7 +394,7 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                                 struct tally_diag *diag)
 {
     const struct document *document = request->document;
-    char url[sizeof server->base + HEX_SIZE + 32], hex[HEX_SIZE], salt[HEX_SIZE];
+    char url[sizeof server->base + HEX_SIZE + 64], hex[HEX_SIZE], salt[HEX_SIZE];
     struct http_field fields[3];
     struct http_call call = {.method = request->method,
                              .url = url,
@@ -404,7 +405,8 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                              .kept = &server->connection};
 
     bytes_hex(request->hash->bytes, TALLY_HASH_BYTES, hex);
-    (void)snprintf(url, sizeof url, "%sv1/%s/%s", server->base, request->route, hex);
+    (void)snprintf(url, sizeof url, "%sv1/%s/%s%s", server->base, request->route, hex,
+                   request->query == NULL ? "" : request->query);
     if (server->authorization[0] != '\0')
         fields[call.headers.count++] =
             (struct http_field){"Authorization", server->authorization};
@@ -444,7 +446,7 @@ static bool is_transient(const struct http_reply *reply)
 static void introduce_key(struct documents_server *server, const struct request *request,
                           unsigned attempt, uint32_t timeout_ms)
 {
-    const struct request probe = {"HEAD", "documents", request->hash, NULL};
+    const struct request probe = {"HEAD", "documents", request->hash, NULL, NULL};
     enum tally_err err = TALLY_OK;
 
     if (request->document == NULL || request->document->size <= DOCUMENTS_STRANGER_BODY_MAX ||
@@ -595,7 +597,7 @@ enum tally_err server_get(struct documents_server *server, const struct tally_ha
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct http_reply reply;
     enum tally_err err =
-        exchange(server, &(struct request){"GET", "documents", hash, NULL}, &reply, diag);
+        exchange(server, &(struct request){"GET", "documents", hash, NULL, NULL}, &reply, diag);
 
     *ret_document = (struct document){0};
     if (err != TALLY_OK) return err;
@@ -617,8 +619,8 @@ enum tally_err server_probe(struct documents_server *server, const struct tally_
                             bool *ret_erased, struct tally_diag *diag)
 {
     struct http_reply reply;
-    const enum tally_err err =
-        exchange(server, &(struct request){"HEAD", "documents", hash, NULL}, &reply, diag);
+    const enum tally_err err = exchange(
+        server, &(struct request){"HEAD", "documents", hash, NULL, NULL}, &reply, diag);
 
     *ret_erased = err == TALLY_OK && states(&reply, "erased");
     if (err != TALLY_OK) return err;
@@ -631,11 +633,16 @@ enum tally_err server_probe(struct documents_server *server, const struct tally_
 enum tally_err server_put(struct documents_server *server, const struct document *document,
                           struct tally_diag *diag)
 {
+    struct request request = {"PUT", "documents", &document->id.hash, document, NULL};
     struct http_reply reply;
-    const enum tally_err err =
-        exchange(server, &(struct request){"PUT", "documents", &document->id.hash, document},
-                 &reply, diag);
+    enum tally_err err = exchange(server, &request, &reply, diag);
 
+    /* The caller has checked the document, or restores it. Older servers lack the parameter. */
+    if (err == TALLY_OK && states(&reply, "credential")) {
+        free(reply.body);
+        request.query = "?store_credentials=true";
+        err = exchange(server, &request, &reply, diag);
+    }
     if (err != TALLY_OK) return err;
     if (reply.status != 200 || !states(&reply, "present"))
         return fail_on_reply(server, &reply, diag);
@@ -649,7 +656,7 @@ enum tally_err server_purge(struct documents_server *server, const struct tally_
     struct tally_diag detail = {""};
     struct http_reply reply;
     const enum tally_err err =
-        exchange(server, &(struct request){"POST", "purges", hash, NULL}, &reply, diag);
+        exchange(server, &(struct request){"POST", "purges", hash, NULL, NULL}, &reply, diag);
 
     *ret_deleted = err == TALLY_OK && reply.status == 200 && states(&reply, "deleted");
     if (err != TALLY_OK) return err;

@@ -9,6 +9,7 @@
 #include "base/text/lines.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
+#include "formats/event/event_leaks.h"
 #include "formats/event/event_types.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -205,5 +206,5 @@ enum tally_err draft_text_encode(struct bytes text, const struct draft_fill *fil
     if (err != TALLY_OK) return err;
     err = draft_encode(draft, fill, arena, ret_event, diag);
     json_decref(draft);
-    return err;
+    return err == TALLY_OK ? event_screen(ret_event, arena, diag) : err;
 }

@@ -38,7 +38,7 @@ const struct event_type_info *draft_type(struct json_t *draft);
 TALLY_NODISCARD enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
                                             struct arena *arena, struct bytes *ret_event,
                                             struct tally_diag *diag);
-/* Call draft_parse() and then draft_encode(). */
+/* Call draft_parse(), draft_encode() and event_screen(), which may put a warning in `diag`. */
 TALLY_NODISCARD enum tally_err draft_text_encode(struct bytes text,
                                                  const struct draft_fill *fill,
                                                  struct arena *arena, struct bytes *ret_event,

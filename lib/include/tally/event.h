@@ -148,7 +148,9 @@ struct tally_batch {
  * A signer's callback can return any error. The other errors are:
  *   TALLY_E_INVALID       There is no event, no signer or no ledger id; there are too many
  *                         signers; or a signer lacks a valid name, a key or `sign`, or has an
- *                         unknown meaning.
+ *                         unknown meaning; or a text of an event appears to contain a
+ *                         credential. A stop is signed with a marker in its place, and `diag`
+ *                         then has a warning.
  *   TALLY_E_MALFORMED     An event or the trust file is malformed; `diag` gives the position.
  *   TALLY_E_TOO_LARGE     An event exceeds 48 KiB, or the events do not fit into a block of 1
  *                         MiB.

@@ -65,6 +65,13 @@ def test_a_draft_is_one_event_however_often_it_is_recorded(ledger):
     assert (again.index, again.event_hash) == (first.index, first.event_hash)
 
 
+def test_an_event_with_a_credential_is_not_signed(ledger):
+    draft = ledger.draft("model create", model="leaky", owner="author", risk_tier="low")
+    draft["model_created"]["name"] = "hf_" + "q7Wd" * 9
+    with pytest.raises(errors.InvalidError, match="Hugging Face token"):
+        ledger.record(draft)
+
+
 @pytest.mark.parametrize("zero", [0, 0.0])
 def test_an_option_of_zero_is_passed_on(ledger, zero):
     with pytest.raises(errors.TallyError, match="no-such"):

@@ -127,7 +127,7 @@ START_TEST(each_file_has_its_text_or_a_reason)
 {
     static const char *const files[][2] = {
         {"README.md", "present"},    {"modeling.py", "present"},   {"Modelfile", "present"},
-        {"few_shot.csv", "present"}, {"merges.txt", "not_stored"}, {".env", "not_stored"},
+        {"few_shot.csv", "present"}, {"merges.txt", "not_stored"}, {".env", "credential"},
         {"train.csv", "not_stored"}, {"logo.png", "binary"},       {"rules.txt", "withheld"}};
     char path[64];
     struct bytes text;
@@ -138,6 +138,9 @@ START_TEST(each_file_has_its_text_or_a_reason)
     }
     cli_run_write_text("v/copy.txt", "v/rules.txt");
     cli_run_write_text("v/empty.txt", "");
+    ck_assert_int_eq(mkdir("v/logs", 0755), 0);
+    cli_run_write_text("v/logs/a.txt", "a");
+    cli_run_write_text("v/logs/b.txt", "b");
     cli_run_write_text("v/latin.txt", "caf\xe9");
     write_long("v/fits.txt", TEXTS_FILE_MAX, 'a');
     write_long("v/long_prompt.txt", TEXTS_FILE_MAX + 1, 'a');
@@ -146,6 +149,8 @@ START_TEST(each_file_has_its_text_or_a_reason)
     cli_must_say("text for the document store: README.md, Modelfile, prompt.txt");
     cli_must_say("withheld, so a review cannot show their text: copy.txt, rules.txt");
     cli_must_say("too large for a review to show their text: long_prompt.txt");
+    cli_must_say("not UTF-8, so a review cannot show their text: latin.txt");
+    cli_must_say("traces of training: files in logs/, merges.txt, train.csv");
     open_subject("model/m/version/1");
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
         expect(files[i][0], files[i][1]);
@@ -164,15 +169,30 @@ START_TEST(each_file_has_its_text_or_a_reason)
 
 START_TEST(credentials_stay_out)
 {
-    cli_run_write_text("v/account.json", "{\"key\": \"-----BEGIN PRIVATE KEY-----\\n\"}");
+    char text[64];
+
+    (void)snprintf(text, sizeof text, "{\n\"key\": \"-----BEGIN %s KEY-----\\n\"}", "PRIVATE");
+    cli_run_write_text("v/account.json", text);
+    cli_run_write_text("v/README.md", text);
+    cli_run_write_text("v/keep_secrets.md", "Tell nobody.");
+    cli_run_write_text("v/.system_prompt", "Be brief.");
     cli_run_write_text("v/openai_api_key.txt", "a");
     cli_run_write_text("v/hf_token", "b");
     team_register("m/1", "v", "");
-    cli_must_say("withheld, so a review cannot show their text: account.json");
+    cli_must_say("account.json is withheld from the review, because line 2 appears");
+    cli_must_say("hf_token is withheld from the review, because its name");
     open_subject("model/m/version/1");
-    expect("account.json", "withheld");
-    expect("openai_api_key.txt", "not_stored");
-    expect("hf_token", "not_stored");
+    expect("account.json", "credential");
+    expect("README.md", "credential");
+    expect("openai_api_key.txt", "credential");
+    expect("hf_token", "credential");
+    expect("keep_secrets.md", "present");
+    expect(".system_prompt", "present");
+    team_register("copy/1", "v", "--store-credentials --withhold=hf_token");
+    open_subject("model/copy/version/1");
+    expect("account.json", "present");
+    expect("README.md", "present");
+    expect("hf_token", "withheld");
 }
 
 START_TEST(prompts_come_first_within_the_total)

@@ -52,9 +52,11 @@ async function verifiedText(bytes, entry) {
 }
 
 /** The registrant's reason for leaving something out. @param {Map<string, any> | undefined} member */
-const absence = (member) => ({
-  reason: !member ? 'not_stored' : STATED.includes(member.get('state')) ? member.get('state') : 'damaged',
-});
+function absence(member) {
+  if (!member) return { reason: 'not_stored' };
+  if (member.get('reason') === 'credential') return { reason: 'credential' };
+  return { reason: STATED.includes(member.get('state')) ? member.get('state') : 'damaged' };
+}
 
 /** @param {any} registered A record. @param {Load} load */
 export async function readContents(registered, load) {

@@ -21,6 +21,7 @@ const REASONS = {
   altered: 'the copy that the console sent does not match the signed record',
   unreadable: 'it could not be loaded',
   withheld: 'its author withheld it',
+  credential: 'it appears to contain a credential, and was withheld',
   too_large: 'its author did not store it, because of its size',
   binary: 'it is not text',
   not_stored: 'it was not stored with the registration',

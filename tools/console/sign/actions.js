@@ -63,7 +63,7 @@ export const decide = (title, command, ask) =>
       const alone = await prepare(intent, [key], comment.trim());
       const needsSecond = cosigned === 'always' || (cosigned === 'if needed' && alone.expected.verdict === 'deny');
       const second = needsSecond ? await secondSigner(steps, alone.pending.event, alone.expected) : undefined;
-      const { pending, expected } = second ? await prepare(intent, [key, second], comment.trim()) : alone;
+      const { pending, expected, text } = second ? await prepare(intent, [key, second], comment.trim()) : alone;
       const [denied, unaided] = [expected.verdict === 'deny', needsSecond && !second];
       if (denied || unaided) {
         const content = h.div(
@@ -76,7 +76,8 @@ export const decide = (title, command, ask) =>
         continue;
       }
       const owners = await provenSigners(pending.event);
-      const details = { comment: comment.trim(), notes, expected, expires: intent.expires, others: true };
+      const masked = text !== comment.trim() && h.p('The console removed what appears to be a credential from the comment.');
+      const details = { comment: text, notes: [notes, masked], expected, expires: intent.expires, others: true };
       if (await confirmAndSign(steps, pending, owners, key, details)) return finish(steps, pending, owners, key);
     }
   });

@@ -137,12 +137,29 @@ export async function finding(command, subject, cause, incident) {
 export const causeWord = (value) => word(value.replace(/^[A-Z]+_CAUSE_/, ''));
 
 /**
+ * Returns the console's copy of a stop's comment, if it only has markers in place of parts of what was typed.
+ * @param {string} typed
+ * @param {unknown} masked
+ */
+function withoutCredentials(typed, masked) {
+  if (typeof masked !== 'string') return typed;
+  let at = 0;
+  for (const part of masked.split(/redacted|\*+/)) {
+    const found = typed.indexOf(part, at);
+    if (found < 0) refuse('MISMATCH', "the console's draft has another comment");
+    at = found + part.length;
+  }
+  return masked;
+}
+
+/**
  * Builds the event, and asks for a dry run. Throws an Error with the console's reason
  * if there is no draft, and a Refused if the draft is not the same event.
  * @param {Intent} intent
  * @param {Key[]} keys The actor's key, and then those of the co-signers.
  * @param {string} comment "" for none.
- * @returns {Promise<{pending: import('./pending.js').Pending, expected: Message}>}
+ * @returns {Promise<{pending: import('./pending.js').Pending, expected: Message, text: string}>} `text` is the comment
+ *   to show and to sign.
  */
 export async function prepare(intent, keys, comment) {
   if (encode(comment).length > COMMENT_SIZE_MAX)
@@ -161,7 +178,8 @@ export async function prepare(intent, keys, comment) {
   if (status !== 200) throw new Error([body.detail, ...(body.notes ?? [])].join('; '));
   const salt = unhex(body.salts?.[0]?.salt ?? '', 32);
   if (comment && !salt) refuse('MALFORMED', 'the comment has no valid salt');
-  const attached = comment && salt ? { salt, content: encode(comment) } : undefined;
+  const text = withoutCredentials(comment, body.salts?.[0]?.text);
+  const attached = comment && salt ? { salt, content: encode(text) } : undefined;
   const draft = await openEvent(types, ledger, fromBase64(body.event) ?? new Uint8Array());
   const fields = {
     ...intent.fields,
@@ -178,5 +196,5 @@ export async function prepare(intent, keys, comment) {
   if (!equal(same.bytes, draft.bytes))
     refuse('MISMATCH', "the console's draft is not the event that your browser built from the signed records");
   const pending = await buildEvent(types, ledger, { ...fields, claimed_time_ms: now });
-  return { pending: { ...pending, comment: attached }, expected: body.expected };
+  return { pending: { ...pending, comment: attached }, expected: body.expected, text };
 }

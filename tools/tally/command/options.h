@@ -7,6 +7,7 @@
 #define COMMAND_OPTIONS_H
 
 #include "base/pool.h"
+#include "base/text/leak.h"
 #include "cli/cli.h"
 #include "log/source/source.h"
 #include "submit/submit.h"
@@ -92,6 +93,8 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
     OPTION_FLAG("record-denial",                                                               \
                 "record the denial even if only a precondition failed (default: print it and " \
                 "record nothing)")
+
+#define STORE_CREDENTIALS OPTION_FLAG(LEAK_OPTION, LEAK_OPTION_TEXT)
 
 #define SUBMIT_DRY_RUN                                                                         \
     OPTION_FLAG("dry-run",                                                                     \

@@ -55,6 +55,7 @@ static json_t *why_unknown(const json_t *diff, const json_t *part)
         {"withheld", "was withheld by the author"},
         {"too_large", "is too large"},
         {"binary", "is not text"},
+        {"credential", "appears to contain a credential, and was withheld"},
         {"not_stored", "was not stored at registration"},
         {"incomplete", "does not cover all weights"},
         {"restricted", "is in the document store, which was not read"}};

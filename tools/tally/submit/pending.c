@@ -9,6 +9,7 @@
 #include "base/os/file.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
 
 static const char magic[] = "tally-pending v1\n";
 enum {
@@ -161,9 +162,10 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
     }
     *ret_added = false;
     if (signed_by(pending, &key_id)) return TALLY_OK;
-    const enum tally_err err =
-        batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning, key,
-                      &pending->signers[pending->signers_count], diag);
+    enum tally_err err = event_screen_signed(pending->event.bytes, pending->arena, diag);
+    if (err == TALLY_OK)
+        err = batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning,
+                            key, &pending->signers[pending->signers_count], diag);
     if (err != TALLY_OK) return err;
     struct bytes *public_key = &pending->signers[pending->signers_count].public_key;
     *public_key = arena_copy(pending->arena, *public_key); /* the key may be closed first */

@@ -16,6 +16,7 @@
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
+#include "formats/event/event_leaks.h"
 #include "formats/note/trust.h"
 #include "log/cluster.h"
 #include "output/out.h"
@@ -473,7 +474,11 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     if (json_object_get(draft, "ledger_id") == NULL) err = submit_ledger(submit);
     if (err != TALLY_OK) return err;
     err = draft_encode(draft, &fill, submit->arena, &event, &diag);
+    /* An earlier release may have recorded the pending event with its credential. */
+    if (err == TALLY_OK && !bytes_equal(event, submit->pending.event.bytes))
+        err = event_screen(&event, submit->arena, &diag);
     if (err != TALLY_OK) return output_fail(submit->output, err, &diag);
+    if (diag.text[0] != '\0') output_note(submit->output, "%s", diag.text);
     if (submit->has_pending) {
         err = require_same_event(submit, event);
         return err == TALLY_OK ? ask_and_sign(submit, false) : err;

@@ -3,7 +3,7 @@
  * Both directions are here, because they define one format. What is read comes from a
  * registrant and is checked before it is returned: the file list against the manifest root, a
  * text against the file list, and the tensors against the event's weight digests. What is
- * stored never includes the text of a withheld file, of a copy of one, or of a private key. */
+ * stored never includes the text of a withheld file, of a copy of one, or of a credential. */
 #include "client/build/register/contents.h"
 
 #include <ctype.h>
@@ -22,6 +22,7 @@
 #include "base/os/disk.h"
 #include "base/text/inert.h"
 #include "base/text/json_scan.h"
+#include "base/text/leak.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/register/model_card.h"
@@ -41,6 +42,8 @@ static enum content_state stated_state(const struct json_t *object)
 {
     const char *word = out_text_or_null(object, "state");
 
+    if (out_is(object, "reason", content_state_word(CONTENT_CREDENTIAL)))
+        return CONTENT_CREDENTIAL;
     for (int state = CONTENT_WITHHELD; word != NULL && state <= CONTENT_BINARY; state++)
         if (strcmp(word, content_state_word((enum content_state)state)) == 0)
             return (enum content_state)state;
@@ -232,9 +235,9 @@ struct contents {
 
 const char *content_state_word(enum content_state state)
 {
-    static const char *const words[] = {"present",   "missing",    "erased",
-                                        "damaged",   "unreadable", "withheld",
-                                        "too_large", "binary",     "not_stored"};
+    static const char *const words[] = {"present",    "missing",   "erased",    "damaged",
+                                        "unreadable", "withheld",  "too_large", "binary",
+                                        "credential", "not_stored"};
 
     return words[state];
 }
@@ -447,9 +450,6 @@ enum content_state contents_tensors(struct contents *contents,
 
 /* ---- storing ----------------------------------------------------------------------------- */
 
-/* It ends the first line of a private key in PEM, also inside a JSON string. */
-#define KEY_MARK "PRIVATE KEY-----"
-
 enum { NAMES_SHOWN = 8, NAME_SHOWN_SIZE = 80, TENSORS_SIZE_MAX = 16 * 1024 * 1024 };
 
 /* The paths that a note lists. */
@@ -465,7 +465,8 @@ struct taking {
     const struct tally_manifest_file *card; /* the file that is the model card, or NULL */
     json_t *texts;                          /* path -> its entry */
     uint64_t texts_size;
-    struct names stored, kept_out, too_large, absent;
+    const char *last_left_out;
+    struct names stored, kept_out, too_large, absent, not_utf8, left_out;
 };
 
 static void add_name(struct names *names, const char *path)
@@ -547,6 +548,28 @@ static enum tally_err take_patterns(struct taking *taking)
     return TALLY_OK;
 }
 
+static bool has_credential(const struct taking *taking, const void *text, uint64_t size,
+                           struct leak *ret_leak)
+{
+    return !context_flag(taking->run->context, LEAK_OPTION) &&
+           leak_find(bytes_of(text, (size_t)size), ret_leak);
+}
+
+/* Tells the author, and returns the entry. Earlier releases read it as any withheld file. */
+static json_t *withhold_credential(const struct taking *taking, const char *path,
+                                   const char *place, const char *kind)
+{
+    struct names name = {0};
+
+    add_name(&name, path);
+    context_note(taking->run->context,
+                 "warning: %s is withheld from the review, because %s %s; --" LEAK_OPTION
+                 " stores it anyway",
+                 name.text, place, kind);
+    return json_pack("{s:s, s:s}", "state", content_state_word(CONTENT_WITHHELD), "reason",
+                     content_state_word(CONTENT_CREDENTIAL));
+}
+
 /* ---- storing: texts ---------------------------------------------------------------------- */
 
 /* Reads a file of the manifest. `data` stays NULL if a remote caller has not uploaded it. */
@@ -581,6 +604,7 @@ static enum tally_err take_card(struct taking *taking)
     const struct tally_manifest_file *file =
         model_card_find(taking->manifest->files, taking->manifest->files_count);
     struct document card;
+    struct leak leak;
 
     if (file == NULL || file->size == 0 || run->row->type != EVENT_VERSION_REGISTERED ||
         taking->withheld[file - taking->manifest->files] || !is_wanted(run, MODEL_CARD_KIND))
@@ -594,6 +618,10 @@ static enum tally_err take_card(struct taking *taking)
     }
     enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
+    if (has_credential(taking, card.data, card.size, &leak)) { /* take_text() withholds it */
+        document_free(&card);
+        return TALLY_OK;
+    }
     err = workflow_commit(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), false);
     document_free(&card);
     taking->card = file;
@@ -608,29 +636,54 @@ static enum tally_err set_state(struct taking *taking, const char *path,
                         json_pack("{s:s}", "state", content_state_word(state)));
 }
 
+/* Names a folder once, so that its many files do not crowd out the others. */
+static void leave_out(struct taking *taking, const struct tally_manifest_file *file)
+{
+    const size_t folder = strcspn(file->path, "/") + 1;
+    char name[NAME_SHOWN_SIZE + 1];
+
+    if (taking->last_left_out != NULL &&
+        strncmp(taking->last_left_out, file->path, folder) == 0)
+        return;
+    taking->last_left_out = file->path;
+    (void)snprintf(name, sizeof name, "%s%.*s", folder > strlen(file->path) ? "" : "files in ",
+                   (int)folder, file->path);
+    add_name(&taking->left_out, name);
+}
+
 static enum tally_err take_text(struct taking *taking, const struct tally_manifest_file *file,
                                 enum text_rank rank)
 {
     struct document text;
+    struct leak leak;
+    char line[64];
 
     if (taking->withheld[file - taking->manifest->files])
         return set_state(taking, file->path, CONTENT_WITHHELD);
+    if (rank == TEXT_LEFT_OUT) leave_out(taking, file);
     if (rank == TEXT_LEFT_OUT || file == taking->card) return TALLY_OK;
     if (rank == TEXT_BINARY) return set_state(taking, file->path, CONTENT_BINARY);
     if (file->size > texts_size_max(file->path) ||
         file->size > TEXTS_TOTAL_MAX - taking->texts_size) {
-        if (rank <= TEXT_SETTINGS) add_name(&taking->too_large, file->path);
+        add_name(&taking->too_large, file->path);
         return set_state(taking, file->path, CONTENT_TOO_LARGE);
     }
     enum tally_err err = load_file(taking->run, file, &text);
     if (err != TALLY_OK) return err;
     if (text.data == NULL) {
-        if (rank <= TEXT_OTHER) add_name(&taking->absent, file->path);
+        add_name(&taking->absent, file->path);
+    } else if (has_credential(taking, text.data, text.size, &leak)) {
+        (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           withhold_credential(taking, file->path, line, leak.kind));
     } else if (!bytes_utf8(text.data, (size_t)text.size)) {
+        add_name(&taking->not_utf8, file->path);
         err = set_state(taking, file->path, CONTENT_BINARY);
-    } else if (memmem(text.data, (size_t)text.size, KEY_MARK, strlen(KEY_MARK)) != NULL) {
-        add_name(&taking->kept_out, file->path);
-        err = set_state(taking, file->path, CONTENT_WITHHELD);
+    } else if (texts_holds_credentials(file->path) &&
+               !context_flag(taking->run->context, LEAK_OPTION)) {
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           withhold_credential(taking, file->path, "its name is that of",
+                                               "a file for credentials"));
     } else {
         err = workflow_put(taking->run, taking->texts, file->path,
                            json_pack("{s:s%}", "text", text.data, (size_t)text.size));
@@ -684,6 +737,23 @@ static enum tally_err take_texts(struct taking *taking)
 
 /* ---- storing: tensors -------------------------------------------------------------------- */
 
+/* Withholds a header's metadata if they have a credential. Returns false without memory. */
+static bool screen_metadata(const struct taking *taking, const char *path, json_t *header)
+{
+    const json_t *metadata = json_object_get(header, "metadata");
+    char *text = metadata == NULL ? NULL : json_dumps(metadata, JSON_COMPACT);
+    struct leak leak;
+
+    if (text == NULL) return metadata == NULL;
+    const bool found = has_credential(taking, text, strlen(text), &leak);
+    free(text);
+    return !found ||
+           (json_object_del(header, "metadata") == 0 &&
+            json_object_update_new(header, withhold_credential(taking, path,
+                                                               "its metadata appear to contain",
+                                                               leak.kind)) == 0);
+}
+
 /* Returns path -> header; NULL without memory. */
 static json_t *headers_of(struct taking *taking, struct tensors *tensors)
 {
@@ -700,6 +770,7 @@ static json_t *headers_of(struct taking *taking, struct tensors *tensors)
             good = json_object_set_new(file->header, "state",
                                        json_string(content_state_word(CONTENT_WITHHELD))) == 0;
         }
+        good = good && screen_metadata(taking, path, file->header);
         /* The metadata of a safetensors file usually name only its framework. */
         const json_t *metadata = json_object_get(file->header, "metadata");
         if (json_object_size(metadata) >
@@ -771,6 +842,9 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
     note_names(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
     note_names(&taking, &taking.too_large, "warning: too large for a review to show their text",
                "");
+    note_names(&taking, &taking.not_utf8, "not UTF-8, so a review cannot show their text", "");
+    note_names(&taking, &taking.left_out,
+               "left out as vocabularies, data, hidden files or traces of training", "");
     note_names(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");
     return TALLY_OK;
 }

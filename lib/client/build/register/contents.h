@@ -20,7 +20,7 @@ struct json_t;
 #define CONTENTS_TEXTS   "texts"
 #define CONTENTS_TENSORS "tensors"
 
-/* Every state but the first means "cannot tell". The last four are the registrant's word. */
+/* Every state but the first means "cannot tell". The last five are the registrant's word. */
 enum content_state {
     CONTENT_PRESENT,
     CONTENT_MISSING,    /* the event names the document, but the store does not have it */
@@ -30,10 +30,11 @@ enum content_state {
     CONTENT_WITHHELD,   /* the registrant chose not to store it */
     CONTENT_TOO_LARGE,
     CONTENT_BINARY,     /* it is not UTF-8 text */
+    CONTENT_CREDENTIAL, /* it was withheld, because it appears to contain a credential */
     CONTENT_NOT_STORED, /* an earlier release, a vocabulary, a file that was not uploaded */
 };
-/* "present", "missing", "erased", "damaged", "unreadable", "withheld", "too_large", "binary" or
- * "not_stored". */
+/* "present", "missing", "erased", "damaged", "unreadable", "withheld", "too_large", "binary",
+ * "credential" or "not_stored". */
 const char *content_state_word(enum content_state state);
 
 struct contents;
@@ -108,12 +109,13 @@ enum content_state contents_tensors(struct contents *contents,
     "files whose text is kept out of the document store, as paths inside DIR in which * "      \
     "matches anything"
 
-/* Stage the documents of run->manifest, except for the files of the option "withhold", and say
- * in a note what they hold. Each is a commitment with a new salt, so the ledger does not help
- * to guess a text, and no two registrations share a document. `tensors` was opened with
- * tensors_open_listed(), or is NULL. A remote caller's texts are those that it has uploaded.
- * Errors, reported: TALLY_E_INVALID (a pattern matches no file), TALLY_E_MISMATCH (a file
- * changed after it was hashed), TALLY_E_NO_MEMORY, and those of files. */
+/* Stage the documents of run->manifest, except for the files of the option "withhold" and those
+ * with a credential, and say in notes what they hold and what they lack. Each is a commitment
+ * with a new salt, so the ledger does not help to guess a text, and no two registrations share
+ * a document. `tensors` was opened with tensors_open_listed(), or is NULL. A remote caller's
+ * texts are those that it has uploaded. Errors, reported: TALLY_E_INVALID (a pattern matches no
+ * file), TALLY_E_MISMATCH (a file changed after it was hashed), TALLY_E_NO_MEMORY, and those of
+ * files. */
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 
 #endif

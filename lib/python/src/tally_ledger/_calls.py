@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import logging
 import os
 import threading
 from concurrent.futures import Future
@@ -24,12 +25,17 @@ def error(code: int, why: str = "") -> TallyError:
     return BY_CODE.get(code, TallyError)(why or text(lib.tally_err_text(code)))
 
 
-def call(function: Any, *arguments: Any) -> None:
-    """Call a C function whose last parameter is a tally_diag, and raise its error, if any."""
+def call(function: Any, *arguments: Any, warns: bool = False) -> None:
+    """Call a C function whose last parameter is a tally_diag, and raise its error, if any.
+
+    If it `warns`, log the text that it leaves there when it succeeds.
+    """
     diag = ffi.new("struct tally_diag *")
     code = function(*arguments, diag)
     if code != lib.TALLY_OK:
         raise error(code, text(diag.text))
+    if warns and text(diag.text):
+        logging.getLogger("tally_ledger").warning("%s", text(diag.text))
 
 
 def ask(then: Callable[[Any], T], function: Any, client: Any, *arguments: Any) -> T:

@@ -904,7 +904,8 @@ class Ledger:
         signers = self._signers
         chars = ffi.new("char[]", json.dumps(event).encode())
         events = ffi.new("char *[1]", [chars])
-        call(function, trust, len(trust), events, 1, signers.array, signers.count, batch)
+        arguments = trust, len(trust), events, 1, signers.array, signers.count, batch
+        call(function, *arguments, warns=function == lib.tally_batch_sign)
         return ffi.gc(batch[0], lib.tally_batch_free)
 
     def _ask_first(

@@ -141,7 +141,7 @@ class Service:
         handle, posted = self.handle(), Posted(self)
         posted.on_the_way.add(posted)
         try:
-            call(function, handle, what, lib.on_done, posted.context, *more)
+            call(function, handle, what, lib.on_done, posted.context, *more, warns=True)
         except BaseException:
             posted.on_the_way.discard(posted)
             raise

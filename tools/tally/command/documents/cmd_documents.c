@@ -49,7 +49,10 @@ static enum tally_err add_form(struct cli *cli, const struct inventory *inventor
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const struct inventory_entry *entry = inventory_find(inventory, &document.id);
-    if (entry != NULL && !entry->erased) err = documents_put(store, &document, &diag);
+    if (entry != NULL && !entry->erased && !cli_flag(cli, LEAK_OPTION))
+        err = document_screen(&document, "--" LEAK_OPTION, &diag);
+    if (entry != NULL && !entry->erased && err == TALLY_OK)
+        err = documents_put(store, &document, &diag);
     document_free(&document);
     if (err != TALLY_OK) return cli_failf(cli, err, "cannot store '%s': %s", path, diag.text);
     if (entry != NULL && entry->erased) *erased = true;
@@ -274,7 +277,14 @@ const struct cli_command command_documents_check = {
                 "tally documents check --from-log=acme-log --documents=acme-log/documents",
 };
 
+static const struct cli_option add_options[] = {
+    STORE_CREDENTIALS, CLI_DOCUMENTS_AND_KEY,
+    SOURCE_FROM_LOG,   SOURCE_TRUST,
+    AUDIT_JOBS,        CLI_CA,
+    CLI_TIMEOUT,       CLI_JSON,
+};
 static const struct cli_exit add_exits[] = {
+    {TALLY_E_INVALID, "FILE appears to contain a credential"},
     {TALLY_E_NOT_FOUND, "FILE does not exist, or no allowed event names it"},
     {TALLY_E_IO, "FILE cannot be read, or the store cannot be written"},
     {TALLY_E_CONFLICT, "the document was erased"},
@@ -283,7 +293,9 @@ static const struct cli_exit add_exits[] = {
 const struct cli_command command_documents_add = {
     .name = "documents add",
     .arguments = "FILE...",
-    COMMON(add_exits),
+    CLI_OPTIONS(add_options),
+    CLI_EXITS(add_exits),
+    .run = run,
     .summary = "put files that recorded events name into the document store",
     .description =
         "Commands store their files themselves. Use this one for an event that was recorded "

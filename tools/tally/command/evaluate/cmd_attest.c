@@ -255,6 +255,7 @@ static enum tally_err read_document(struct cli *cli, struct workflow_run *stagin
         return cli_failf(cli, err, "%s: %s; nothing was recorded", cli->arguments[0],
                          diag.text);
     err = workflow_stage(staging, cli->arguments[0], &document);
+    if (err == TALLY_OK) err = workflow_screen_staged(staging);
     return err == TALLY_OK ? choose_kind(cli, &found->view) : err;
 }
 
@@ -555,6 +556,7 @@ static const struct cli_option options[] = {
         "record-failed",
         "if the signature does not verify, record the attestation with the verdict 'failed'"),
     CLI_DOCUMENTS,
+    STORE_CREDENTIALS,
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,

@@ -55,6 +55,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
     WORKFLOW_ONCE,
     CLI_DOCUMENTS,
+    STORE_CREDENTIALS,
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,

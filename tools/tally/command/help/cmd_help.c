@@ -35,6 +35,7 @@ static const struct cli_option common[] = {
     SUBMIT_TRUST,
     /* others */
     CLI_DOCUMENTS,
+    STORE_CREDENTIALS,
     AUDIT_JOBS,
     CLI_JSON,
 };

@@ -319,6 +319,7 @@ static void put_gap(FILE *to, struct version_gap gap)
         [CONTENT_WITHHELD] = "was withheld by the author",
         [CONTENT_TOO_LARGE] = "is too large",
         [CONTENT_BINARY] = "is not text",
+        [CONTENT_CREDENTIAL] = "appears to contain a credential, and was withheld",
         [CONTENT_NOT_STORED] = "was not stored at registration"};
 
     html_between(to, " of ", gap.side->registered->subject, " ");

@@ -8,7 +8,7 @@
 #define UNKNOWN                                                                                \
     TEXT("reason",                                                                             \
          "Why the state is unknown: missing, erased, damaged, unreadable, withheld, "          \
-         "too_large, binary, not_stored, incomplete or restricted.",                           \
+         "too_large, binary, credential, not_stored, incomplete or restricted.",               \
          MAYBE),                                                                               \
         TEXT("side", "The version that the reason concerns: from or to.", MAYBE)
 #define SHOWN TEXT("state", "This is shown or unknown."), UNKNOWN

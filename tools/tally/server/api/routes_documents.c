@@ -11,6 +11,7 @@
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 #include "server/api/uploads.h"
+#include "server/api/writer.h"
 
 enum { COPIED_SIZE_MAX = 256 * 1024 };
 
@@ -189,6 +190,8 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
     if (err == TALLY_OK && !is_new)
         err = refuse_erased(call, id, ", so it is not stored again; use another file");
     if (err != TALLY_OK || call->response.status != 0) return err;
+    err = writer_screen_document(call, document);
+    if (err != TALLY_OK) return refuse_stating(call, "credential", err);
     if (!call->route->dry_run) {
         err = uploads_admit(call, uploads_cost(call, document), true);
         if (err == TALLY_OK) err = documents_put(call->api->documents, document, &call->diag);
@@ -244,6 +247,11 @@ static enum tally_err post_document(struct call *call)
 static const struct api_field upload_parameters[] = {
     FLAG("salted",
          "Name the document by a commitment with a new salt, which hides its content.", MAYBE),
+    WRITER_STORE_CREDENTIALS,
+};
+static const struct api_field put_parameters[] = {
+    HASH("hash", "The SHA-256 or the commitment that an event records."),
+    WRITER_STORE_CREDENTIALS,
 };
 SCHEMA(stored, "Document", "A stored document.",
        HASH("hash", "The SHA-256 of the content, or its commitment."),
@@ -277,7 +285,7 @@ const struct route route_put_document = {
     .access = ACCESS_FULL,
     .writes = true,
     .takes_keys = true,
-    ROUTE_PARAMETERS(hash_parameters),
+    ROUTE_PARAMETERS(put_parameters),
     .admit_content = admit_upload,
     .response = &stored,
     .errors = upload_errors,

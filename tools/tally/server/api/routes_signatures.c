@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
 #include "output/out.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
@@ -147,7 +148,8 @@ static enum tally_err check_comment(struct call *call, const struct event *event
 
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < event->commitments_count; i++)
-        if (hash_equal(&event->commitments[i].hash, &document.id.hash)) return TALLY_OK;
+        if (hash_equal(&event->commitments[i].hash, &document.id.hash))
+            return event_is_stop(event) ? TALLY_OK : writer_screen_document(call, &document);
     return call_fail(call, TALLY_E_INVALID,
                      "the event does not commit to 'comment'; check the salt and the content");
 }
@@ -166,6 +168,8 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
     enum tally_err err = open_file(call, call->body, ret_pending);
 
     if (err == TALLY_OK) err = check_time(call, &ret_pending->event);
+    if (err == TALLY_OK)
+        err = event_screen_signed(ret_pending->event.bytes, call->arena, &call->diag);
     return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
 }
 
@@ -249,6 +253,11 @@ static enum tally_err post_request(struct call *call)
 /* ---- routes --------------------------------------------------------------------------- */
 
 /* A request has only the last two members. */
+#define PENDING                                                                                \
+    BASE64("pending", "The .pending file, with the event and the signatures that it has.")
+#define COMMENT                                                                                \
+    PART("comment", &attached_schema, "The comment that the event commits to.", MAYBE)
+
 static const struct api_field entry_fields[] = {
     HASH("event_hash", "The hash of the event."),
     TEXT("type", "The type of the event.", .example = "version.revoked"),
@@ -258,16 +267,16 @@ static const struct api_field entry_fields[] = {
     TEXT("waiting_for", "The principals that have not signed.", .list = true),
     NUMBER("expires_ms", "When the server forgets the event, in milliseconds since 1970."),
     TIME("expires", "The same time as text."),
-    BASE64("pending", "The .pending file, with the event and the signatures that it has."),
-    PART("comment", &attached_schema, "The comment that the event commits to.", MAYBE),
+    PENDING,
+    COMMENT,
 };
 static const struct api_schema entry_schema = {
     "SignatureRequest",
     "An event that waits for a signature. Decode `pending` and check it before you sign.",
     API_FIELDS(entry_fields)};
-static const struct api_schema new_entry_schema = {
-    "NewSignatureRequest", "An event that its actor has signed, and that needs other signers.",
-    .fields = entry_fields + COUNT(entry_fields) - 2, .fields_count = 2};
+SCHEMA(new_entry_schema, "NewSignatureRequest",
+       "An event that its actor has signed, and that needs other signers.", PENDING, COMMENT,
+       WRITER_STORE_CREDENTIALS);
 
 SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signature.",
        LIST("items", &entry_schema, "The events, oldest first."));

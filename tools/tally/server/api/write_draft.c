@@ -10,7 +10,9 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
+#include "base/text/leak.h"
 #include "base/text/out_values.h"
+#include "client/build/notes.h"
 #include "client/build/workflow_documents.h"
 #include "formats/event/draft.h"
 #include "log/cluster.h"
@@ -165,6 +167,17 @@ enum tally_err write_draft_store(struct write_draft *draft, bool later)
     return TALLY_OK;
 }
 
+/* Returns a comment from which credentials may have been removed, or else NULL. */
+static const char *masked_text(const char *kind, const struct document *document)
+{
+    const char *text = (const char *)document->data;
+
+    return strcmp(kind, NOTES_COMMENT) == 0 &&
+                   (strstr(text, LEAK_MARKER) != NULL || strchr(text, '*') != NULL)
+               ? text
+               : NULL;
+}
+
 json_t *write_draft_salts(const struct write_draft *draft)
 {
     json_t *list = json_array();
@@ -174,9 +187,10 @@ json_t *write_draft_salts(const struct write_draft *draft)
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
         if (document->id.salted)
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:o, s:o}", "kind", kind, "hash",
+                list, json_pack("{s:s, s:o, s:o, s:s*}", "kind", kind, "hash",
                                 out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salt",
-                                out_json_hex(document->salt, sizeof document->salt)));
+                                out_json_hex(document->salt, sizeof document->salt), "text",
+                                masked_text(kind, document)));
     return list;
 }
 

@@ -18,6 +18,7 @@
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
 #include "server/api/schemas.h"
+#include "server/api/writer.h"
 
 enum { WRITE_BATCH_EVENTS_MAX = 64 };
 
@@ -122,7 +123,7 @@ SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
               LIST("documents", &attached_schema,
                    "Documents to store once their event is allowed.", MAYBE,
                    .max = WRITE_BATCH_EVENTS_MAX),
-              SKIP_EFFECTS);
+              WRITER_STORE_CREDENTIALS, SKIP_EFFECTS);
 
 /* ---- commands -------------------------------------------------------------------------- */
 

@@ -18,7 +18,9 @@
 #include "base/text/out_values.h"
 #include "client/recorder/recorder.h"
 #include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
 #include "formats/record/batch.h"
+#include "log/cluster.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
@@ -141,6 +143,30 @@ static bool commits_to(const struct event *event, const struct document *documen
     return false;
 }
 
+enum tally_err writer_screen_document(struct call *call, const struct document *document)
+{
+    return call_flag(call, "store_credentials")
+               ? TALLY_OK
+               : document_screen(document, "'store_credentials'", &call->diag);
+}
+
+/* Refuses an event with a credential, unless the ledger has it already. */
+static enum tally_err screen_event(struct call *call, const struct event *event)
+{
+    const enum tally_err err = event_screen_signed(event->bytes, call->arena, &call->diag);
+    const struct tally_ask_result *asked = NULL;
+    struct tally_client *client = NULL;
+
+    if (err != TALLY_E_INVALID) return err;
+    enum tally_err failure = call_client(call, &client);
+    if (failure == TALLY_OK)
+        failure = cluster_foresee(cluster_of(client), event->bytes, false, &asked, NULL);
+    const bool repeated = failure == TALLY_OK && asked->outcome.repeated;
+
+    tally_client_result_free(asked);
+    return repeated ? TALLY_OK : err;
+}
+
 /* Anybody can repeat a recorded batch, so a document that was erased since is left out. `cost`
  * is that of the documents taken so far. They are counted when they are stored, so that a
  * refused batch uses no quota. */
@@ -166,6 +192,7 @@ static enum tally_err take_document(struct call *call, const json_t *object,
               : call_fail(call, TALLY_E_INVALID,
                           "the batch has documents, but the server has no store; start it with "
                           "--documents=DIR");
+    if (err == TALLY_OK && !erased) err = writer_screen_document(call, document);
     if (err == TALLY_OK && !erased && !call->route->dry_run) {
         *cost += uploads_cost(call, document);
         err = uploads_admit(call, *cost, false);
@@ -176,13 +203,15 @@ static enum tally_err take_document(struct call *call, const json_t *object,
     return TALLY_OK;
 }
 
-static enum tally_err take_documents(struct call *call, struct sending *sending)
+static enum tally_err take_batch(struct call *call, struct sending *sending)
 {
     const json_t *list = json_object_get(call->body, "documents");
     enum tally_err err = TALLY_OK;
     uint64_t cost = 0;
 
-    if (json_array_size(list) == 0) return TALLY_OK;
+    for (uint32_t i = 0; i < sending->count && err == TALLY_OK; i++)
+        err = screen_event(call, &sending->events[i]);
+    if (err != TALLY_OK || json_array_size(list) == 0) return err;
     sending->documents =
         arena_zalloc(call->arena, json_array_size(list), sizeof *sending->documents);
     if (sending->documents == NULL) return TALLY_E_NO_MEMORY;
@@ -404,7 +433,7 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
     *sending = (struct sending){
         .events = decoded.events, .count = decoded.events_count, .notes = json_array()};
     sending->recorded = arena_zalloc(call->arena, sending->count, sizeof(void *));
-    err = sending->recorded == NULL ? TALLY_E_NO_MEMORY : take_documents(call, sending);
+    err = sending->recorded == NULL ? TALLY_E_NO_MEMORY : take_batch(call, sending);
     if (err != TALLY_OK) {
         json_decref(sending->notes);
         return err;
@@ -431,7 +460,7 @@ enum tally_err writer_check_batch(struct call *call, struct bytes batch,
         batch_check(batch, &call->ledger_id, call->arena, ret_batch, &call->diag);
 
     if (err != TALLY_OK) return err;
-    return take_documents(
+    return take_batch(
         call, &(struct sending){.events = ret_batch->events, .count = ret_batch->events_count});
 }
 

@@ -40,6 +40,13 @@ TALLY_NODISCARD enum tally_err writer_begin(struct call *call);
 /* The same, but returns TALLY_E_NOT_FOUND if the server has no writer. */
 TALLY_NODISCARD enum tally_err writer_require(struct call *call);
 
+/* Refuses a document with a credential (TALLY_E_INVALID), unless the request sets this flag. */
+#define WRITER_STORE_CREDENTIALS                                                               \
+    FLAG("store_credentials", "Store a document even if it appears to contain a credential.",  \
+         MAYBE)
+TALLY_NODISCARD enum tally_err writer_screen_document(struct call *call,
+                                                      const struct document *document);
+
 /* What a response says if a stop goes on without its documents. */
 #define WRITER_UNSTORED                                                                        \
     "the event's documents are not stored; keep each text with its salt, and upload it later " \

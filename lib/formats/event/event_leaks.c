@@ -1,0 +1,77 @@
+#include "formats/event/event_leaks.h"
+
+#include <string.h>
+
+#include "base/fail.h"
+#include "base/text/leak.h"
+#include "event.pb-c.h"
+#include "formats/event/canon.h"
+#include "formats/event/event_fields.h"
+
+struct found {
+    const char *field, *kind;
+};
+
+/* The recursion is bounded: messages nest a few levels and have no cycles. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static void mask(const void *message, const struct event_message *rows, struct found *found)
+{
+    for (size_t i = 0; message != NULL && i < rows->fields_count; i++) {
+        const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
+        const struct event_field *row = &rows->fields[i];
+        const uint8_t *values = (const uint8_t *)message + field->offset;
+        size_t count = 1;
+
+        if (row->form != FORM_TEXT && row->form != FORM_PART) continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+            memcpy(&count, (const uint8_t *)message + field->quantifier_offset, sizeof count);
+            memcpy((void *)&values, values, sizeof values);
+        }
+        for (size_t k = 0; k < count; k++) {
+            char *value;
+
+            memcpy((void *)&value, values + k * sizeof value, sizeof value);
+            if (row->form == FORM_PART) mask(value, row->part, found);
+            if (row->form == FORM_PART || value == NULL || value[0] == '\0') continue;
+            const char *kind = leak_mask(value);
+            if (kind != NULL) *found = (struct found){row->name, kind};
+        }
+    }
+}
+
+enum tally_err event_screen(struct bytes *event, struct arena *arena, struct tally_diag *diag)
+{
+    ProtobufCMessage *message = NULL;
+    struct found found = {0};
+    struct event decoded;
+    enum tally_err err = event_decode(*event, arena, &decoded, diag);
+
+    /* A recovery repeats the texts of the ledger's configuration, and must not be held up. */
+    if (err != TALLY_OK || event_type_info(decoded.type) == NULL ||
+        decoded.type == EVENT_LEDGER_RECOVERED)
+        return err;
+    err = canon_unpack(&tally__event__descriptor, *event, arena, &message, diag);
+    if (err != TALLY_OK) return err;
+    mask(message, &event_envelope, &found);
+    /* The payloads share one pointer. */
+    mask(((const Tally__Event *)message)->ledger_genesis, event_payload(decoded.type), &found);
+    if (found.kind == NULL) return TALLY_OK;
+    if (!event_is_stop(&decoded))
+        return fail(diag, TALLY_E_INVALID,
+                    "the event's '%s' appears to contain %s, and a record can never be "
+                    "deleted; remove the credential from the option or file that supplies it",
+                    found.field, found.kind);
+    tally_diag_set(diag, "warning: %s in the event's '%s' was replaced with '" LEAK_MARKER "'",
+                   found.kind, found.field);
+    *event = canon_pack(message, arena);
+    return event->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err event_screen_signed(struct bytes event, struct arena *arena,
+                                   struct tally_diag *diag)
+{
+    struct tally_diag why = {""};
+    const enum tally_err err = event_screen(&event, arena, &why);
+
+    return err == TALLY_OK ? err : fail(diag, err, "%s", why.text);
+}

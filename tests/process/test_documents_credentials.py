@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""Goal: no command or route signs or stores a credential unasked, and none refuses a stop for one.
+
+Method: a generated token is planted in fields, comments and files. Afterwards, the log and the store are searched.
+"""
+
+import base64
+import hashlib
+import json
+import secrets
+import struct
+from pathlib import Path
+
+from runner.http_api import Client, sandbox, serve, token
+from support import SOURCE, Result, check, good, run
+
+INVALID = 1
+SECRET = "hf_" + secrets.token_hex(17)
+ROOT = hashlib.sha256(b"code").hexdigest()
+
+
+def tally(line: str, status: int = 0, says: str = "") -> Result:
+    result = run("tally", *line.split())
+    check(result.status == status and says in result.text, f"{line}: exit {result.status}\n{result.text}")
+    check(SECRET not in result.text, f"{line} shows the credential")
+    return result
+
+
+def is_stored(folder: str = "documents") -> bool:
+    return any(SECRET.encode() in path.read_bytes() for path in Path(folder).glob("s*/??/*"))
+
+
+def records_are_refused() -> None:
+    line = f"code register --key=alice --code=c {ROOT} --source=https://ci:{SECRET}@git.example/c"
+    for more in ("", "--draft", "--store-credentials"):
+        tally(f"{line} {more}", INVALID, "'source' appears to contain a password in a URL")
+    draft = tally(line.replace(SECRET, "PASSWORD") + " --draft").out
+    Path("event.json").write_text(draft.replace("PASSWORD", SECRET))
+    tally("append event.json --key=alice --ack=committed", INVALID, "'source'")
+
+
+def metadata_are_withheld() -> None:
+    good(Path(SOURCE, "cluster/sample-adapter"), "leaky")
+    tensor = {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}
+    header = json.dumps({"__metadata__": {"arguments": json.dumps({"hub": SECRET})}, "w": tensor}).encode()
+    Path("leaky/adapter_model.safetensors").write_bytes(struct.pack("<Q", len(header)) + header + b"1234")
+    Path("leaky/train.yaml").write_text(f"epochs: 1\nhub: {SECRET}\n")
+    said = tally("register --key=alice --model=scorer --version=9 --base=tiny-llama leaky", says="its metadata").text
+    check("train.yaml is withheld from the review, because line 2" in said, said)
+    check(tally("diff scorer/9 --json").out.count('"credential"') == 2, "the review gives no reason")
+    tally(f"request --key=alice --version=scorer/9 --environment=production --reason={SECRET}", INVALID, "line 1 of")
+
+
+def stops_are_masked() -> None:
+    tally("role grant --key=alice --with=bob --principal=carol --role=evaluator")
+    Path("report.txt").write_text(f"failed\n{SECRET}\n")
+    line = "evaluate --key=carol --version=scorer/9 --category=safety --suite=s --result=failed --tests=event.json"
+    line += f" --report=report.txt --tool={SECRET} --once"
+    said = tally(line, says="'tool' was replaced").text
+    check("'report.txt' is withheld from the document store, because line 2" in said, said)
+    tally(line, says="nothing was recorded")
+    tally("documents add report.txt", INVALID, "line 2")
+    tally(f"quarantine --key=bob --version=scorer/9 --cause=safety --comment=({SECRET})", says="was replaced")
+    check(b"(redacted)" in [path.read_bytes() for path in Path("documents").glob("s*/??/*")], "the comment is lost")
+
+
+def the_api_refuses_too(client: Client) -> None:
+    good("openssl", "genpkey", "-algorithm", "ed25519", "-out", "own.pem")
+    key = base64.b64decode(good("openssl", "pkey", "-in", "own.pem", "-pubout").out.split("\n")[1])[-32:].hex()
+    Path("enrol.json").write_text(json.dumps({"subject": "principal/alice", "key_enrolled": {"public_key": key}}))
+    tally("append enrol.json --key=bob --with=alice --ack=committed")
+
+    def draft(command: str, options: dict[str, str], status: int = 200):
+        body = {"command": command, "options": options, "actor": "alice", "signers": [{"public_key": key}]}
+        return client.ask("/v1/drafts", body, status).json()
+
+    model = {"model": "other", "owner": "alice", "risk-tier": "low"}
+    check("'name'" in draft("model-create", {**model, "name": SECRET}, 400)["detail"], "the draft")
+    harmless = b"-" * len(SECRET)
+    event = base64.b64decode(draft("model-create", {**model, "name": harmless.decode()})["event"])
+    batch = {
+        "events": [base64.b64encode(event.replace(harmless, SECRET.encode())).decode()],
+        "signatures": [{"public_key": key, "signature": "00" * 64}],
+    }
+    check("Hugging Face" in client.ask("/v1/batches", batch, 400).json()["detail"], "the batch")
+    stop = draft("quarantine", {"version": "scorer/9", "cause": "safety", "comment": f"see {SECRET}"})
+    check(stop["salts"][0]["text"] == "see redacted" and "replaced" in str(stop["notes"]), stop)
+    check("line 1" in client.ask("/v1/documents", SECRET.encode(), 400).json()["detail"], "the upload")
+    client.ask("/v1/dry-runs/documents?store_credentials=true", SECRET.encode())
+
+
+def an_author_can_insist(address: str, bearer: str) -> None:
+    tally("documents add report.txt --store-credentials --documents=own")
+    check(is_stored("own"), "the option stored nothing")
+    restore = f"documents restore own --documents=http://{address}/"
+    good("env", f"TALLY_TOKEN={bearer}", "tally", *restore.split())
+    check(is_stored(), "the restore lost a document")
+
+
+def main() -> None:
+    with sandbox():
+        bearer = token("ci", "full")
+        records_are_refused()
+        metadata_are_withheld()
+        stops_are_masked()
+        with serve("--tokens=tokens", "--documents=documents", "--upload-quota=1") as address:
+            the_api_refuses_too(Client(address, bearer))
+            tally("log --fresh --json", says="redacted")
+            check(not is_stored(), "the store has the credential")
+            an_author_can_insist(address, bearer)
+
+
+main()
