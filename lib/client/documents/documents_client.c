@@ -413,6 +413,7 @@ struct request {
     const char *method, *route;
     const struct tally_hash *hash;
     const struct document *document; /* to upload, or NULL */
+    const char *query;               /* with its "?", or NULL */
 };
 
 static enum tally_err send_once(struct documents_server *server, const struct request *request,
@@ -420,7 +421,7 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                                 struct tally_diag *diag)
 {
     const struct document *document = request->document;
-    char url[sizeof server->base + HEX_SIZE + 32], hex[HEX_SIZE], salt[HEX_SIZE];
+    char url[sizeof server->base + HEX_SIZE + 64], hex[HEX_SIZE], salt[HEX_SIZE];
     struct http_field fields[3];
     struct http_call call = {.method = request->method,
                              .url = url,
@@ -431,7 +432,8 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                              .kept = &server->connection};
 
     bytes_hex(request->hash->bytes, TALLY_HASH_BYTES, hex);
-    (void)snprintf(url, sizeof url, "%sv1/%s/%s", server->base, request->route, hex);
+    (void)snprintf(url, sizeof url, "%sv1/%s/%s%s", server->base, request->route, hex,
+                   request->query == NULL ? "" : request->query);
     if (server->authorization[0] != '\0')
         fields[call.headers.count++] =
             (struct http_field){"Authorization", server->authorization};
@@ -471,7 +473,7 @@ static bool is_transient(const struct http_reply *reply)
 static void introduce_key(struct documents_server *server, const struct request *request,
                           unsigned attempt, uint32_t timeout_ms)
 {
-    const struct request probe = {"HEAD", "documents", request->hash, NULL};
+    const struct request probe = {"HEAD", "documents", request->hash, NULL, NULL};
     enum tally_err err = TALLY_OK;
 
     if (request->document == NULL || request->document->size <= DOCUMENTS_STRANGER_BODY_MAX ||
@@ -623,7 +625,7 @@ static enum tally_err server_find(const struct documents *store, const struct ta
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct http_reply reply;
     enum tally_err err =
-        exchange(server, &(struct request){"GET", "documents", hash, NULL}, &reply, diag);
+        exchange(server, &(struct request){"GET", "documents", hash, NULL, NULL}, &reply, diag);
 
     *ret_document = (struct document){0};
     server->out_of_scope = err == TALLY_OK && states(&reply, DOCUMENTS_OUT_OF_SCOPE);
@@ -669,8 +671,8 @@ static enum tally_err ask_state(struct documents_server *server, const struct ta
                                 bool *ret_erased, struct tally_diag *diag)
 {
     struct http_reply reply;
-    const enum tally_err err =
-        exchange(server, &(struct request){"HEAD", "documents", hash, NULL}, &reply, diag);
+    const enum tally_err err = exchange(
+        server, &(struct request){"HEAD", "documents", hash, NULL, NULL}, &reply, diag);
 
     *ret_erased = err == TALLY_OK && states(&reply, "erased");
     if (err != TALLY_OK) return err;
@@ -702,11 +704,16 @@ static enum tally_err server_put(const struct documents *store, const struct doc
                                  struct tally_diag *diag)
 {
     struct documents_server *server = store->server;
+    struct request request = {"PUT", "documents", &document->id.hash, document, NULL};
     struct http_reply reply;
-    const enum tally_err err =
-        exchange(server, &(struct request){"PUT", "documents", &document->id.hash, document},
-                 &reply, diag);
+    enum tally_err err = exchange(server, &request, &reply, diag);
 
+    /* The caller has checked the document, or restores it. Older servers lack the parameter. */
+    if (err == TALLY_OK && states(&reply, "credential")) {
+        free(reply.body);
+        request.query = "?store_credentials=true";
+        err = exchange(server, &request, &reply, diag);
+    }
     if (err != TALLY_OK) return err;
     if (reply.status != 200 || !states(&reply, "present"))
         return fail_on_reply(server, &reply, diag);
@@ -720,8 +727,8 @@ static enum tally_err server_purge(const struct documents *store, const struct d
     struct documents_server *server = store->server;
     struct tally_diag detail = {""};
     struct http_reply reply;
-    const enum tally_err err =
-        exchange(server, &(struct request){"POST", "purges", &id->hash, NULL}, &reply, diag);
+    const enum tally_err err = exchange(
+        server, &(struct request){"POST", "purges", &id->hash, NULL, NULL}, &reply, diag);
 
     *ret_deleted = err == TALLY_OK && reply.status == 200 && states(&reply, "deleted");
     if (err != TALLY_OK) return err;

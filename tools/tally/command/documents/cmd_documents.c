@@ -93,7 +93,13 @@ static enum tally_err add_file(struct adding *adding, bool salted)
 
     if (err != TALLY_OK) return cli_fail(adding->cli, err, &diag);
     const struct inventory_entry *entry = inventory_find(adding->inventory, &document.id);
-    if (entry != NULL && admit(adding, entry)) err = put(adding, entry, &document);
+    if (entry != NULL && admit(adding, entry)) {
+        if (!cli_flag(adding->cli, LEAK_OPTION))
+            err = document_screen(&document, "--" LEAK_OPTION, &diag);
+        err = err == TALLY_OK ? put(adding, entry, &document)
+                              : cli_failf(adding->cli, err, "cannot store '%s': %s",
+                                          adding->path, diag.text);
+    }
     document_free(&document);
     return err;
 }
@@ -494,8 +500,9 @@ const struct cli_command command_documents_check = {
 
 static const struct cli_option add_options[] = {
     OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, "as when the folder was registered"),
-    SHARED_OPTIONS};
+    STORE_CREDENTIALS, SHARED_OPTIONS};
 static const struct cli_exit add_exits[] = {
+    {TALLY_E_INVALID, "a file appears to contain a credential"},
     {TALLY_E_MISMATCH, "a missing document cannot be made from the folder"},
     {TALLY_E_NOT_FOUND, "PATH does not exist, or no allowed event names it"},
     {TALLY_E_IO, "PATH cannot be read, or the store cannot be written"},
