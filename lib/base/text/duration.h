@@ -15,5 +15,7 @@ enum { DURATION_TEXT_SIZE = 64 };
 bool duration_parse(const char *text, uint64_t *ret_ms);
 /* Format a duration in its shortest form. Returns `to`. */
 const char *duration_format(uint64_t ms, char to[DURATION_TEXT_SIZE]);
+/* The same, for a text that lives until the end of the enclosing block. */
+#define DURATION_TEXT(ms) duration_format(ms, (char[DURATION_TEXT_SIZE]){""})
 
 #endif

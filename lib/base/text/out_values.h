@@ -18,6 +18,10 @@ const char *out_time_ms(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE]);
 /* 32 bytes as hex. Returns `to`. */
 const char *out_hex(const uint8_t bytes[32], char to[OUT_HEX_SIZE]);
+/* The same as expressions, for a text that lives until the end of the enclosing block. */
+#define OUT_TIME_MS(time_ms) out_time_ms(time_ms, (char[OUT_TIME_SIZE]){""})
+#define OUT_TIME_S(time_s)   out_time_s(time_s, (char[OUT_TIME_SIZE]){""})
+#define OUT_HEX(bytes)       out_hex(bytes, (char[OUT_HEX_SIZE]){""})
 
 /* Return an event's actor for display: "root keys" if the event has none. */
 const char *out_actor(const char *actor);

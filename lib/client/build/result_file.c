@@ -151,7 +151,6 @@ static void explain_digest(const struct search *search)
 {
     const struct command_context *context = search->run->context;
     const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
-    char hex[OUT_HEX_SIZE];
     const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
 
     if (is_alias && is_weak(search->task, &same->digest))
@@ -172,12 +171,12 @@ static void explain_digest(const struct search *search)
                      "record %llu has this suite with another test digest, and results of "
                      "different tests are not compared and do not clear each other's failures; "
                      "only if the test is the same, repeat the command with --tests=%s",
-                     (unsigned long long)other->index, out_hex(other->digest.bytes, hex));
+                     (unsigned long long)other->index, OUT_HEX(other->digest.bytes));
     } else if (alias->rank != RANK_NONE) {
         context_note(context,
                      "record %llu has this test under another digest; to be compared with that "
                      "record too, repeat the command with --tests=%s",
-                     (unsigned long long)alias->index, out_hex(alias->digest.bytes, hex));
+                     (unsigned long long)alias->index, OUT_HEX(alias->digest.bytes));
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/remote_log.h"
 
@@ -32,7 +33,7 @@ enum tally_err gate_fetch(const char *url, const struct tally_question *question
 {
     const struct tally_check_query *query = &question->check;
     char weights[STATUS_WEIGHTS_MAX * (2 * TALLY_HASH_BYTES + 1)] = "";
-    char path[PATH_SIZE], root[2 * TALLY_HASH_BYTES + 1];
+    char path[PATH_SIZE];
     struct text text = text_begin(path, sizeof path);
     struct remote_log *log = NULL;
     struct http_reply reply = {0};
@@ -42,8 +43,7 @@ enum tally_err gate_fetch(const char *url, const struct tally_question *question
         return fail(diag, TALLY_E_INVALID,
                     "the trust file requires outside witnesses, but its 'log' line has "
                     "no URL of a tile server; ask the ledger's operator for a new copy");
-    bytes_hex(query->manifest_root, TALLY_HASH_BYTES, root);
-    text_put(&text, "status?root=%s", root);
+    text_put(&text, "status?root=%s", OUT_HEX(query->manifest_root));
     add_parameter(&text, "environment", query->environment);
     add_parameter(&text, "endpoint", query->endpoint);
     add_parameter(&text, "model", query->model);

@@ -78,7 +78,7 @@ static json_t *cause_of(const struct validity_item *item, const struct event *ev
     const struct delegation_validity *validity = &item->delegation;
     const struct event_delegation *terms = &item->record.event.delegation_granted;
     const char *outside = delegation_outside(terms, event);
-    char name[64 + LIMIT_SUBJECT_SIZE], time[OUT_TIME_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
+    char name[64 + LIMIT_SUBJECT_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
 
     (void)snprintf(name, sizeof name, "the delegation by %s in record %llu",
                    item->record.event.actor, (unsigned long long)item->record.index);
@@ -94,7 +94,7 @@ static json_t *cause_of(const struct validity_item *item, const struct event *ev
     if (validity->status == DELEGATION_ACTIVE || validity->since_ms == 0)
         return json_sprintf("%s %s", name, endings[validity->status]);
     return json_sprintf("%s %s on %s", name, endings[validity->status],
-                        out_time_ms(validity->since_ms, time));
+                        OUT_TIME_MS(validity->since_ms));
 }
 
 /* The size of a subject's first two segments. */

@@ -25,6 +25,7 @@
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
@@ -69,11 +70,10 @@ static void check_of(const void *data, size_t size, uint8_t ret_check[CHECK_SIZE
 static void head_encode(const struct head *head, uint8_t to[HEAD_SIZE])
 {
     struct bytes_writer writer = bytes_writer(to + TEXT_SIZE, HEAD_SIZE - TEXT_SIZE);
-    char hex[2 * TALLY_HASH_BYTES + 1];
 
     memset(to, 0, HEAD_SIZE);
-    bytes_hex(head->ledger_id.bytes, TALLY_HASH_BYTES, hex);
-    (void)snprintf((char *)to, TEXT_SIZE, "tally outbox 1\n%s\n", hex);
+    (void)snprintf((char *)to, TEXT_SIZE, "tally outbox 1\n%s\n",
+                   OUT_HEX(head->ledger_id.bytes));
     bytes_put_u64(&writer, head->first);
     bytes_put_u64(&writer, head->sure);
     bytes_put_u64(&writer, head->seen.size);

@@ -22,6 +22,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
@@ -259,16 +260,15 @@ static void add_event(struct plan *plan, const uint8_t *root, bool stopped)
     const char *change = plan->level < LEVEL_ELIGIBILITY ? ""
                          : stopped                       ? ",\"stopped\":true"
                                                          : ",\"mode\":\"SERVING_MODE_ADD\"";
-    char hex[2 * TALLY_HASH_BYTES + 1];
 
-    bytes_hex(root, TALLY_HASH_BYTES, hex);
     const char *text = arena_printf(
         plan->arena,
         "{\"ledger_id\":\"%s\",\"subject\":\"%s\",\"deployment_observed\":{"
         "\"manifest_root\":\"%s\",\"method\":\"OBSERVATION_METHOD_FILES\","
         "\"observed_ms\":%llu%s%s%s%s}}",
-        plan->ledger_id, plan->endpoint, hex, (unsigned long long)clock_wall_ms(), change,
-        named ? ",\"replica\":\"" : "", named ? plan->replica->name : "", named ? "\"" : "");
+        plan->ledger_id, plan->endpoint, OUT_HEX(root), (unsigned long long)clock_wall_ms(),
+        change, named ? ",\"replica\":\"" : "", named ? plan->replica->name : "",
+        named ? "\"" : "");
 
     plan->no_memory |= text == NULL;
     plan->events[plan->count++] = text;

@@ -3,43 +3,37 @@
 #include <jansson.h>
 #include <stdio.h>
 
-enum { HEX_SIZE = 2 * TALLY_HASH_BYTES + 1, KEY_SIZE = 2 * HEX_SIZE };
+#include "base/text/out_values.h"
 
-static const char *hex_of(const struct tally_hash *hash, char to[HEX_SIZE])
-{
-    bytes_hex(hash->bytes, TALLY_HASH_BYTES, to);
-    return to;
-}
+enum { KEY_SIZE = 2 * OUT_HEX_SIZE };
 
 static const char *key_of(const char *request, const struct tally_hash *document,
                           char to[KEY_SIZE])
 {
-    char hex[HEX_SIZE];
-
-    (void)snprintf(to, KEY_SIZE, "%s %s", request, hex_of(document, hex));
+    (void)snprintf(to, KEY_SIZE, "%s %s", request, OUT_HEX(document->bytes));
     return to;
 }
 
 static int add_request(struct erasure_index *erasures, const struct event *event)
 {
-    char target[HEX_SIZE], request[HEX_SIZE];
+    char target[OUT_HEX_SIZE], request[OUT_HEX_SIZE];
 
-    (void)hex_of(&event->erasure.event, target);
+    (void)out_hex(event->erasure.event.bytes, target);
     if (erasures->requests == NULL) erasures->requests = json_object();
     if (json_object_get(erasures->requests, target) == NULL &&
         json_object_set_new(erasures->requests, target, json_array()) != 0)
         return -1;
     return json_array_append_new(json_object_get(erasures->requests, target),
-                                 json_string(hex_of(&event->hash, request)));
+                                 json_string(out_hex(event->hash.bytes, request)));
 }
 
 static int add_execution(struct erasure_index *erasures, uint64_t record,
                          const struct event_erasure *erasure)
 {
-    char request[HEX_SIZE], key[KEY_SIZE];
+    char request[OUT_HEX_SIZE], key[KEY_SIZE];
     int status = 0;
 
-    (void)hex_of(&erasure->event, request);
+    (void)out_hex(erasure->event.bytes, request);
     if (erasures->executions == NULL) erasures->executions = json_object();
     for (uint32_t i = 0; status == 0 && i < erasure->commitments_count; i++)
         status = json_object_set_new(erasures->executions,
@@ -62,8 +56,8 @@ enum tally_err erasure_index_add(struct erasure_index *erasures, uint64_t record
 bool erasure_index_find(const struct erasure_index *erasures, const struct tally_hash *event,
                         const struct tally_hash *document, uint64_t *ret_record)
 {
-    char target[HEX_SIZE], key[KEY_SIZE];
-    const json_t *requests = json_object_get(erasures->requests, hex_of(event, target));
+    char target[OUT_HEX_SIZE], key[KEY_SIZE];
+    const json_t *requests = json_object_get(erasures->requests, out_hex(event->bytes, target));
 
     for (size_t i = 0; i < json_array_size(requests); i++) {
         const char *request = json_string_value(json_array_get(requests, i));

@@ -4,6 +4,7 @@
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/note/trust.h"
 #include "formats/note/trust_history.h"
@@ -19,10 +20,7 @@ static void put_number(struct bytes_writer *writer, uint64_t value)
 
 static void put_hash_hex(struct bytes_writer *writer, const struct tally_hash *hash)
 {
-    char hex[2 * TALLY_HASH_BYTES + 1];
-
-    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
-    bytes_put_text(writer, hex);
+    bytes_put_text(writer, OUT_HEX(hash->bytes));
 }
 
 /* Write the end of a `log` or `witness` line. `url` may be "". */

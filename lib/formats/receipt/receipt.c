@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/event_types.h"
@@ -211,11 +212,10 @@ static enum tally_err check_ledger(struct checked *checked, struct tally_diag *d
 {
     const struct tally_hash *found =
         is_genesis(checked) ? &checked->leaf : &checked->event.ledger_id;
-    char hex[2 * TALLY_HASH_BYTES + 1];
 
     if (hash_equal(found, &receipt_judge_trust(checked->judge)->ledger_id)) return TALLY_OK;
-    bytes_hex(found->bytes, TALLY_HASH_BYTES, hex);
-    return fail(diag, TALLY_E_WRONG_LEDGER, "the event was made for the ledger %s", hex);
+    return fail(diag, TALLY_E_WRONG_LEDGER, "the event was made for the ledger %s",
+                OUT_HEX(found->bytes));
 }
 
 static enum tally_err bad_signature(struct tally_diag *diag, uint32_t number, const char *text)
@@ -396,16 +396,13 @@ static void fill_event(struct checked *checked)
 static enum tally_err compare_root(const struct tally_receipt *receipt,
                                    const uint8_t *manifest_root, struct tally_diag *diag)
 {
-    char recorded[65], found[65];
-
     if (manifest_root == NULL) return TALLY_OK;
     if (!receipt->has_manifest_root)
         return fail(diag, TALLY_E_MISMATCH, "the record does not refer to an artifact");
     if (memcmp(receipt->manifest_root, manifest_root, TALLY_HASH_BYTES) == 0) return TALLY_OK;
-    bytes_hex(receipt->manifest_root, TALLY_HASH_BYTES, recorded);
-    bytes_hex(manifest_root, TALLY_HASH_BYTES, found);
     return fail(diag, TALLY_E_MISMATCH,
-                "the recorded manifest root is %s, but the files have %s", recorded, found);
+                "the recorded manifest root is %s, but the files have %s",
+                OUT_HEX(receipt->manifest_root), OUT_HEX(manifest_root));
 }
 
 /* ---- opening and judging --------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/canon.h"
 #include "formats/merkle/merkle.h"
@@ -254,11 +255,9 @@ enum tally_err batch_verify(const struct batch *batch, const struct tally_hash *
         const enum tally_err err = batch_signer_verify(signer, message, &reason);
         if (err == TALLY_E_NO_MEMORY) return err;
         if (err != TALLY_OK) {
-            char key_id[65];
-
-            bytes_hex(signer->key_id.bytes, 32, key_id);
             return fail(diag, TALLY_E_SIGNATURE, "the signature by key %s does not verify%s%s",
-                        key_id, reason.text[0] == '\0' ? "" : ": ", reason.text);
+                        OUT_HEX(signer->key_id.bytes), reason.text[0] == '\0' ? "" : ": ",
+                        reason.text);
         }
     }
     return TALLY_OK;

@@ -46,7 +46,6 @@ const char *policy_text_approval(const struct policy_approvals *clause,
 {
     const struct policy_person *person = &view->persons[approval->person];
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
-    char span[DURATION_TEXT_SIZE];
 
     text_put(&text, "%s (%s%s%s): ", person->id,
              policy_word_text(POLICY_WORD_MEANING, approval->meaning),
@@ -79,7 +78,7 @@ const char *policy_text_approval(const struct policy_approvals *clause,
             text_put(&text, "the approval is dated in the future");
         else
             text_put(&text, "the approval is too old (%s)",
-                     duration_format(view->now_ms - approval->time_ms, span));
+                     DURATION_TEXT(view->now_ms - approval->time_ms));
         break;
     case POLICY_VOID_GROUP:
         text_put(&text, "the approver's unit or site is not recorded");
@@ -151,7 +150,7 @@ const char *policy_text_result(const struct policy_evidence_need *need,
                                const struct policy_result *result, char to[POLICY_TEXT_SIZE])
 {
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
-    char span[DURATION_TEXT_SIZE], refusal[POLICY_TEXT_SIZE];
+    char refusal[POLICY_TEXT_SIZE];
 
     text_put(&text, "%s", policy_word_text(POLICY_WORD_EVIDENCE, result->kind));
     if (result->suite[0] != '\0') text_put(&text, ", suite %s", result->suite);
@@ -161,7 +160,7 @@ const char *policy_text_result(const struct policy_evidence_need *need,
              result->retracted ? ", retracted" : "");
     if (result->training_data != NULL) text_put(&text, ", measured on the training data");
     if (result->time_ms <= view->now_ms)
-        text_put(&text, ", %s old", duration_format(view->now_ms - result->time_ms, span));
+        text_put(&text, ", %s old", DURATION_TEXT(view->now_ms - result->time_ms));
     if (result->by != POLICY_NOBODY) text_put(&text, ", by %s", view->persons[result->by].id);
     if (result->of_copy) text_put(&text, ", of a copy");
     if (result->verdict == POLICY_VERDICT_FAILED || result->retracted) return to;
@@ -206,9 +205,7 @@ static void put_excluded(struct text *text, uint32_t exclude)
 
 static void put_age(struct text *text, uint64_t max_age_ms)
 {
-    char span[DURATION_TEXT_SIZE];
-
-    if (max_age_ms != 0) text_put(text, ", at most %s old", duration_format(max_age_ms, span));
+    if (max_age_ms != 0) text_put(text, ", at most %s old", DURATION_TEXT(max_age_ms));
 }
 
 /* ---- clauses --------------------------------------------------------------------------- */
@@ -342,7 +339,6 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
                                char to[POLICY_TEXT_SIZE])
 {
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
-    char span[DURATION_TEXT_SIZE];
 
     switch (clause->type) {
     case POLICY_CLAUSE_ACTOR_ROLE:
@@ -376,8 +372,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         put_field(&text, &clause->field);
         break;
     case POLICY_CLAUSE_DELAY:
-        text_put(&text, "a wait of %s after the request",
-                 duration_format(clause->delay_ms, span));
+        text_put(&text, "a wait of %s after the request", DURATION_TEXT(clause->delay_ms));
         break;
     case POLICY_CLAUSE_STATE:
         put_state(&text, clause);
@@ -391,8 +386,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
                      policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
         break;
     case POLICY_CLAUSE_VALID_FOR:
-        text_put(&text, "the approval to expire after %s",
-                 duration_format(clause->valid_for_ms, span));
+        text_put(&text, "the approval to expire after %s", DURATION_TEXT(clause->valid_for_ms));
         break;
     }
     return to;
@@ -547,7 +541,6 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE])
 {
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
-    char span[DURATION_TEXT_SIZE];
     const enum policy_input input =
         clause->type == POLICY_CLAUSE_BASE_OK ? view->base : view->data;
 
@@ -601,7 +594,7 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         text_put(&text, "there is no approval request");
         break;
     case POLICY_LACK_DELAY:
-        text_put(&text, "the wait ends in %s", duration_format(miss->need - miss->have, span));
+        text_put(&text, "the wait ends in %s", DURATION_TEXT(miss->need - miss->have));
         break;
     case POLICY_LACK_STATE:
         text_put(&text, "the subject is ");

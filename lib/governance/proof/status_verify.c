@@ -358,7 +358,6 @@ static enum tally_err check_outsiders(const struct tally_receipt *receipt, uint6
     const struct trust_signed by = receipt_signed(receipt);
     const uint32_t outsiders = by.found->witnesses & trust_outsiders(by.trust);
     uint32_t counted = by.found->witnesses, named = 0;
-    char limit[DURATION_TEXT_SIZE];
 
     for (uint32_t i = 0; i < by.trust->witnesses_count; i++) {
         if ((outsiders >> i & 1) == 0) continue;
@@ -378,15 +377,13 @@ static enum tally_err check_outsiders(const struct tally_receipt *receipt, uint6
         tally_diag_set(diag,
                        "the cosignature of the witness '%.40s' exceeds the maximum age of %s; "
                        "check that the witness is running, and create a new proof",
-                       by.trust->witnesses[named].name, duration_format(max_age_ms, limit));
+                       by.trust->witnesses[named].name, DURATION_TEXT(max_age_ms));
     return TALLY_E_STALE;
 }
 
 enum tally_err tally_status_check_age(const struct tally_status *status, uint64_t now_ms,
                                       uint64_t max_age_ms, struct tally_diag *diag)
 {
-    char age[DURATION_TEXT_SIZE], limit[DURATION_TEXT_SIZE];
-
     if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
         return fail(diag, TALLY_E_STALE, "the trust file has expired");
     if (check_outsiders(status->receipt, now_ms, max_age_ms, diag) != TALLY_OK)
@@ -396,8 +393,8 @@ enum tally_err tally_status_check_age(const struct tally_status *status, uint64_
                              "machine's clock is behind");
     else if (too_old(status->time_ms, now_ms, max_age_ms))
         tally_diag_set(diag, "the status proof is %s old, which exceeds the maximum age of %s",
-                       duration_format((now_ms - status->time_ms + 999) / 1000 * 1000, age),
-                       duration_format(max_age_ms, limit));
+                       DURATION_TEXT((now_ms - status->time_ms + 999) / 1000 * 1000),
+                       DURATION_TEXT(max_age_ms));
     else
         return TALLY_OK;
     return TALLY_E_STALE;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -242,11 +243,9 @@ enum tally_err ingress_authentic(const struct entries *entries, const struct bat
         err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[i]);
         if (err != TALLY_OK) return err;
         if (!found) {
-            char key_id[65];
-
-            bytes_hex(batch->signers[i].key_id.bytes, 32, key_id);
             return fail(entries->diag, TALLY_E_UNKNOWN_KEY,
-                        "key %s is not enrolled in this ledger", key_id);
+                        "key %s is not enrolled in this ledger",
+                        OUT_HEX(batch->signers[i].key_id.bytes));
         }
     }
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {

@@ -436,7 +436,6 @@ enum tally_err approval_check_lapse(const struct approval_check *checker,
     const struct entries *entries = &checker->govern.entries;
     const struct governance *governance = &checker->governance;
     enum request_end end = REQUEST_END_CLOSED;
-    char time[OUT_TIME_SIZE];
     struct request request;
     struct tally_hash name;
     struct govern later;
@@ -462,7 +461,7 @@ enum tally_err approval_check_lapse(const struct approval_check *checker,
         arena_printf(entries->arena,
                      "a new policy takes effect at %s, and ends the request with its "
                      "votes; promote the version before that, or request again afterwards",
-                     out_time_s(governance->effective_ms / 1000, time));
+                     OUT_TIME_S(governance->effective_ms / 1000));
     return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 

@@ -72,7 +72,6 @@ static void compare_answers(struct search *search)
 {
     const struct answer_pair *pair = &search->pairs.pair;
     const struct tally_answer *before = &pair->before, *after = &pair->after;
-    char time[OUT_TIME_SIZE];
 
     if (!pair->touched) return;
     if (after->check.answer != TALLY_OK) {
@@ -88,7 +87,7 @@ static void compare_answers(struct search *search)
         tell_approved(search,
                       before->valid_until_ms == 0 ||
                           after->valid_until_ms < before->valid_until_ms,
-                      "may run there until ", out_time_s(after->valid_until_ms / 1000, time));
+                      "may run there until ", OUT_TIME_S(after->valid_until_ms / 1000));
     else if (after->valid_until_ms != before->valid_until_ms)
         tell_approved(search, false, "may run there without an end date", "");
     tell_warnings(search, after, before, "has a warning there, which fails a strict check: ");

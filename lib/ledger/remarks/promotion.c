@@ -1,5 +1,6 @@
 /* Remarks on requests and votes that cannot lead to a promotion, now or after a change that is
  * already recorded. A result or a vote that is merely still to come gets no remark. */
+#include "base/text/out_values.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/policy/policy_text.h"
@@ -274,14 +275,12 @@ static enum tally_err judge_history(struct remarks *remarks)
 static void tell_repetition(struct remarks *remarks, const struct request *request)
 {
     const struct bytes by = request->by.items[0];
-    char hex[2 * sizeof request->name.bytes + 1];
 
-    bytes_hex(request->name.bytes, sizeof request->name.bytes, hex);
     remarks_add(remarks,
                 "%.*s has already requested this, and request %s is open, so nothing changes: "
                 "that request keeps its votes, waiting time, expiry and reason; to start "
                 "again, its requester first runs 'tally withdraw'",
-                (int)by.size, (const char *)by.data, hex);
+                (int)by.size, (const char *)by.data, OUT_HEX(request->name.bytes));
 }
 
 enum tally_err remarks_of_request(struct remarks *remarks)

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "governance/rules/ingress.h"
 #include "ledger/apply/apply.h"
@@ -87,16 +88,15 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
 
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *from = &record->event.signers[i];
-        char key_id[65];
         bool found;
         const enum tally_err err =
             apply_find_key(entries, &first->event, &from->key_id, &found, &keys[i]);
 
         if (err != TALLY_OK) return err;
         if (!found) {
-            bytes_hex(from->key_id.bytes, 32, key_id);
             return fail(diag, TALLY_E_UNKNOWN_KEY,
-                        "key %s was not enrolled, so the record should be void", key_id);
+                        "key %s was not enrolled, so the record should be void",
+                        OUT_HEX(from->key_id.bytes));
         }
         signers[i] = batch_signer_of(from, pubkey_bytes(&keys[i].public_key));
     }

@@ -34,7 +34,6 @@ static enum tally_err read_incident(struct incidents *incidents, const struct en
     struct incident_links links;
     struct subject_state state;
     struct about about;
-    char hex[OUT_HEX_SIZE];
     bool found = false;
     enum tally_err err = subject_state_find(entries, subject, strlen(subject), &found, &state);
 
@@ -50,7 +49,7 @@ static enum tally_err read_incident(struct incidents *incidents, const struct en
     incident->closed_index = state.ended ? state.head_index : 0;
     if (text_or_null(links.setting) != NULL) err = attach(incidents, links.setting, subject);
     for (uint32_t i = 0; i < links.keys.count && err == TALLY_OK; i++)
-        err = attach(incidents, out_hex(links.keys.items[i].bytes, hex), subject);
+        err = attach(incidents, OUT_HEX(links.keys.items[i].bytes), subject);
     return err;
 }
 
@@ -138,7 +137,6 @@ static enum tally_err add_of_lineage(struct search *search, const struct entries
     struct registration registration;
     struct provenance provenance = {.count = 0};
     struct inquiry inquiry;
-    char hex[OUT_HEX_SIZE];
     enum tally_err err = inquiry_open(entries, 0, &inquiry);
 
     if (err == TALLY_OK) err = registration_get(entries, version, &registration);
@@ -151,7 +149,7 @@ static enum tally_err add_of_lineage(struct search *search, const struct entries
 
         for (uint32_t k = 0; k < item->registration.keys.count && provenance_by_makers(item);
              k++)
-            add_attached(search, out_hex(item->registration.keys.items[k].bytes, hex));
+            add_attached(search, OUT_HEX(item->registration.keys.items[k].bytes));
         if (!provenance_is_ancestor(item) || (i > 0 && !inquiry_at_level_5(&inquiry))) continue;
         add_attached(search, subject_top(entries->arena, item->subject));
         for (uint32_t k = 0; k < item->registration.origins.count; k++)

@@ -162,7 +162,6 @@ static void popt_table(const struct cli_command *command, struct poptOption tabl
 static int take_option(struct cli *cli, size_t position, const char *name, const char *value)
 {
     const struct cli_option *option = &cli->command->options[position];
-    char min[DURATION_TEXT_SIZE], max[DURATION_TEXT_SIZE];
     FILE *err = cli->output->err;
     uint64_t number = 0;
 
@@ -180,8 +179,8 @@ static int take_option(struct cli *cli, size_t position, const char *name, const
         return usage(err, cli->command,
                      "--%s=%s: the value must be a duration from %s to %s, such as 30s, or a "
                      "whole number of seconds",
-                     name, value, duration_format(option->min * 1000, min),
-                     duration_format(option->max * 1000, max));
+                     name, value, DURATION_TEXT(option->min * 1000),
+                     DURATION_TEXT(option->max * 1000));
     if (option->type == CLI_NUMBER &&
         (!decimal_parse(value, strlen(value), option->max, &number) || number < option->min))
         return usage(err, cli->command,

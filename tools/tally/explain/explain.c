@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
@@ -31,14 +32,12 @@
 
 static void put_role(struct text *text, const struct held_role *role, uint64_t now_ms)
 {
-    char time[OUT_TIME_SIZE];
-
     text_put(text, "%.*s", (int)role->name.size, (const char *)role->name.data);
     if (role->scope.size > 0)
         text_put(text, " for %.*s", (int)role->scope.size, (const char *)role->scope.data);
     if (role->expires_ms != 0)
         text_put(text, " %s %s", now_ms < role->expires_ms ? "until" : "which expired at",
-                 out_time_ms(role->expires_ms, time));
+                 OUT_TIME_MS(role->expires_ms));
 }
 
 static void put_roles(struct text *text, const char *whose, const struct held_role *roles,
@@ -108,9 +107,7 @@ static const char *rule_text_permit(const struct replay_decision *why,
 static void put_hash(struct text *text, bool known, const char *before,
                      const struct tally_hash *hash)
 {
-    char hex[OUT_HEX_SIZE];
-
-    if (known) text_put(text, "%s %s", before, out_hex(hash->bytes, hex));
+    if (known) text_put(text, "%s %s", before, OUT_HEX(hash->bytes));
 }
 
 static void put_head(struct text *text, const struct replay_decision *why)
@@ -128,10 +125,9 @@ static void put_refs(struct text *text, const struct replay_decision *why)
     for (uint32_t i = 0; i < why->event->refs_count; i++) {
         const struct decide_ref *ref = &why->facts->refs[i];
         const struct event_type_info *info = event_type_info(ref->type);
-        char hex[OUT_HEX_SIZE];
 
         text_put(text, "%s%s is ", i == 0 ? "" : "; ",
-                 out_hex(why->event->refs[i].event_hash.bytes, hex));
+                 OUT_HEX(why->event->refs[i].event_hash.bytes));
         if (ref->state == DECIDE_REF_UNKNOWN) {
             text_put(text, "not recorded");
             continue;
@@ -420,14 +416,12 @@ static void print_rule(struct output *output, const struct replay_decision *deci
 
 static void print_policy(struct output *output, const struct replay_decision *decision)
 {
-    char hex[OUT_HEX_SIZE];
-
     if (decision->policy == NULL)
         out_line(output, "policy", "no policy was in force, so roles alone decide");
     else
         out_line(output, "policy", "%s, version %llu, %s", decision->policy->name,
                  (unsigned long long)decision->policy_version,
-                 out_hex(decision->policy_digest.bytes, hex));
+                 OUT_HEX(decision->policy_digest.bytes));
 }
 
 /* The policy does not apply to emergency actions or to events that root keys authorise. */
@@ -443,11 +437,10 @@ static void print_decision(struct explain *explain, const struct replay_decision
     const struct event *event = decision->event;
     const struct event_type_info *info = event_type_info(event->type);
     struct output *output = &explain->quiet;
-    char text[POLICY_TEXT_SIZE], time[OUT_TIME_SIZE];
+    char text[POLICY_TEXT_SIZE];
 
     out_line(output, "record", "%s%llu, %s", is_draft(explain) ? "it would be " : "",
-             (unsigned long long)decision->facts->index,
-             out_time_ms(decision->facts->time_ms, time));
+             (unsigned long long)decision->facts->index, OUT_TIME_MS(decision->facts->time_ms));
     out_line(output, "event", "%s %s by %s", info == NULL ? "(cut)" : info->name,
              event->subject, out_actor(event->actor));
     out_line(output, "decision", "%s", verdict->allowed ? "allowed" : "denied");

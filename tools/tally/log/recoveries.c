@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -73,7 +74,6 @@ enum tally_err recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)
 
 enum tally_err recoveries_learn(json_t *list, const struct event *event)
 {
-    char hex[OUT_HEX_SIZE];
     int failed = 0;
 
     if (event->type == EVENT_LEDGER_RECOVERED) {
@@ -81,15 +81,15 @@ enum tally_err recoveries_learn(json_t *list, const struct event *event)
             return TALLY_E_NO_MEMORY;
         failed = json_object_update_new(json_array_get(list, json_array_size(list) - 1),
                                         json_pack("{s:s, s:b}", "event_hash",
-                                                  out_hex(event->hash.bytes, hex),
-                                                  "acknowledged", false));
+                                                  OUT_HEX(event->hash.bytes), "acknowledged",
+                                                  false));
     }
     for (size_t i = 0; event->type == EVENT_RECOVERY_ACKNOWLEDGED && i < json_array_size(list);
          i++) {
         json_t *recovery = json_array_get(list, i);
 
         if (out_is(recovery, "event_hash",
-                   out_hex(event->recovery_acknowledged.recovery.bytes, hex)))
+                   OUT_HEX(event->recovery_acknowledged.recovery.bytes)))
             failed |= json_object_set_new(recovery, "acknowledged", json_true());
     }
     return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;

@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "log/export_dir.h"
 #include "output/out.h"
 
@@ -19,7 +20,6 @@ static bool parse(json_t *object, const struct checkpoint *checkpoint,
 {
     json_int_t current_ms = 0, missing = 0, server = 0, server_ms = 0;
     const char *root = NULL, *digest = NULL;
-    char hex[OUT_HEX_SIZE];
     int confirmed = 0;
 
     if (json_unpack(object, "{s:s, s:b, s:I, s:I, s:I, s:I, s:s}", "root", &root, "confirmed",
@@ -30,7 +30,7 @@ static bool parse(json_t *object, const struct checkpoint *checkpoint,
         return false;
     *manifest = (struct snapshot_manifest){
         .exists = true,
-        .confirmed = confirmed != 0 && strcmp(root, out_hex(checkpoint->root.bytes, hex)) == 0,
+        .confirmed = confirmed != 0 && strcmp(root, OUT_HEX(checkpoint->root.bytes)) == 0,
         .current_ms = (uint64_t)current_ms,
         .documents_missing = (uint64_t)missing,
         .server = (uint64_t)server,
@@ -98,29 +98,25 @@ json_t *snapshot_manifest_json(const struct snapshot_manifest *manifest, json_t 
 
 void snapshot_manifest_print(struct output *output, const struct snapshot_manifest *manifest)
 {
-    char time[OUT_TIME_SIZE];
-
     if (manifest->confirmed)
         out_line(output, "current", "at %s, as a quorum confirmed",
-                 out_time_ms(manifest->current_ms, time));
+                 OUT_TIME_MS(manifest->current_ms));
     else
         out_line(output, "current", "unconfirmed");
     if (manifest->server > 0)
         out_line(output, "server", "its state of %s is included",
-                 out_time_ms(manifest->server_ms, time));
+                 OUT_TIME_MS(manifest->server_ms));
     else
         out_line(output, "server", "no state of a server is included (see --server-config)");
 }
 
 void snapshot_manifest_warn(struct output *output, const struct snapshot_manifest *manifest)
 {
-    char time[OUT_TIME_SIZE];
-
     if (manifest->confirmed) return;
     output_note(output,
                 "warning: the snapshot is unconfirmed: no quorum confirmed that it was current "
                 "when it was saved, so it may lack records%s%s; if another node is left, save "
                 "from that one too",
                 manifest->current_ms > 0 ? " that were committed after " : "",
-                manifest->current_ms > 0 ? out_time_ms(manifest->current_ms, time) : "");
+                manifest->current_ms > 0 ? OUT_TIME_MS(manifest->current_ms) : "");
 }

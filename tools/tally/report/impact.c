@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
@@ -67,9 +68,7 @@ static enum tally_err read_places(struct impact *impact)
 
 static json_t *observed_at(const struct impact *impact, const struct tally_hash *root)
 {
-    char hex[OUT_HEX_SIZE];
-
-    return json_object_get(impact->places, out_hex(root->bytes, hex));
+    return json_object_get(impact->places, OUT_HEX(root->bytes));
 }
 
 static bool is_serving(const struct impact *impact, const char *version,

@@ -1,12 +1,12 @@
 #include "report/lineage.h"
 
+#include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "output/out.h"
 
 const char *lineage_subject_of(const lineage_subjects *subjects, const struct event_ref *ref)
 {
-    char hex[OUT_HEX_SIZE];
-    const char **subject = MAP_GET(subjects, out_hex(ref->event_hash.bytes, hex));
+    const char **subject = MAP_GET(subjects, OUT_HEX(ref->event_hash.bytes));
 
     return subject == NULL ? NULL : *subject;
 }

@@ -14,6 +14,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/x509/authority.h"
@@ -370,12 +371,10 @@ struct report_policy {
 /* Stores the owner of a key. A key never has a second owner. */
 static enum tally_err learn_key(struct report *report, const char *whose, struct bytes key)
 {
-    char hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
 
     pubkey_id(key, &key_id);
-    return json_object_set_new(report->keys, out_hex(key_id.bytes, hex), json_string(whose)) ==
-                   0
+    return json_object_set_new(report->keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
@@ -111,9 +112,9 @@ static enum tally_err begin_key(struct report *report, const char *what, const c
 
 static void end_key(struct report *report, const struct tally_hash *key_id, const char *note)
 {
-    char name[KEY_SIZE], hex[OUT_HEX_SIZE];
+    char name[KEY_SIZE];
 
-    (void)snprintf(name, sizeof name, "key %s", out_hex(key_id->bytes, hex));
+    (void)snprintf(name, sizeof name, "key %s", OUT_HEX(key_id->bytes));
     end_span(report, name, note);
 }
 
@@ -159,10 +160,8 @@ static enum tally_err begin_role(struct report *report, const char *principal, c
 static void delegation_key(const char *service, const struct tally_hash *grant,
                            char to[KEY_SIZE])
 {
-    char hex[OUT_HEX_SIZE];
-
     (void)snprintf(to, KEY_SIZE, "delegation %s %s", service,
-                   grant == NULL ? "" : out_hex(grant->bytes, hex));
+                   grant == NULL ? "" : OUT_HEX(grant->bytes));
 }
 
 static enum tally_err begin_delegation(struct report *report, const struct event *event)

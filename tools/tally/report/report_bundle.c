@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
@@ -295,7 +296,7 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
     const struct event *event = &item->event;
     const bool is_it =
         item->record.kind == RECORD_EVENT && strcmp(event->subject, report->subject) == 0;
-    char model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
+    char model[LIMIT_SUBJECT_SIZE + 1];
 
     if (bundle == NULL) return TALLY_E_NO_MEMORY;
     if (is_it) report->found = true;
@@ -317,7 +318,7 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
     if (strcmp(event->subject, model) == 0) return report_keep(report, item);
     const bool *shared = MAP_PUT(report->arena, &bundle->strings, event->subject);
     const char **subject =
-        MAP_PUT(report->arena, &bundle->subject_of, out_hex(event->hash.bytes, hex));
+        MAP_PUT(report->arena, &bundle->subject_of, OUT_HEX(event->hash.bytes));
 
     if (shared == NULL || subject == NULL) return TALLY_E_NO_MEMORY;
     *subject = map_key(shared);
@@ -606,14 +607,13 @@ static void push_keys(struct search *search, const char *subject, bool all)
 {
     const struct entries *entries = replay_entries(search->report->replay, search->needs->diag);
     struct registration registration;
-    char hex[OUT_HEX_SIZE];
 
     if (!needs_ok(search->needs, registration_get(entries, subject, &registration)) ||
         registration.index == 0)
         return;
-    push(search, &search->keys, out_hex(registration.root.bytes, hex));
+    push(search, &search->keys, OUT_HEX(registration.root.bytes));
     for (uint32_t i = 0; i < (all ? registration.keys.count : registration.own_count); i++)
-        push(search, &search->keys, out_hex(registration.keys.items[i].bytes, hex));
+        push(search, &search->keys, OUT_HEX(registration.keys.items[i].bytes));
 }
 
 /* A subject that has the version's weights passes them on to later ones with its root. */

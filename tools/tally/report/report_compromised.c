@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
@@ -94,12 +95,10 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
                               const struct compromised *compromised, const char *why)
 {
     json_t *row = report_event(report, item);
-    char hex[OUT_HEX_SIZE];
 
     if (row == NULL) return TALLY_E_NO_MEMORY;
     (void)json_object_set_new(
-        row, "key",
-        json_string(compromised == NULL ? "" : out_hex(compromised->key_id.bytes, hex)));
+        row, "key", json_string(compromised == NULL ? "" : OUT_HEX(compromised->key_id.bytes)));
     (void)json_object_set_new(row, "since_index",
                               compromised == NULL ? json_string("")
                                                   : out_json_number(compromised->since));

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "base/map.h"
+#include "base/text/out_values.h"
 #include "output/out.h"
 #include "report/report.h"
 
@@ -25,9 +26,7 @@ static enum tally_err note_base(struct report *report, const struct event *event
                                 const char *base)
 {
     struct compute *compute = report->state;
-    char hex[OUT_HEX_SIZE];
-    const char **by_hash =
-        MAP_PUT(report->arena, &compute->bases, out_hex(event->hash.bytes, hex));
+    const char **by_hash = MAP_PUT(report->arena, &compute->bases, OUT_HEX(event->hash.bytes));
     const char **by_subject = MAP_PUT(report->arena, &compute->bases, event->subject);
 
     if (by_hash == NULL || by_subject == NULL) return TALLY_E_NO_MEMORY;
@@ -42,9 +41,7 @@ static enum tally_err run_started(struct report *report, const struct event *eve
     enum tally_err err = bases == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
-        char hex[OUT_HEX_SIZE];
-        const char **base =
-            MAP_GET(&compute->bases, out_hex(event->refs[i].event_hash.bytes, hex));
+        const char **base = MAP_GET(&compute->bases, OUT_HEX(event->refs[i].event_hash.bytes));
 
         if (base != NULL && event->refs[i].rel == REL_BASE)
             err = names_add(report->arena, bases, *base);

@@ -1,6 +1,7 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <jansson.h>
 
+#include "base/text/out_values.h"
 #include "output/out.h"
 #include "report/impact.h"
 #include "report/lineage.h"
@@ -97,7 +98,6 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     struct derived *derived = report->state;
     struct entries entries = *replay_entries(report->replay, &report->refusal);
     lineage_subjects subjects = {0};
-    char hex[OUT_HEX_SIZE];
     enum tally_err err = TALLY_OK;
 
     arena_reset(derived->of_row, 0);
@@ -105,7 +105,7 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     derived->origins = (struct names){.count = 0};
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
         const struct tally_hash *hash = &item->event.refs[i].event_hash;
-        const char **subject = MAP_PUT(entries.arena, &subjects, out_hex(hash->bytes, hex));
+        const char **subject = MAP_PUT(entries.arena, &subjects, OUT_HEX(hash->bytes));
 
         err =
             subject == NULL ? TALLY_E_NO_MEMORY : registered_path_get(&entries, hash, subject);

@@ -3,6 +3,7 @@
 
 #include "base/count.h"
 #include "base/map.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "output/out.h"
@@ -20,9 +21,7 @@ enum { CLAIM_KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
 static const char *claim_key(const char *endpoint, const struct tally_hash *root,
                              char to[CLAIM_KEY_SIZE])
 {
-    char hex[OUT_HEX_SIZE];
-
-    (void)snprintf(to, CLAIM_KEY_SIZE, "%s %s", endpoint, out_hex(root->bytes, hex));
+    (void)snprintf(to, CLAIM_KEY_SIZE, "%s %s", endpoint, OUT_HEX(root->bytes));
     return to;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/limits.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -243,14 +244,13 @@ static bool series_of(const struct report *report, const struct event *event,
     const bool evaluates = event->type == EVENT_EVALUATION_RECORDED;
     const struct tally_hash *root =
         evaluates ? &event->judged.manifest_root : &event->monitoring.manifest_root;
-    char hex[OUT_HEX_SIZE];
 
     if ((!evaluates && event->type != EVENT_MONITORING_REPORTED) ||
         !has_mark(report, SERVING, root) ||
         (evaluates && has_mark(report, RETRACTED, &event->hash)))
         return false;
     (void)snprintf(to, SERIES_SIZE, "%d %d %s %u %s", evaluates,
-                   has_mark(report, BREACH, &event->hash), out_hex(root->bytes, hex),
+                   has_mark(report, BREACH, &event->hash), OUT_HEX(root->bytes),
                    evaluates ? (unsigned)event->judged.kind : (unsigned)event->monitoring.kind,
                    evaluates ? event->judged.suite : event->subject);
     return true;
@@ -438,7 +438,6 @@ static void describe_delegation(const struct replay_item *item, const struct dea
 {
     const uint64_t expires_ms = deadline->latest_ms,
                    due_ms = expires_ms - DELEGATIONS_NOTICE_MS;
-    char time[OUT_TIME_SIZE];
 
     duty->due_ms = due_ms > item->record.time_ms ? due_ms : item->record.time_ms;
     if (deadline->kind == DEADLINE_LAPSE) {
@@ -447,8 +446,7 @@ static void describe_delegation(const struct replay_item *item, const struct dea
         if (duty->due_ms > moment_ms) duty->due_ms = moment_ms;
     } else {
         (void)snprintf(note, NOTE_SIZE, "the delegation %s on %s and has not been renewed",
-                       moment_ms < expires_ms ? "expires" : "expired",
-                       out_time_ms(expires_ms, time));
+                       moment_ms < expires_ms ? "expires" : "expired", OUT_TIME_MS(expires_ms));
     }
 }
 

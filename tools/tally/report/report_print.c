@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "client/build/register/model_card.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
@@ -248,8 +249,6 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
 static const char *incomplete(const struct report *report, const struct source *source,
                               char to[REASON_SIZE])
 {
-    char last[OUT_TIME_SIZE];
-
     if (source->trust == NULL)
         return "no trust file (--trust) was given, so the checkpoint's signatures were not "
                "verified";
@@ -264,7 +263,7 @@ static const char *incomplete(const struct report *report, const struct source *
     (void)snprintf(
         to, REASON_SIZE,
         "the log ends at %s, before the end of the interval, so more records may follow",
-        out_time_ms(report->last_ms, last));
+        OUT_TIME_MS(report->last_ms));
     return to;
 }
 
@@ -273,12 +272,10 @@ static const char *incomplete(const struct report *report, const struct source *
 static const char *proof_of(const struct report *report, const struct audit_result *result,
                             char to[REASON_SIZE])
 {
-    char until[OUT_TIME_SIZE];
-
     (void)snprintf(to, REASON_SIZE,
                    "every record %s %s is covered: all %llu records hash to the signed root%s",
                    report->has_to ? "before" : "until",
-                   out_time_ms(report->has_to ? report->to_ms : report->last_ms, until),
+                   OUT_TIME_MS(report->has_to ? report->to_ms : report->last_ms),
                    (unsigned long long)result->size,
                    json_array_size(report->recoveries) > 0
                        ? "; this excludes any records that a recovery lost"
@@ -361,7 +358,7 @@ static void print_verified(const struct report *report, const struct audit_resul
 static void print_covers(const struct report *report, const struct source *source,
                          const struct audit_result *result, FILE *to)
 {
-    char from[OUT_TIME_SIZE], until[OUT_TIME_SIZE], reason[REASON_SIZE];
+    char reason[REASON_SIZE];
     const char *why = incomplete(report, source, reason);
 
     (void)fprintf(to, "rows       %llu\n", (unsigned long long)report->printed);
@@ -373,12 +370,12 @@ static void print_covers(const struct report *report, const struct source *sourc
     if (filters != NULL) (void)fprintf(to, "only       %s\n", filters);
     free(filters);
     if (report->of_moment)
-        (void)fprintf(to, "moment     %s%s\n", out_time_ms(report_moment(report), until),
+        (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");
     if (report->has_from || report->has_to)
         (void)fprintf(to, "interval   from %s to before %s: %llu records\n",
-                      report->has_from ? out_time_ms(report->from_ms, from) : "genesis",
-                      report->has_to ? out_time_ms(report->to_ms, until) : "the end",
+                      report->has_from ? OUT_TIME_MS(report->from_ms) : "genesis",
+                      report->has_to ? OUT_TIME_MS(report->to_ms) : "the end",
                       (unsigned long long)report->inside);
     print_verified(report, result, to);
     if (source->trust != NULL) {

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
@@ -101,10 +102,9 @@ static enum tally_err learn_record(struct arena *arena, struct report_scope *sco
 {
     const struct event *event = &item->event;
     const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
-    char hex[OUT_HEX_SIZE];
 
     if (!is_about(scope, item)) return TALLY_OK;
-    bool added = add_known(arena, scope, out_hex(event->hash.bytes, hex), needs);
+    bool added = add_known(arena, scope, OUT_HEX(event->hash.bytes), needs);
 
     if (report_allowed(item)) {
         if (strcmp(event->subject, scope->subject) == 0) scope->found = true;
@@ -112,8 +112,8 @@ static enum tally_err learn_record(struct arena *arena, struct report_scope *sco
             event->type == EVENT_ENDPOINT_REGISTERED)
             added &= add_known(arena, scope, event->subject, needs);
         if (event->type == EVENT_VERSION_REGISTERED && event->artifacts_count > 0)
-            added &= add_known(arena, scope,
-                               out_hex(event->artifacts[0].manifest_root.bytes, hex), needs);
+            added &= add_known(arena, scope, OUT_HEX(event->artifacts[0].manifest_root.bytes),
+                               needs);
         added &= add_use(arena, scope, item);
     }
     return added ? TALLY_OK : TALLY_E_NO_MEMORY;
@@ -150,7 +150,6 @@ static enum tally_err find_at_endpoint(struct report *report, const struct entri
                                        const char *endpoint, struct names *found)
 {
     const struct report_scope *scope = &report->scopes[REPORT_MODEL];
-    char hex[OUT_HEX_SIZE];
     struct place place;
     const enum tally_err err = place_of_endpoint(entries, endpoint, &place);
     const struct incident_query query = {
@@ -158,7 +157,7 @@ static enum tally_err find_at_endpoint(struct report *report, const struct entri
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* a note can be about any subject */
     for (uint32_t i = 0; err == TALLY_OK && i < place.served.count; i++)
-        if (belongs(scope, out_hex(place.served.items[i].manifest_root.bytes, hex)))
+        if (belongs(scope, OUT_HEX(place.served.items[i].manifest_root.bytes)))
             return incidents_find(&report->incidents, entries, &query, report->arena, found);
     return err;
 }
@@ -256,11 +255,10 @@ static bool is_row_about(const struct report_scope *scope, const json_t *row)
 static bool is_row_inside(const struct report *report, const json_t *row)
 {
     const char *time = out_text_or_null(row, "time");
-    char from[OUT_TIME_SIZE], to[OUT_TIME_SIZE];
 
     return time == NULL ||
-           ((!report->has_from || strcmp(time, out_time_ms(report->from_ms, from)) >= 0) &&
-            (!report->has_to || strcmp(time, out_time_ms(report->to_ms, to)) < 0));
+           ((!report->has_from || strcmp(time, OUT_TIME_MS(report->from_ms)) >= 0) &&
+            (!report->has_to || strcmp(time, OUT_TIME_MS(report->to_ms)) < 0));
 }
 
 bool report_scope_has(const struct report *report, const json_t *row)

@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/gate/result.h"
 #include "crypto/hash.h"
@@ -153,7 +154,6 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
 
 static void print_proven(struct output *output, const struct tally_status *status)
 {
-    char time[OUT_TIME_SIZE], digest[OUT_HEX_SIZE];
     const uint32_t outsiders = status->receipt->outsiders_count;
     const size_t members = status->receipt->cosigners_count - outsiders;
     char outside[48] = "";
@@ -161,12 +161,11 @@ static void print_proven(struct output *output, const struct tally_status *statu
     if (outsiders > 0)
         (void)snprintf(outside, sizeof outside, " and %u outside witness%s",
                        (unsigned)outsiders, outsiders == 1 ? "" : "es");
-    out_line(output, "as of", "%s, cosigned by %zu member%s%s",
-             out_time_ms(status->time_ms, time), members, members == 1 ? "" : "s", outside);
+    out_line(output, "as of", "%s, cosigned by %zu member%s%s", OUT_TIME_MS(status->time_ms),
+             members, members == 1 ? "" : "s", outside);
     if (status->policy_version > 0)
         out_line(output, "policy", "version %llu is in force: %s",
-                 (unsigned long long)status->policy_version,
-                 out_hex(status->policy_digest, digest));
+                 (unsigned long long)status->policy_version, OUT_HEX(status->policy_digest));
 }
 
 void answer_print_warning(struct output *output, const char *label, const char *prefix,
@@ -181,11 +180,10 @@ void answer_print_warning(struct output *output, const char *label, const char *
 static void print_inputs(struct output *output, const struct tally_answer *answer)
 {
     const char *label = "inputs";
-    char hex[OUT_HEX_SIZE];
 
     if (answer->base.subject[0] != '\0')
         out_line(output, "base", "%s  %s", answer->base.subject,
-                 out_hex(answer->base.manifest_root, hex));
+                 OUT_HEX(answer->base.manifest_root));
     for (size_t i = 0; i < answer->inputs_count; i++) {
         if (strcmp(answer->inputs[i].subject, answer->base.subject) == 0) continue;
         out_line(output, label, "%s", answer->inputs[i].subject);
@@ -209,7 +207,6 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
     const struct tally_answer *answer = found->answer;
     const struct tally_check_result *result = &answer->check;
     const bool automatic = text_or_null(answer->recipe) != NULL;
-    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
 
     out_line(output, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
     for (size_t i = 0; i < answer->warnings_count; i++)
@@ -223,17 +220,17 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
     if (asks_any_prompt(found->question))
         out_line(output, "prompts", "not compared; the answer is about the identifier alone");
     else
-        out_line(output, "artifact", "%s", out_hex(result->manifest_root, hex));
+        out_line(output, "artifact", "%s", OUT_HEX(result->manifest_root));
     print_inputs(output, answer);
     if (answer->valid_until_ms != 0)
-        out_line(output, "until", "%s", out_time_ms(answer->valid_until_ms, time));
+        out_line(output, "until", "%s", OUT_TIME_MS(answer->valid_until_ms));
     if (result->index == 0) return;
     if (result->policy_version == 0)
-        out_line(output, "since", "%s, record %llu", out_time_ms(result->time_ms, time),
+        out_line(output, "since", "%s, record %llu", OUT_TIME_MS(result->time_ms),
                  (unsigned long long)result->index);
     else
         out_line(output, "since", "%s, record %llu, under version %llu of the policy",
-                 out_time_ms(result->time_ms, time), (unsigned long long)result->index,
+                 OUT_TIME_MS(result->time_ms), (unsigned long long)result->index,
                  (unsigned long long)result->policy_version);
     if (automatic) out_line(output, "recipe", "%s, approved by", answer->recipe);
     for (size_t i = 0; i < result->approvers_count; i++)
@@ -362,7 +359,6 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
 static enum tally_err check_age(struct output *output, uint64_t time_ms, uint64_t max_age_ms,
                                 const char *remedy)
 {
-    char time[OUT_TIME_SIZE], age[DURATION_TEXT_SIZE];
     const uint64_t now_ms = clock_wall_ms();
 
     if (time_ms > now_ms + STATUS_FUTURE_MS)
@@ -370,11 +366,11 @@ static enum tally_err check_age(struct output *output, uint64_t time_ms, uint64_
             &output->reporter, TALLY_E_STALE,
             "the proof is dated %s, which is in the future; check whether this "
             "machine's clock is behind",
-            out_time_ms(time_ms, time));
+            OUT_TIME_MS(time_ms));
     if (now_ms < time_ms || now_ms - time_ms <= max_age_ms) return TALLY_OK;
     return context_failf(&output->reporter, TALLY_E_STALE,
                          "the proof is dated %s and exceeds the maximum age of %s; %s",
-                         out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
+                         OUT_TIME_MS(time_ms), DURATION_TEXT(max_age_ms), remedy);
 }
 
 enum tally_err answer_check_age(struct output *output, const struct tally_status *status,

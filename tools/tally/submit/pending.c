@@ -8,6 +8,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 
 static const char magic[] = "tally-pending v1\n";
@@ -153,11 +154,9 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
     pubkey_id(pubkey_unwrap(key->public_key), &key_id);
     const struct event_signer *want = required(&pending->event, &key_id);
     if (want == NULL) {
-        char hex[2 * TALLY_HASH_BYTES + 1];
-
-        bytes_hex(key_id.bytes, TALLY_HASH_BYTES, hex);
         return fail(diag, TALLY_E_SIGNERS,
-                    "this key (key id %s) is not one of the event's required_signers", hex);
+                    "this key (key id %s) is not one of the event's required_signers",
+                    OUT_HEX(key_id.bytes));
     }
     *ret_added = false;
     if (signed_by(pending, &key_id)) return TALLY_OK;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "cluster/publication.h"
 #include "crypto/hash.h"
 #include "formats/event/member_line.h"
@@ -197,11 +198,10 @@ void recovery_print(struct output *output, const struct event *event, struct are
 {
     const struct event_recovery *recovered = &event->recovered;
     struct ledger_config config;
-    char hex[OUT_HEX_SIZE];
 
     out_line(output, "recovery", "%s continues from a snapshot of %llu records", event->subject,
              (unsigned long long)recovered->size);
-    out_line(output, "root", "%s", out_hex(recovered->root.bytes, hex));
+    out_line(output, "root", "%s", OUT_HEX(recovered->root.bytes));
     if (recovered->reader_authorities.size > 0) {
         struct tally_hash digest;
 
@@ -210,8 +210,7 @@ void recovery_print(struct output *output, const struct event *event, struct are
         out_line(output, "reading",
                  "restricted to the authorities with the SHA-256 digest %s; revoked "
                  "certificates: %zu",
-                 out_hex(digest.bytes, hex),
-                 recovered->revoked_readers.size / sizeof(uint64_t));
+                 OUT_HEX(digest.bytes), recovered->revoked_readers.size / sizeof(uint64_t));
     }
     if (ledger_config_decode(recovered->config, arena, &config, NULL) != TALLY_OK) return;
     for (uint32_t i = 0; i < config.members_count; i++) {

@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
@@ -512,10 +513,8 @@ void submit_print_missing(struct output *output, const struct pending *pending)
     const uint32_t count = pending_missing(pending, missing);
 
     for (uint32_t i = 0; i < count; i++) {
-        char hex[OUT_HEX_SIZE];
-
         out_line(output, "missing", "'%s' signature by the key with id %s",
-                 event_meaning_name(missing[i].meaning), out_hex(missing[i].key_id.bytes, hex));
+                 event_meaning_name(missing[i].meaning), OUT_HEX(missing[i].key_id.bytes));
     }
 }
 

@@ -17,6 +17,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "base/text/redact.h"
 #include "client/build/erase.h"
 #include "client/receipt_renew.h"
@@ -300,7 +301,7 @@ static enum tally_err settle_effects(struct submit *submit, const struct tally_o
 static enum tally_err print_outcome(struct submit *submit, const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
-    char time[OUT_TIME_SIZE], decision[TEXT_SIZE];
+    char decision[TEXT_SIZE];
     enum tally_err err = settle_effects(submit, outcome);
 
     if (err != TALLY_OK) return err;
@@ -312,7 +313,7 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
         err = print_json(submit, outcome);
     } else {
         (void)fprintf(output->out, "record %llu at %s: %s%s\n",
-                      (unsigned long long)outcome->index, out_time_ms(outcome->time_ms, time),
+                      (unsigned long long)outcome->index, OUT_TIME_MS(outcome->time_ms),
                       decision, outcome->repeated ? " (already recorded earlier)" : "");
         if (submit->out != NULL)
             (void)fprintf(output->out, "receipt in %s%s\n", submit->out,

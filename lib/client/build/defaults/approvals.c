@@ -91,14 +91,11 @@ static enum tally_err add_documents_of(struct workflow_run *run, const char *sub
 static void warn_lacking(const struct workflow_run *run, const struct documents *store,
                          const struct inventory_entry *entry, bool missing)
 {
-    char hex[OUT_HEX_SIZE];
-
     context_note(run->context,
                  "warning: approvers cannot read the %s of record %llu, because it is %s the "
                  "document store %s (%s)",
                  entry->role, (unsigned long long)entry->index,
-                 missing ? "not in" : "damaged in", store->path,
-                 out_hex(entry->id.hash.bytes, hex));
+                 missing ? "not in" : "damaged in", store->path, OUT_HEX(entry->id.hash.bytes));
 }
 
 static enum tally_err warn_of_inventory(struct workflow_run *run,

@@ -93,13 +93,12 @@ enum tally_err find_root(struct workflow_run *run, const char *subject,
 
 enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index)
 {
-    char time[OUT_TIME_SIZE];
     const enum tally_err err =
         history_since(run->cluster, time_ms, run->arena, ret_index, &run->diag);
 
     if (err == TALLY_E_NOT_FOUND)
         return context_failf(run->context, err, "the ledger has no record at or after %s",
-                             out_time_ms(time_ms, time));
+                             OUT_TIME_MS(time_ms));
     return find_checked(run, err);
 }
 
@@ -230,8 +229,6 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
                            const char *option, const char *nothing,
                            const struct history_event **ret_item)
 {
-    char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
-
     if (choice->count == 0) {
         (void)context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject,
                             OPTION_WORDS(run->context, nothing));
@@ -249,10 +246,9 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
             text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
         if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
         context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
-                     out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
+                     OUT_HEX(event->hash.bytes), event_type_info(event->type)->name,
                      environment[0] == '\0' ? "" : " for ", environment,
-                     out_actor(event->actor), out_time_ms(choice->items[i]->time_ms, time),
-                     details);
+                     out_actor(event->actor), OUT_TIME_MS(choice->items[i]->time_ms), details);
     }
     (void)context_failf(run->context, TALLY_E_INVALID,
                         "%u events match; select one with one of the options listed above",

@@ -210,7 +210,6 @@ static enum tally_err check_passkey_ledger(struct workflow_run *run, const char 
 {
     const struct tally_status_result *status = NULL;
     struct tally_hash ledger_id;
-    char theirs[OUT_HEX_SIZE], ours[OUT_HEX_SIZE];
 
     if (run->ledger_id != NULL) {
         ledger_id = *run->ledger_id;
@@ -226,8 +225,7 @@ static enum tally_err check_passkey_ledger(struct workflow_run *run, const char 
     return context_failf(run->context, TALLY_E_INVALID,
                          "%s: the passkey was created for ledger %.16s, but this is ledger "
                          "%.16s; invite the person to a console of this ledger",
-                         path, out_hex(file->ledger_id.bytes, theirs),
-                         out_hex(ledger_id.bytes, ours));
+                         path, OUT_HEX(file->ledger_id.bytes), OUT_HEX(ledger_id.bytes));
 }
 
 /* A passkey whose trial assertion the ledger would refuse could never sign. */

@@ -33,13 +33,12 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
     const char *listed =
         json_string_value(json_array_get(json_object_get(run->payload, "commitments"), 0));
     enum rank rank = RANK_NONE;
-    char hex[OUT_HEX_SIZE];
 
     for (uint32_t i = 0; i < named->count; i++) {
         const struct event_document *one = &named->items[i];
 
         if (!one->id.salted && !with_plain) continue;
-        if (listed != NULL && strcmp(listed, out_hex(one->id.hash.bytes, hex)) == 0)
+        if (listed != NULL && strcmp(listed, OUT_HEX(one->id.hash.bytes)) == 0)
             return RANK_LISTED;
         if (one->id.salted && !workflow_word_in(own_kinds, one->role)) rank = RANK_COMMITTED;
         if (rank == RANK_NONE) rank = RANK_DOCUMENT;
@@ -110,7 +109,6 @@ static enum tally_err set_documents(struct workflow_run *run, const struct event
 {
     const struct tally_hash *hashes[LIMIT_REPEATED];
     struct event_documents named;
-    char hex[OUT_HEX_SIZE];
     uint32_t count = 0;
 
     if (event_documents(event, run->arena, &named) != TALLY_OK)
@@ -124,7 +122,7 @@ static enum tally_err set_documents(struct workflow_run *run, const struct event
             hashes[count++] = &id->hash;
         else
             context_note(run->context, "the request does not cover the event's %s, %s%s",
-                         named.items[i].role, out_hex(id->hash.bytes, hex),
+                         named.items[i].role, OUT_HEX(id->hash.bytes),
                          with_plain ? OPTION_WORDS(run->context, "; --commitments selects it")
                                     : "");
     }

@@ -2,6 +2,7 @@
  * node. */
 #include <jansson.h>
 
+#include "base/text/out_values.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/audit.h"
@@ -85,8 +86,6 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
 
 static void print_signatures(struct cli *cli, const struct source *source)
 {
-    char time[OUT_TIME_SIZE];
-
     if (source->trust == NULL) {
         out_line(
             cli->output, "checkpoint",
@@ -96,7 +95,7 @@ static void print_signatures(struct cli *cli, const struct source *source)
     for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
         if ((source->found.witnesses >> i & 1) != 0)
             out_line(cli->output, "cosigned", "by %s at %s", source->trust->witnesses[i].name,
-                     out_time_s(source->found.times_s[i], time));
+                     OUT_TIME_S(source->found.times_s[i]));
     }
     out_line(cli->output, "checkpoint", "%s",
              source->found.unwitnessed ? SOURCE_UNWITNESSED
@@ -108,7 +107,6 @@ static void print_text(struct cli *cli, const struct source *source,
                        const struct seen *seen)
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
-    char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
 
     out_line(cli->output, "ledger", "%.*s", (int)checkpoint->origin.size,
              (const char *)checkpoint->origin.data);
@@ -120,12 +118,12 @@ static void print_text(struct cli *cli, const struct source *source,
              (unsigned long long)(result->size - result->resumed),
              (unsigned long long)result->events, (unsigned long long)result->allowed,
              (unsigned long long)result->denied, (unsigned long long)result->voids);
-    out_line(cli->output, "newest", "record dated %s", out_time_ms(seen->newest_ms, time));
+    out_line(cli->output, "newest", "record dated %s", OUT_TIME_MS(seen->newest_ms));
     if (cli->output->unconfirmed != NULL)
         out_line(cli->output, "", "newer records may exist, because %s",
                  cli->output->unconfirmed);
     recoveries_print(cli->output->out, seen->recoveries);
-    out_line(cli->output, "root", "%s", out_hex(result->root.bytes, hex));
+    out_line(cli->output, "root", "%s", OUT_HEX(result->root.bytes));
     out_line(cli->output, "verified", "%llu signatures, and every decision by replay from %s",
              (unsigned long long)result->signatures,
              result->resumed > 0 ? "the saved state" : "genesis");

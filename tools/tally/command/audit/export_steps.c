@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "command/options.h"
 #include "log/export/fork.h"
 #include "log/recoveries.h"
@@ -106,7 +107,6 @@ enum tally_err export_steps_print(const struct export_steps *steps,
     const struct checkpoint *checkpoint = &job->source->checkpoint.checkpoint;
     const bool checked = job->source->trust != NULL;
     const bool unwitnessed = job->source->found.unwitnessed;
-    char hex[OUT_HEX_SIZE];
 
     if (cli_flag(cli, "json")) {
         json_t *object =
@@ -130,7 +130,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
              (unsigned long long)checkpoint->size,
              (unsigned long long)(checkpoint->size - resumed(job)));
     recoveries_print(cli->output->out, steps->recoveries);
-    out_line(cli->output, "root", "%s", out_hex(checkpoint->root.bytes, hex));
+    out_line(cli->output, "root", "%s", OUT_HEX(checkpoint->root.bytes));
     out_line(cli->output, "signatures", "%s",
              unwitnessed ? SOURCE_UNWITNESSED
              : checked   ? "the checkpoint satisfies the trust file"

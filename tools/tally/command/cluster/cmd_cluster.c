@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "cluster/cluster_view.h"
 #include "cluster/nodes.h"
@@ -57,16 +58,13 @@ static void print_members(struct cli *cli, const struct tally_status_result *lea
 /* Prints when the node last completed a scrub of its whole disk. */
 static void print_scrubbed(struct cli *cli, const struct tally_status_result *status)
 {
-    char time[OUT_TIME_SIZE];
-
     if (status->scrubbed_ms == 0) {
         out_line(cli->output, NULL,
                  "%-10s no full disk scrub has completed since the node started", "");
     } else {
-        out_line(cli->output, NULL,
-                 "%-10s disk scrub of %llu records found everything intact at %s", "",
-                 (unsigned long long)status->scrubbed_records,
-                 out_time_ms(status->scrubbed_ms, time));
+        out_line(
+            cli->output, NULL, "%-10s disk scrub of %llu records found everything intact at %s",
+            "", (unsigned long long)status->scrubbed_records, OUT_TIME_MS(status->scrubbed_ms));
     }
 }
 
@@ -200,7 +198,7 @@ static enum tally_err show_frame(struct screen *screen, const struct nodes *node
 {
     struct cli *cli = screen->cli;
     FILE *terminal = cli->output->out;
-    char *text = NULL, time[OUT_TIME_SIZE];
+    char *text = NULL;
     size_t size = 0;
 
     cli->output->out = open_memstream(&text, &size);
@@ -208,8 +206,7 @@ static enum tally_err show_frame(struct screen *screen, const struct nodes *node
         print_text(cli, nodes, health);
         (void)fputc('\n', cli->output->out);
         print_rate(screen, nodes);
-        out_line(cli->output, "now", "%s (press q to quit)",
-                 out_time_ms(clock_wall_ms(), time));
+        out_line(cli->output, "now", "%s (press q to quit)", OUT_TIME_MS(clock_wall_ms()));
         (void)fclose(cli->output->out);
     }
     cli->output->out = terminal;

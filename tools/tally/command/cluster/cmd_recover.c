@@ -13,6 +13,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "cluster/publication.h"
 #include "command/options.h"
@@ -57,15 +58,13 @@ static uint32_t list_losses(const struct recovery_build *build,
 /* Warns if the snapshot's rules for reading will apply. It needs only the audit. */
 static void warn_of_readers(const struct recovery_build *build, struct output *output)
 {
-    char time[OUT_TIME_SIZE];
-
     if (build->reader_authorities.size > 0) return;
     output_note(
         output,
         "warning: the recovered ledger has the snapshot's rules for reading, as of %s: %s, "
         "start no node from this recovery; delete its files, and repeat the command with "
         "--authority=DIR[,DIR], naming only the authorities that are current",
-        out_time_ms(build->newest_ms, time),
+        OUT_TIME_MS(build->newest_ms),
         build->restricted ? "it is restricted, but admits readers and authorities that were "
                             "revoked or retired later. If there are any"
                           : "it is open to anyone. If reading was restricted later");
@@ -90,7 +89,6 @@ static void print_witnesses(const struct recovery_build *build, const struct eve
                             struct output *output)
 {
     const struct trust *trust = build->trust.trust;
-    char hex[OUT_HEX_SIZE];
 
     if (trust_outsiders(trust) == 0) return;
     (void)fputs(
@@ -107,7 +105,7 @@ static void print_witnesses(const struct recovery_build *build, const struct eve
         "witness:\n",
         output->out);
     out_line(output, NULL, "    tally witness accept --recovery=%s DIR",
-             out_hex(event->hash.bytes, hex));
+             OUT_HEX(event->hash.bytes));
     (void)fprintf(
         output->out,
         "For any other witness, run 'tally trust update' when the new nodes are up. Its "

@@ -18,6 +18,7 @@
 #include "artifact/statements/attest.h"
 #include "base/assert.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "client/build/register/folder.h"
 #include "client/build/workflow_documents.h"
 #include "command/options.h"
@@ -109,12 +110,10 @@ static void print_files(struct output *output, const struct attest_found *found)
 /* Prints on standard output which checks were made and which were not. */
 static void print_result(struct output *output, const struct attest_found *found)
 {
-    char hex[OUT_HEX_SIZE];
-
     out_line(output, "kind", "%s", attest_kind_word(found->view.kind));
     if (found->view.statement.predicate[0] != '\0')
         out_line(output, "predicate", "%s", found->view.statement.predicate);
-    out_line(output, "digest", "%s", out_hex(found->view.digest.bytes, hex));
+    out_line(output, "digest", "%s", OUT_HEX(found->view.digest.bytes));
     out_line(output, "verdict", "%s", verdicts[found->verdict].word);
     print_signature(output, found);
     print_files(output, found);

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "client/recorder/outbox.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
@@ -22,12 +23,11 @@ struct shown {
 static void show_event(struct shown *shown, const struct event *event, uint64_t time_ms)
 {
     const struct event_type_info *info = event_type_info(event->type);
-    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
 
     if (shown->count++ == 0) shown->oldest_ms = time_ms;
     if (shown->events == NULL)
-        out_line(shown->cli->output, NULL, "%s %s %s %s", out_time_ms(time_ms, time),
-                 out_hex(event->hash.bytes, hex), info->name, event->subject);
+        out_line(shown->cli->output, NULL, "%s %s %s %s", OUT_TIME_MS(time_ms),
+                 OUT_HEX(event->hash.bytes), info->name, event->subject);
     else
         (void)json_array_append_new(
             shown->events,
@@ -92,19 +92,18 @@ static enum tally_err show(struct cli *cli, const char *path)
 static void sent(void *context, const struct tally_recorded *recorded)
 {
     struct shown *shown = context;
-    char hex[OUT_HEX_SIZE];
 
     if (recorded->err == TALLY_E_TIMEOUT) return; /* it remains queued */
     if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
         shown->count++;
-        out_line(shown->cli->output, NULL, "%s is record %llu%s",
-                 out_hex(recorded->event_hash, hex), (unsigned long long)recorded->index,
+        out_line(shown->cli->output, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
+                 (unsigned long long)recorded->index,
                  recorded->err == TALLY_OK ? "" : ", denied");
     } else {
         shown->refused++;
         cli_note(shown->cli,
                  "the ledger refused event %s, which is kept in the outbox's .refused file: %s",
-                 out_hex(recorded->event_hash, hex), recorded->why);
+                 OUT_HEX(recorded->event_hash), recorded->why);
     }
     if (recorded->err != TALLY_OK) shown->err = recorded->err;
 }

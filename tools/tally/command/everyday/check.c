@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "client/build/register/differences.h"
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
@@ -38,10 +39,7 @@ static const char last_line[] = "end\n";
 
 static void put_line(FILE *file, const char *name, const uint8_t *hash)
 {
-    char hex[HEX_SIZE + 1];
-
-    bytes_hex(hash, TALLY_HASH_BYTES, hex);
-    (void)fprintf(file, "%s %s\n", name, hex);
+    (void)fprintf(file, "%s %s\n", name, OUT_HEX(hash));
 }
 
 static bool put_lines(FILE *file, const struct tally_question *asked, bool complete)

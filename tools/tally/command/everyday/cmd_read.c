@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/pool.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
@@ -106,14 +107,14 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
     struct arena *arena = reader->arena;
     struct record *record = arena_zalloc(arena, 1, sizeof *record);
     struct event *event = arena_zalloc(arena, 1, sizeof *event);
-    char time[OUT_TIME_SIZE], decision[TEXT_SIZE];
+    char decision[TEXT_SIZE];
     struct tally_diag diag = {""};
 
     if (record == NULL || event == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = record_decode(bytes, arena, record, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     (void)fprintf(cli->output->out, "%-8llu %s ", (unsigned long long)record->index,
-                  out_time_ms(record->time_ms, time));
+                  OUT_TIME_MS(record->time_ms));
     if (record->kind != RECORD_EVENT) {
         (void)fprintf(cli->output->out, "%s\n", record_kind_name(record->kind));
         return TALLY_OK;
@@ -149,16 +150,14 @@ enum {
 static enum tally_err print_subject(struct cli *cli, const char *subject,
                                     const struct tally_subject_result *result)
 {
-    char hex[OUT_HEX_SIZE];
-
     if (cli_flag(cli, "json")) return out_json(cli->output, out_json_subject(subject, result));
     out_line(cli->output, "subject", "%s", subject);
-    out_line(cli->output, "event", "%s registered it", out_hex(result->registered, hex));
-    out_line(cli->output, "head", "%s, record %llu", out_hex(result->head, hex),
+    out_line(cli->output, "event", "%s registered it", OUT_HEX(result->registered));
+    out_line(cli->output, "head", "%s, record %llu", OUT_HEX(result->head),
              (unsigned long long)result->index);
     out_line(cli->output, "events", "%llu", (unsigned long long)result->events);
     if (result->has_manifest_root)
-        out_line(cli->output, "root", "%s", out_hex(result->manifest_root, hex));
+        out_line(cli->output, "root", "%s", OUT_HEX(result->manifest_root));
     return TALLY_OK;
 }
 
@@ -431,7 +430,6 @@ static enum tally_err print_complete(struct record_reader *reader, const char *s
     struct tally_log_query query = {.subject = subject, .limit = PAGE};
     struct tally_story all = {0}, told = {0};
     struct cli *cli = reader->cli;
-    char time[OUT_TIME_SIZE];
     uint64_t time_ms = 0;
     enum tally_err err = find_story(reader, subject, &all, &time_ms);
 
@@ -457,7 +455,7 @@ static enum tally_err print_complete(struct record_reader *reader, const char *s
                          (unsigned long long)told.records);
     cli_note(cli, "complete: the ledger has %llu record%s about %s as of %s",
              (unsigned long long)all.records, all.records == 1 ? "" : "s", subject,
-             out_time_ms(time_ms, time));
+             OUT_TIME_MS(time_ms));
     return note_recoveries(reader);
 }
 

@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "client/build/register/folder.h"
 #include "command/everyday/question.h"
@@ -122,13 +123,11 @@ static enum tally_err print_receipt_json(struct cli *cli, const struct tally_rec
 
 static void print_signers(struct cli *cli, const struct tally_receipt *receipt)
 {
-    char hex[OUT_HEX_SIZE];
-
     for (size_t i = 0; i < receipt->signers_count; i++) {
         const struct tally_receipt_key *key = &receipt->signer_keys[i];
 
         out_line(cli->output, i == 0 ? "signed" : "", "%s by the key %s",
-                 receipt->signers[i].meaning, out_hex(receipt->signers[i].key_id, hex));
+                 receipt->signers[i].meaning, OUT_HEX(receipt->signers[i].key_id));
         if (key->origin != NULL)
             out_line(cli->output, "", "a passkey for %s (%s)", key->origin,
                      webauthn_flags_text(key->user_verified, key->backup_eligible));
@@ -138,10 +137,9 @@ static void print_signers(struct cli *cli, const struct tally_receipt *receipt)
 static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt)
 {
     const uint32_t keys = receipt->tolerated;
-    char time[OUT_TIME_SIZE];
     for (size_t i = 0; i < receipt->cosigners_count; i++)
         out_line(cli->output, i == 0 ? "cosigned" : "", "%s at %s", receipt->cosigners[i].name,
-                 out_time_s(receipt->cosigners[i].time_s, time));
+                 OUT_TIME_S(receipt->cosigners[i].time_s));
     out_line(cli->output, "tolerates", "%u compromised node key%s", keys, keys == 1 ? "" : "s");
     if (receipt->outsiders_count > 0)
         out_line(cli->output, "witnessed", "by %u outside witness%s", receipt->outsiders_count,
@@ -159,7 +157,7 @@ static bool is_of_version(const struct tally_receipt *receipt)
 
 static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
 {
-    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], text[TEXT_SIZE];
+    char text[TEXT_SIZE];
     const bool event = strcmp(receipt->kind, "event") == 0;
 
     out_line(cli->output, "record", "%llu of the %llu in %s",
@@ -176,7 +174,7 @@ static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
                  receipt->on_behalf_of);
         print_signers(cli, receipt);
     }
-    out_line(cli->output, "when", "%s", out_time_ms(receipt->time_ms, time));
+    out_line(cli->output, "when", "%s", OUT_TIME_MS(receipt->time_ms));
     if (event)
         out_line(cli->output, "decision", "%s",
                  out_decision(receipt->verdict == TALLY_VERDICT_ALLOWED, receipt->failed_rules,
@@ -186,7 +184,7 @@ static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
                  "not shown by a receipt; run 'tally check' to find out whether the version "
                  "may run");
     if (receipt->has_manifest_root)
-        out_line(cli->output, "adapter", "%s", out_hex(receipt->manifest_root, hex));
+        out_line(cli->output, "adapter", "%s", OUT_HEX(receipt->manifest_root));
     print_cosigners(cli, receipt);
     out_line(cli->output, "trust", "%s", cli->output->trust);
 }
@@ -284,11 +282,9 @@ static const char *directory_of(const struct cli *cli)
 /* Fails if the trust file has expired. */
 static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *receipt)
 {
-    char time[OUT_TIME_SIZE];
-
     if (receipt->expires_s == 0 || clock_wall_ms() / 1000 < receipt->expires_s) return TALLY_OK;
     return cli_failf(cli, TALLY_E_STALE, "the trust file expired at %s",
-                     out_time_s(receipt->expires_s, time));
+                     OUT_TIME_S(receipt->expires_s));
 }
 
 /* Returns the exit status for a valid receipt. */
@@ -345,7 +341,6 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
     const char *directory = directory_of(cli);
     const struct event_artifact *recorded = NULL;
     struct tally_manifest whole = {0};
-    char then[OUT_HEX_SIZE], now[OUT_HEX_SIZE];
 
     if (directory == NULL) return TALLY_OK;
     recorded = find_artifact(cli, receipt);
@@ -364,9 +359,9 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
     if (same != NULL) folder_tell(&cli->context, same);
     tally_manifest_free(&whole);
     if (same != NULL) return TALLY_OK;
-    (void)cli_failf(
-        cli, TALLY_E_MISMATCH, "the recorded manifest root is %s, but the directory's is %s",
-        out_hex(recorded->files_root.bytes, then), out_hex(manifest->root.bytes, now));
+    (void)cli_failf(cli, TALLY_E_MISMATCH,
+                    "the recorded manifest root is %s, but the directory's is %s",
+                    OUT_HEX(recorded->files_root.bytes), OUT_HEX(manifest->root.bytes));
     note_differences(cli->output, cli_text(cli, "proof"), recorded, manifest);
     folder_tell(&cli->context, manifest);
     (void)folder_check(&cli->context, directory, manifest, true);

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "client/build/workflow.h"
 #include "client/read/delegations.h"
 #include "command/options.h"
@@ -14,21 +15,20 @@ static void print_item(struct cli *cli, const struct validity_item *item)
 {
     const struct event *event = &item->record.event;
     const struct event_delegation *terms = &event->delegation_granted;
-    char text[DELEGATIONS_TEXT_SIZE], time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+    char text[DELEGATIONS_TEXT_SIZE];
 
     out_line(cli->output, "service", "%s", event->subject);
     out_line(cli->output, "  giver", "%s", event->actor);
     out_line(cli->output, "  status", "%s%s%s", delegation_status_name(item->delegation.status),
              item->delegation.since_ms == 0 ? "" : " since ",
-             item->delegation.since_ms == 0 ? ""
-                                            : out_time_ms(item->delegation.since_ms, time));
-    out_line(cli->output, "  expires", "%s", out_time_ms(terms->expires_ms, time));
+             item->delegation.since_ms == 0 ? "" : OUT_TIME_MS(item->delegation.since_ms));
+    out_line(cli->output, "  expires", "%s", OUT_TIME_MS(terms->expires_ms));
     out_line(cli->output, "  scope", "%s",
              delegations_join(terms->scopes, terms->scopes_count, text));
     out_line(cli->output, "  events", "%s",
              delegations_join(terms->types, terms->types_count, text));
     out_line(cli->output, "  record", "%llu, event %s", (unsigned long long)item->record.index,
-             out_hex(event->hash.bytes, hex));
+             OUT_HEX(event->hash.bytes));
 }
 
 static enum tally_err print(struct cli *cli, const struct validity_list *list)

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/build/workflow.h"
@@ -129,7 +130,7 @@ static json_t *json_of(const struct public_file *file, const struct tally_hash *
 
 static enum tally_err run_show(struct cli *cli)
 {
-    char hex[OUT_HEX_SIZE], code[PUBLIC_FILE_CODE_SIZE];
+    char code[PUBLIC_FILE_CODE_SIZE];
     struct tally_diag diag = {""};
     struct public_file file;
     struct tally_hash id;
@@ -141,12 +142,12 @@ static enum tally_err run_show(struct cli *cli)
     if (cli_flag(cli, "json")) return out_json(cli->output, json_of(&file, &id));
     out_line(cli->output, "name", "%s", file.name);
     out_line(cli->output, "type", "%s", pubkey_type_name(pubkey_type(key)));
-    out_line(cli->output, "key id", "%s", out_hex(id.bytes, hex));
+    out_line(cli->output, "key id", "%s", OUT_HEX(id.bytes));
     out_line(cli->output, "code", "%s", public_file_code(&file, code));
     if (origin.size > 0)
         out_line(cli->output, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
     if (file.credential_size == 0) return TALLY_OK;
-    out_line(cli->output, "ledger", "%s", out_hex(file.ledger_id.bytes, hex));
+    out_line(cli->output, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
     out_line(cli->output, "trial", "valid; the device verified its user, and the passkey %s",
              file.synced ? "may be synced to other devices" : "is bound to that device");
     return TALLY_OK;

@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
@@ -55,7 +56,7 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
 {
     const struct bytes key = pubkey_bytes(&spec->key);
     const char *type = pubkey_type_name(pubkey_type(key));
-    char text[VKEY_TEXT_MAX], hex[OUT_HEX_SIZE], key_hex[2 * PUBKEY_SIZE_MAX + 1];
+    char text[VKEY_TEXT_MAX], key_hex[2 * PUBKEY_SIZE_MAX + 1];
     struct tally_hash key_id;
     struct vkey vkey;
     const bool has_vkey = pubkey_type(key) == PUBKEY_ED25519 &&
@@ -82,7 +83,7 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
         out_line(cli->output, "vkey", "%s", text);
     else
         out_line(cli->output, "type", "%s (needs feature level 4; cannot be a root key)", type);
-    out_line(cli->output, "key id", "%s", out_hex(key_id.bytes, hex));
+    out_line(cli->output, "key id", "%s", OUT_HEX(key_id.bytes));
     return TALLY_OK;
 }
 

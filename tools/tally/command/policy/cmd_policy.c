@@ -4,6 +4,7 @@
 
 #include "base/os/file.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "explain/policy_load.h"
 #include "governance/policy/policy_monitor.h"
@@ -14,7 +15,6 @@
 static enum tally_err print_compiled(struct cli *cli, const struct policy_file *file)
 {
     const struct policy *policy = &file->policy;
-    char hex[OUT_HEX_SIZE];
 
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
@@ -27,7 +27,7 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
              policy->rules_count, file->encoded.size);
     if (policy_level(policy) > 1)
         out_line(cli->output, "level", "requires feature level %u", policy_level(policy));
-    out_line(cli->output, "digest", "%s", out_hex(file->digest.bytes, hex));
+    out_line(cli->output, "digest", "%s", OUT_HEX(file->digest.bytes));
     out_line(cli->output, "file", "%s", cli_text(cli, "out"));
     return TALLY_OK;
 }

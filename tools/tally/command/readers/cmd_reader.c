@@ -13,6 +13,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "command/options.h"
@@ -310,11 +311,11 @@ static json_t *json_reader(const struct reader_folder *folder, const struct issu
 static void print_reader(struct cli *cli, const struct reader_folder *folder,
                          const struct issued *reader)
 {
-    char serial[SERIAL_SIZE], time[OUT_TIME_SIZE];
+    char serial[SERIAL_SIZE];
 
     out_line(cli->output, state_of(folder, reader), "%s: access %s, serial %s, expiry %s",
              reader->name, reader->access, serial_of(reader, serial),
-             out_time_ms(reader->end_s * 1000, time));
+             OUT_TIME_MS(reader->end_s * 1000));
 }
 
 /* Runs `work`, which reports its own errors, on the opened authority. */

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "client/read/validity.h"
@@ -84,23 +85,21 @@ static void print_roots(const struct listing *listing, const char *label, enum e
                         const struct tally_hash *roots, uint32_t count)
 {
     struct history inputs = {0};
-    char hex[OUT_HEX_SIZE];
     const bool named = count > 0 && history_read(listing->cluster, NULL, type, listing->arena,
                                                  &inputs, NULL) == TALLY_OK;
 
     for (uint32_t i = 0; i < count; i++)
-        out_line(listing->cli->output, i == 0 ? label : "", "%s%s%s",
-                 out_hex(roots[i].bytes, hex), named ? "  " : "",
-                 named ? first_registered_as(&inputs, &roots[i]) : "");
+        out_line(listing->cli->output, i == 0 ? label : "", "%s%s%s", OUT_HEX(roots[i].bytes),
+                 named ? "  " : "", named ? first_registered_as(&inputs, &roots[i]) : "");
 }
 
 static void print_suite(struct cli *cli, const struct recipe_suite *suite)
 {
-    char hex[OUT_HEX_SIZE], text[THRESHOLD_TEXT_SIZE];
+    char text[THRESHOLD_TEXT_SIZE];
 
     out_line(cli->output, "suite", "%s (%s), recorded by %s", suite->suite,
              policy_word_text(POLICY_WORD_EVIDENCE, suite->category), suite->evaluator);
-    out_line(cli->output, "", "tests %s", out_hex(suite->digest.bytes, hex));
+    out_line(cli->output, "", "tests %s", OUT_HEX(suite->digest.bytes));
     for (uint32_t i = 0; i < suite->thresholds.count; i++)
         out_line(cli->output, "", "%s", threshold_text(&suite->thresholds.items[i], text));
 }
@@ -125,17 +124,16 @@ static void print_recipe(const struct listing *listing, const struct validity_it
     const struct event *event = &item->record.event;
     const struct recipe *recipe = &event->recipe;
     const struct recipe_validity *validity = &item->recipe;
-    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], obstacle[OBSTACLE_SIZE];
+    char obstacle[OBSTACLE_SIZE];
 
     out_line(cli->output, "recipe", "%s, %s%s", event->subject,
              recipe_state_name(validity->state), obstacle_of(validity, obstacle));
-    out_line(cli->output, "proposal", "%s by %s", out_hex(event->hash.bytes, hex),
-             event->actor);
+    out_line(cli->output, "proposal", "%s by %s", OUT_HEX(event->hash.bytes), event->actor);
     out_line(cli->output, "service", "%s", recipe->service);
     print_texts(cli, "models", "model/", &recipe->models);
     out_line(cli->output, "where", "environment/%s, up to the risk tier %s", event->environment,
              policy_word_text(POLICY_WORD_TIER, recipe->tier));
-    out_line(cli->output, "expires", "%s", out_time_ms(recipe->expires_ms, time));
+    out_line(cli->output, "expires", "%s", OUT_TIME_MS(recipe->expires_ms));
     print_roots(listing, "bases", EVENT_BASE_MODEL_REGISTERED, recipe->base_roots,
                 recipe->base_roots_count);
     print_roots(listing, "code", EVENT_CODE_REGISTERED, recipe->code_roots,
@@ -149,7 +147,7 @@ static void print_recipe(const struct listing *listing, const struct validity_it
         const struct recipe_approval *approval = &validity->approvals[i];
 
         out_line(cli->output, "approved", "by %s at %s%s%s", approval->by,
-                 out_time_ms(approval->time_ms, time),
+                 OUT_TIME_MS(approval->time_ms),
                  approval->lost[0] == '\0' ? "" : "; it does not count, because ",
                  approval->lost);
     }
@@ -160,14 +158,14 @@ static void print_row(const struct listing *listing, const struct validity_item 
 {
     const struct event *event = &item->record.event;
     const struct recipe_validity *validity = &item->recipe;
-    char time[OUT_TIME_SIZE], obstacle[OBSTACLE_SIZE];
+    char obstacle[OBSTACLE_SIZE];
     uint32_t count = 0;
 
     for (size_t i = 0; i < validity->approvals_count; i++)
         count += validity->state != RECIPE_OPEN || validity->approvals[i].lost[0] == '\0';
     out_line(listing->cli->output, recipe_state_name(validity->state),
              "%s for %s in %s until %s, %u approval%s%s", event->subject, event->recipe.service,
-             event->environment, out_time_ms(event->recipe.expires_ms, time), count,
+             event->environment, OUT_TIME_MS(event->recipe.expires_ms), count,
              count == 1 ? "" : "s", obstacle_of(validity, obstacle));
 }
 

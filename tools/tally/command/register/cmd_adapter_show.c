@@ -11,6 +11,7 @@
 #include "artifact/adapter.h"
 #include "artifact/kind.h"
 #include "base/arena.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/folder.h"
@@ -102,13 +103,12 @@ static void print_config(struct output *output, const struct adapter_view *view)
 {
     static const char *const bases[] = {"", "a name only; it does not identify an artifact",
                                         "a local path; it has no meaning on other machines"};
-    char hex[OUT_HEX_SIZE];
 
     if (!view->found) {
         out_line(output, "config", "no configuration file in a known format");
         return;
     }
-    out_line(output, "config", "%s %s", out_hex(view->raw_digest.bytes, hex), view->file);
+    out_line(output, "config", "%s %s", OUT_HEX(view->raw_digest.bytes), view->file);
     out_line(output, "schema", "%s%s%s", view->schema, view->version[0] == '\0' ? "" : " ",
              view->version);
     print_text(output, "method", view->method);
@@ -155,9 +155,7 @@ static void print_weights(struct output *output, const struct adapter_weights *w
 static void print_adapter(struct output *output, const struct tally_manifest *manifest,
                           const struct adapter *adapter)
 {
-    char hex[OUT_HEX_SIZE];
-
-    out_line(output, "root", "%s", out_hex(manifest->root.bytes, hex));
+    out_line(output, "root", "%s", OUT_HEX(manifest->root.bytes));
     out_line(output, "files", "%zu, %llu bytes", manifest->files_count,
              (unsigned long long)manifest->size);
     for (size_t i = 0; i < manifest->ignored_count; i++)

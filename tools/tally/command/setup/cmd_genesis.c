@@ -4,6 +4,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "cluster/publication.h"
 #include "command/setup/requirement.h"
@@ -43,20 +44,18 @@ static void print_missing(struct cli *cli, const struct genesis *genesis)
         out_line(cli->output, "missing", "no signatures; next, run 'tally genesis seal'");
     for (uint32_t i = 0; i < count; i++) {
         struct tally_hash key_id;
-        char hex[OUT_HEX_SIZE];
 
         sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
         out_line(cli->output, "missing", "signature of the root key with id %s",
-                 out_hex(key_id.bytes, hex));
+                 OUT_HEX(key_id.bytes));
     }
 }
 
 static void print_genesis(struct cli *cli, const struct genesis *genesis)
 {
     const struct event_genesis *facts = &genesis->event.genesis;
-    char time[OUT_TIME_SIZE];
 
-    out_line(cli->output, "ledger", "%s, %s", facts->name, out_time_ms(genesis->time_ms, time));
+    out_line(cli->output, "ledger", "%s, %s", facts->name, OUT_TIME_MS(genesis->time_ms));
     for (uint32_t i = 0; i < genesis->config.members_count; i++)
         out_line(cli->output, "member", "%u %s at %s", genesis->config.members[i].id,
                  genesis->config.members[i].name, genesis->config.members[i].site);
@@ -243,7 +242,6 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
 {
     const char *out = cli_text(cli, "out");
     const char *trust_path = cli_text(cli, "trust");
-    char hex[OUT_HEX_SIZE];
 
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
@@ -254,7 +252,7 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
                                   "tolerates", (int)trust_tolerates(trust), REQUIREMENT_KEY,
                                   trust->needs_proofs));
     print_genesis(cli, genesis);
-    out_line(cli->output, "ledger id", "%s", out_hex(ledger_id->bytes, hex));
+    out_line(cli->output, "ledger id", "%s", OUT_HEX(ledger_id->bytes));
     out_line(cli->output, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
     out_line(cli->output, "trust",
              "%s (give it to every verifier; it tolerates %u compromised node %s)", trust_path,

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
@@ -21,10 +22,8 @@ static const char *const extensions[] = {".txt", ".pdf", ".zip", ".bin"};
 
 const char *pack_document_stem(const struct document_id *id, char to[PACK_STEM_SIZE])
 {
-    char hex[OUT_HEX_SIZE];
-
     (void)snprintf(to, PACK_STEM_SIZE, PACK_DOCUMENTS "/%s%s", id->salted ? "salted-" : "",
-                   out_hex(id->hash.bytes, hex));
+                   OUT_HEX(id->hash.bytes));
     return to;
 }
 

@@ -46,14 +46,14 @@ static json_t *propose(struct pack_hunks *hunks, struct bytes from, struct bytes
 static json_t *hunks_of(void *context, struct bytes from, struct bytes to)
 {
     struct pack_hunks *hunks = context;
-    char key[KEY_SIZE], old[OUT_HEX_SIZE], new[OUT_HEX_SIZE];
+    char key[KEY_SIZE];
     struct tally_hash digests[2];
 
     if (from.size == 0 || to.size == 0) return compare_lines(from, to, NULL);
     hash_sha256(from.data, from.size, &digests[0]);
     hash_sha256(to.data, to.size, &digests[1]);
-    (void)snprintf(key, sizeof key, "%s %s", out_hex(digests[0].bytes, old),
-                   out_hex(digests[1].bytes, new));
+    (void)snprintf(key, sizeof key, "%s %s", OUT_HEX(digests[0].bytes),
+                   OUT_HEX(digests[1].bytes));
     json_t *list = json_incref(json_object_get(hunks->used, key));
 
     if (list != NULL) return list;

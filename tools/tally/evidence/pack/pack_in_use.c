@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack.h"
 #include "output/out.h"
@@ -59,11 +60,10 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
                                    .place = event->subject,
                                    .root = activates ? deployment->manifest_root
                                                      : deployment->to_root};
-    char hex[OUT_HEX_SIZE];
 
     end_serving(uses, item,
                 activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
-    item.version = out_text_in(uses->known, out_hex(item.root.bytes, hex));
+    item.version = out_text_in(uses->known, OUT_HEX(item.root.bytes));
     return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
@@ -93,8 +93,6 @@ static enum tally_err learn_name(struct pack_in_use *uses, const char *key, cons
 enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
                                  const struct event *event)
 {
-    char hex[OUT_HEX_SIZE];
-
     if (event->type == EVENT_ENDPOINT_REGISTERED)
         return learn_name(uses, event->subject, event->environment);
     if (event->type == EVENT_DEPLOYMENT_ACTIVATED ||
@@ -104,8 +102,7 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
         is_of_model(uses, event->subject))
         return learn_alias(uses, index, event);
     if (event->type == EVENT_VERSION_REGISTERED && is_of_model(uses, event->subject))
-        return learn_name(uses,
-                          out_hex(event_artifact(event, "adapter")->manifest_root.bytes, hex),
+        return learn_name(uses, OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes),
                           event->subject);
     if (event->type != EVENT_STAGE_TRANSITIONED || !is_of_model(uses, event->subject))
         return TALLY_OK;

@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
+#include "base/text/out_values.h"
 #include "client/build/register/folder.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
@@ -283,7 +284,6 @@ static enum tally_err compare_model(struct check *check)
     const struct pack_model *model = &check->model;
     const bool of_version = event_subject_kind(pack->question.subject, NULL) == SUBJECT_VERSION;
     struct tally_manifest whole = {0};
-    char hex[OUT_HEX_SIZE];
 
     if (model->directory == NULL) return TALLY_OK;
     /* The first release included the files that other programs leave in a folder. */
@@ -305,7 +305,7 @@ static enum tally_err compare_model(struct check *check)
     return pack_fault(check->faults, model->directory, TALLY_E_MISMATCH,
                       "these are not the files of %s; their manifest root is %s",
                       of_version ? pack->question.subject : "any version in the pack",
-                      out_hex(model->manifest->root.bytes, hex));
+                      OUT_HEX(model->manifest->root.bytes));
 }
 
 /* ---- output ------------------------------------------------------------------------------ */
@@ -431,7 +431,6 @@ static enum tally_err print_json(const struct check *check, enum tally_err err)
 static void print_verdict(struct output *output, const struct pack_verdict *verdict)
 {
     const bool ends = verdict->valid_until_ms != 0, automatic = verdict->recipe[0] != '\0';
-    char time[OUT_TIME_SIZE];
 
     if (verdict->reason[0] != '\0') {
         out_line(output, "verdict", "%s may not run in %s: %s [%s]", verdict->version,
@@ -440,7 +439,7 @@ static void print_verdict(struct output *output, const struct pack_verdict *verd
     }
     out_line(output, "verdict", "%s %s in %s%s%s%s%s%s%s", verdict->version,
              verdict->expired ? "was permitted" : "may run", verdict->environment,
-             ends ? " until " : "", ends ? out_time_ms(verdict->valid_until_ms, time) : "",
+             ends ? " until " : "", ends ? OUT_TIME_MS(verdict->valid_until_ms) : "",
              automatic ? ", approved automatically by " : "", verdict->recipe,
              verdict->warnings_count > 0 ? ", with a warning" : "",
              verdict->expired ? "; this verdict has expired, so ask 'tally check'" : "");
@@ -450,12 +449,12 @@ static void print_text(const struct check *check)
 {
     const struct pack *pack = &check->pack;
     const char *origin = (const char *)pack->checkpoint.data;
-    char time[OUT_TIME_SIZE], complete[PACK_TEXT_SIZE];
+    char complete[PACK_TEXT_SIZE];
 
     out_line(check->output, "about", "%s", pack->question.subject);
     out_line(check->output, "ledger", "%.*s", (int)strcspn(origin, "\n"), origin);
-    out_line(check->output, "as of", "%s, when it had %llu records",
-             out_time_ms(pack->time_ms, time), (unsigned long long)pack->size);
+    out_line(check->output, "as of", "%s, when it had %llu records", OUT_TIME_MS(pack->time_ms),
+             (unsigned long long)pack->size);
     for (uint32_t i = 0; i < pack->verdicts_count; i++)
         print_verdict(check->output, &pack->verdicts[i]);
     out_line(check->output, "complete", "%s", pack_tell_complete(pack, complete));
@@ -472,12 +471,10 @@ static void print_text(const struct check *check)
 
 static enum tally_err check_expiry(const struct check *check)
 {
-    char time[OUT_TIME_SIZE];
-
     if (check->pack.expires_s == 0 || clock_wall_ms() / 1000 < check->pack.expires_s)
         return TALLY_OK;
     return pack_fault(check->faults, "trust file", TALLY_E_STALE, "it expired at %s",
-                      out_time_s(check->pack.expires_s, time));
+                      OUT_TIME_S(check->pack.expires_s));
 }
 
 static enum tally_err print_result(const struct check *check, enum tally_err err)

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
@@ -33,8 +34,7 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 
 uint32_t page_find(const struct page *page, const struct tally_hash *event)
 {
-    char hex[OUT_HEX_SIZE];
-    const json_t *position = json_object_get(page->hashes, out_hex(event->bytes, hex));
+    const json_t *position = json_object_get(page->hashes, OUT_HEX(event->bytes));
 
     return position == NULL ? UINT32_MAX : (uint32_t)json_integer_value(position);
 }
@@ -62,7 +62,6 @@ static enum tally_err learn_policy(struct page *page, struct page_event *to)
     const struct event *event = &to->item.event;
     const bool founds = event->type == EVENT_LEDGER_GENESIS && event->genesis.policy.size > 0;
     struct tally_hash digest;
-    char hex[OUT_HEX_SIZE];
 
     if (!to->allowed || (!founds && event->type != EVENT_POLICY_PUBLISHED)) return TALLY_OK;
     const struct bytes encoded =
@@ -74,7 +73,7 @@ static enum tally_err learn_policy(struct page *page, struct page_event *to)
     to->publishes = !founds || page->pack->edition >= 2;
     hash_sha256(encoded.data, encoded.size, &digest);
     if (policy == NULL ||
-        (to->publishes && json_object_set_new(page->policies, out_hex(digest.bytes, hex),
+        (to->publishes && json_object_set_new(page->policies, OUT_HEX(digest.bytes),
                                               out_json_number(to->index)) != 0))
         return TALLY_E_NO_MEMORY;
     return policy_decode(encoded, page->arena, policy, NULL);
@@ -83,11 +82,10 @@ static enum tally_err learn_policy(struct page *page, struct page_event *to)
 /* This function and the next two return 0, or -1 without memory. */
 static int learn_key(struct page *page, const char *owner, struct bytes key)
 {
-    char hex[OUT_HEX_SIZE];
     struct tally_hash id;
 
     pubkey_id(key, &id);
-    return json_object_set_new(page->keys, out_hex(id.bytes, hex), json_string(owner));
+    return json_object_set_new(page->keys, OUT_HEX(id.bytes), json_string(owner));
 }
 
 static int learn_keys(struct page *page, const struct event *event)
@@ -119,20 +117,19 @@ static int learn_keys(struct page *page, const struct event *event)
 static int learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    char hex[OUT_HEX_SIZE];
-    int status = json_object_set_new(page->hashes, out_hex(event->hash.bytes, hex),
-                                     json_integer(position));
+    int status =
+        json_object_set_new(page->hashes, OUT_HEX(event->hash.bytes), json_integer(position));
 
     if (!item->record.event.decision.allowed) return status;
     const struct event_artifact *artifact = compare_artifact(event);
 
     if (artifact != NULL)
-        status |= json_object_set_new(page->roots, out_hex(artifact->manifest_root.bytes, hex),
+        status |= json_object_set_new(page->roots, OUT_HEX(artifact->manifest_root.bytes),
                                       json_string(event->subject));
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
-        status |= json_object_set_new(page->compromised,
-                                      out_hex(event->key_revoked.key_id.bytes, hex),
-                                      json_integer(position));
+        status |=
+            json_object_set_new(page->compromised, OUT_HEX(event->key_revoked.key_id.bytes),
+                                json_integer(position));
     return status | learn_keys(page, event);
 }
 
@@ -229,8 +226,7 @@ void page_rules(struct page *page, const struct record_decision *decision)
 static const struct page_event *compromise_of(const struct page *page,
                                               const struct tally_hash *key_id, uint64_t index)
 {
-    char hex[OUT_HEX_SIZE];
-    const json_t *position = json_object_get(page->compromised, out_hex(key_id->bytes, hex));
+    const json_t *position = json_object_get(page->compromised, OUT_HEX(key_id->bytes));
 
     if (position == NULL) return NULL;
     const struct page_event *event = &page->events[json_integer_value(position)];
@@ -305,7 +301,6 @@ static enum tally_err put_record(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
     const struct replay_item *item = &event->item;
-    char time[OUT_TIME_SIZE];
 
     arena_reset(page->scratch, 0);
     (void)fprintf(page->to,
@@ -313,7 +308,7 @@ static enum tally_err put_record(struct page *page, uint32_t position)
                   "/%llu.tlog-proof\">%llu</a><time>%s</time>\n<div><p>",
                   (unsigned long long)event->index, event->allowed ? "" : " class=no",
                   (unsigned long long)event->index, (unsigned long long)event->index,
-                  page_time(event->time_ms, time) + strlen("2026-12-19 "));
+                  PAGE_TIME(event->time_ms) + strlen("2026-12-19 "));
     page_sentence(page, item);
     (void)fputs("</p>\n", page->to);
     if (!event->allowed) {

@@ -306,6 +306,8 @@ void page_rules(struct page *page, const struct record_decision *decision);
 const struct page_event *page_policy(const struct page *page, uint64_t version);
 /* "2026-12-19 22:44:16" */
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
+/* The same, for a text that lives until the end of the enclosing block. */
+#define PAGE_TIME(time_ms) page_time(time_ms, (char[OUT_TIME_SIZE]){""})
 
 /* ---- the parts of the page ---- */
 

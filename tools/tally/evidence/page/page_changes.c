@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
@@ -471,7 +472,6 @@ static enum tally_err put_diff(struct page *page, const char *other)
 static enum tally_err put_diff_file(struct page *page)
 {
     struct tally_hash digest;
-    char hex[OUT_HEX_SIZE];
     struct bytes file = {0};
     const enum tally_err err = pack_hunks_file(page->pack->hunks, page->arena, &file);
 
@@ -483,7 +483,7 @@ static enum tally_err put_diff_file(struct page *page)
         "</a>, whose SHA-256 is <code>%s</code>. Its hunks turn each old text into the "
         "new one, so they omit no change. The writer of this pack chose them, and may "
         "have shown equal lines as replaced.</p>\n",
-        out_hex(digest.bytes, hex));
+        OUT_HEX(digest.bytes));
     return TALLY_OK;
 }
 

@@ -83,10 +83,9 @@ static void put_ended(struct page *page, const struct event *event)
 static void put_decision(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
-    char time[OUT_TIME_SIZE];
 
     arena_reset(page->scratch, 0);
-    (void)fprintf(page->to, "<li><time>%s</time>\n<p>", page_time(event->time_ms, time));
+    (void)fprintf(page->to, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
     page_sentence(page, &event->item);
     page_mark(page, event->index);
     (void)fputs("</p>\n", page->to);

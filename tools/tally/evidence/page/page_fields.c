@@ -148,12 +148,11 @@ static bool is_time(const struct event_field *row)
 static void put_number(FILE *to, const struct event_field *row, uint64_t number)
 {
     const uint64_t year_10000_ms = 253402300800000;
-    char time[OUT_TIME_SIZE];
 
     if (is_time(row) && number >= year_10000_ms) {
         (void)fputs("after the year 9999", to);
     } else if (is_time(row)) {
-        (void)fprintf(to, "%s UTC", page_time(number, time));
+        (void)fprintf(to, "%s UTC", PAGE_TIME(number));
     } else if (text_ends(row->name, "_ms")) {
         put_duration(to, number);
     } else if (text_ends(row->name, "_ppm") && number <= INT64_MAX) {

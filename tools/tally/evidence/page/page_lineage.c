@@ -122,7 +122,7 @@ static void add_version(struct picture *picture, const struct event *event)
 
 static void add_deployment(struct picture *picture, const struct event *event)
 {
-    char key[KEY_SIZE], hex[OUT_HEX_SIZE];
+    char key[KEY_SIZE];
     const char *version;
 
     (void)snprintf(key, sizeof key, "%s %s", event->subject, event->deployment.deployment);
@@ -131,8 +131,8 @@ static void add_deployment(struct picture *picture, const struct event *event)
                                   json_string(event->deployment.version));
     version = out_text_or_null(picture->deployed, key);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
-        version = out_text_or_null(picture->page->roots,
-                                   out_hex(event->deployment.to_root.bytes, hex));
+        version =
+            out_text_or_null(picture->page->roots, OUT_HEX(event->deployment.to_root.bytes));
     if (event->type != EVENT_DEPLOYMENT_STARTED && version != NULL)
         add_edge(picture, version, event->subject);
 }

@@ -91,8 +91,6 @@ static void put_identifier(FILE *to, const char *const (*table)[2], const char *
 static void put_headline(struct page *page, const char *class, const char *version,
                          const char *verdict, const char *environment, uint64_t until_ms)
 {
-    char time[OUT_TIME_SIZE];
-
     (void)fprintf(page->to, "<li class=%s><p><b>", class);
     if (strcmp(version, page->pack->question.subject) == 0)
         (void)fputs("This version", page->to);
@@ -100,7 +98,7 @@ static void put_headline(struct page *page, const char *class, const char *versi
         html_word(page->to, version);
     (void)fprintf(page->to, " %s in ", verdict);
     html_word(page->to, environment);
-    if (until_ms != 0) (void)fprintf(page->to, " until %s UTC", page_time(until_ms, time));
+    if (until_ms != 0) (void)fprintf(page->to, " until %s UTC", PAGE_TIME(until_ms));
     (void)fputs(".</b></p>\n", page->to);
 }
 
@@ -108,10 +106,9 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
 {
     const uint32_t position = page_position(page, verdict->index);
     const char *recipe = verdict->recipe[0] == '\0' ? NULL : verdict->recipe;
-    char time[OUT_TIME_SIZE];
 
     (void)fprintf(page->to, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
-                  page_time(verdict->time_ms, time));
+                  PAGE_TIME(verdict->time_ms));
     if (recipe != NULL) {
         (void)fputs(", because it matches ", page->to);
         html_word(page->to, recipe);
@@ -128,11 +125,11 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     if (position != UINT32_MAX) page_mark(page, verdict->index);
     if (page->pack->edition >= 3)
         (void)fprintf(
-            page->to, " This verdict is as of %s UTC%s.", page_time(page->pack->time_ms, time),
+            page->to, " This verdict is as of %s UTC%s.", PAGE_TIME(page->pack->time_ms),
             verdict->valid_until_ms != 0 ? ", and gives no permission after its end" : "");
     else if (verdict->valid_until_ms != 0)
         (void)fprintf(page->to, " This permission ends on %s UTC.",
-                      page_time(verdict->valid_until_ms, time));
+                      PAGE_TIME(verdict->valid_until_ms));
 }
 
 static void put_verdict(struct page *page, const struct pack_verdict *verdict)
@@ -193,7 +190,6 @@ static uint32_t rank_of(const struct pack_verdict *verdict)
 static void put_totals(struct page *page)
 {
     const struct pack *pack = page->pack;
-    char time[OUT_TIME_SIZE];
     uint64_t first_ms = 0;
     uint32_t yes = 0;
 
@@ -207,8 +203,7 @@ static void put_totals(struct page *page)
     page_amount(page->to, pack->verdicts_count, "version");
     (void)fprintf(page->to, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
     if (pack->edition >= 3 && first_ms != 0)
-        (void)fprintf(page->to, " The first permission ends on %s UTC.",
-                      page_time(first_ms, time));
+        (void)fprintf(page->to, " The first permission ends on %s UTC.", PAGE_TIME(first_ms));
     (void)fputs("</p>\n", page->to);
 }
 
@@ -216,7 +211,6 @@ static void page_verdict(struct page *page)
 {
     enum { RANKS = 4 };
     const struct pack *pack = page->pack;
-    char time[OUT_TIME_SIZE];
 
     (void)fputs("<section id=verdict>\n<h2>Verdict</h2>\n", page->to);
     if (pack->verdicts_count == 0)
@@ -246,7 +240,7 @@ static void page_verdict(struct page *page)
                       "A later record can change it. It states what the ledger's rules permit, "
                       "and not whether a model is good or lawful. <a href=\"#about\">Verify "
                       "this page</a> before you rely on it.</p>\n",
-                      page_time(pack->time_ms, time));
+                      PAGE_TIME(pack->time_ms));
     (void)fputs("</section>\n", page->to);
 }
 
@@ -603,13 +597,12 @@ static void put_interval(const struct page *page)
 {
     const struct pack_question *question = &page->pack->question;
     FILE *to = page->to;
-    char time[OUT_TIME_SIZE];
 
     if (!question->has_from && !question->has_to) return;
     put_fact(to, page->edition->texts.period);
     (void)fputs("records", to);
-    if (question->has_from) (void)fprintf(to, " from %s", page_time(question->from_ms, time));
-    if (question->has_to) (void)fprintf(to, " to before %s", page_time(question->to_ms, time));
+    if (question->has_from) (void)fprintf(to, " from %s", PAGE_TIME(question->from_ms));
+    if (question->has_to) (void)fprintf(to, " to before %s", PAGE_TIME(question->to_ms));
     (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
 }
 
@@ -634,7 +627,7 @@ static void put_about(struct page *page)
     const struct pack *pack = page->pack;
     const char *origin = (const char *)pack->checkpoint.data;
     const uint32_t denied = count_denied(page);
-    char time[OUT_TIME_SIZE], complete[PACK_TEXT_SIZE];
+    char complete[PACK_TEXT_SIZE];
 
     (void)fprintf(page->to,
                   pack->edition == 1 ? "<p class=lead>%s</p>\n<dl>\n"
@@ -643,7 +636,7 @@ static void put_about(struct page *page)
     put_fact(page->to, "Ledger");
     (void)fprintf(page->to, "<code>%.*s</code></dd>\n", (int)strcspn(origin, "\n"), origin);
     put_fact(page->to, "As of");
-    (void)fprintf(page->to, "%s UTC, %s %llu records</dd>\n", page_time(pack->time_ms, time),
+    (void)fprintf(page->to, "%s UTC, %s %llu records</dd>\n", PAGE_TIME(pack->time_ms),
                   page->edition->texts.size, (unsigned long long)pack->size);
     put_interval(page);
     put_fact(page->to, page->edition->texts.contents);
@@ -658,8 +651,6 @@ static void put_about(struct page *page)
 
 void page_recoveries(struct page *page)
 {
-    char time[OUT_TIME_SIZE];
-
     for (uint32_t i = 0; page->pack->edition >= 3 && i < page->pack->count; i++) {
         const struct event *event = &page->events[i].item.event;
 
@@ -667,7 +658,7 @@ void page_recoveries(struct page *page)
         (void)fprintf(page->to,
                       "<p class=denied>Records may have been lost: the ledger was recovered "
                       "from a snapshot on %s UTC, in record ",
-                      page_time(event->recovered.time_ms, time));
+                      PAGE_TIME(event->recovered.time_ms));
         page_number(page, event->recovered.size);
         (void)fputs(". Records that were made between the snapshot and that time are in "
                     "neither the ledger nor this pack, and no proof covers them.</p>\n",

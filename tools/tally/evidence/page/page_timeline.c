@@ -89,7 +89,6 @@ static void put_cell(FILE *to, const struct timeline *timeline, const struct cel
 static void put_axis(FILE *to, const struct timeline *timeline)
 {
     const uint32_t y = TOP + LANES * LANE_HEIGHT;
-    char time[OUT_TIME_SIZE];
 
     for (uint32_t i = 0; i < timeline->columns; i++) {
         const uint32_t x = x_of(timeline, i);
@@ -105,7 +104,7 @@ static void put_axis(FILE *to, const struct timeline *timeline)
                           x + 3, y + 2, (unsigned long long)index);
         else if (i % (COLUMNS / 4) == 0)
             (void)fprintf(to, "<text class=\"tick\" x=\"%u\" y=\"%u\">%s</text>\n", x - 4,
-                          y + 12, page_time(timeline->first_ms + i * timeline->step_ms, time));
+                          y + 12, PAGE_TIME(timeline->first_ms + i * timeline->step_ms));
     }
 }
 
@@ -113,7 +112,6 @@ void page_timeline(struct page *page)
 {
     const struct page_texts *texts = &page->edition->texts;
     struct timeline timeline = {.count = 0};
-    char first[OUT_TIME_SIZE], last[OUT_TIME_SIZE];
 
     survey(page, &timeline);
     if (timeline.count == 0) return;
@@ -121,8 +119,7 @@ void page_timeline(struct page *page)
     (void)fprintf(page->to,
                   "<section>\n<h2>%s</h2>\n<p>From %s to %s UTC. %s %s</p>\n<svg "
                   "class=timeline role=group aria-label=\"Timeline\" viewBox=\"0 0 %d %d\">\n",
-                  texts->timeline, page_time(timeline.first_ms, first),
-                  page_time(timeline.last_ms, last),
+                  texts->timeline, PAGE_TIME(timeline.first_ms), PAGE_TIME(timeline.last_ms),
                   timeline.single ? texts->single_columns : texts->span_columns, texts->hollow,
                   WIDTH, TOP + LANES * LANE_HEIGHT + 44);
     for (uint32_t lane = 0; lane < LANES; lane++) {

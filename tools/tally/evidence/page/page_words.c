@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "crypto/x509/authority.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -298,7 +299,6 @@ static void put_json(struct page *page, const char *name, const json_t *value)
 {
     const char *text = json_string_value(value);
     const size_t size = strlen(name) - (is_time(name) ? strlen("_ms") : 0);
-    char time[OUT_TIME_SIZE];
     json_t *member;
     size_t i;
 
@@ -311,7 +311,7 @@ static void put_json(struct page *page, const char *name, const json_t *value)
     } else if (text != NULL) {
         html_word(page->to, text);
     } else if (json_is_integer(value) && is_time(name)) {
-        (void)fputs(page_time((uint64_t)json_integer_value(value), time), page->to);
+        (void)fputs(PAGE_TIME((uint64_t)json_integer_value(value)), page->to);
     } else if (json_is_integer(value)) {
         (void)fprintf(page->to, "%lld", (long long)json_integer_value(value));
     } else if (json_is_boolean(value)) {
@@ -347,8 +347,6 @@ static void put_refs(struct page *page, const json_t *refs)
 /* "adapter of 3 files and 35278 bytes, with the manifest root 1a2b..." */
 static void put_artifacts(struct page *page, const struct event *event)
 {
-    char hex[OUT_HEX_SIZE];
-
     for (uint32_t i = 0; i < event->artifacts_count; i++) {
         const struct event_artifact *artifact = &event->artifacts[i];
 
@@ -366,7 +364,7 @@ static void put_artifacts(struct page *page, const struct event *event)
             page_amount(page->to, artifact->size, "byte");
         }
         (void)fputs(", manifest root ", page->to);
-        page_hash(page, out_hex(artifact->manifest_root.bytes, hex), event->subject);
+        page_hash(page, OUT_HEX(artifact->manifest_root.bytes), event->subject);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
@@ -352,14 +353,13 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
 {
     const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
     enum tally_err err = report->work == NULL ? work_open(report) : TALLY_OK;
-    char hex[OUT_HEX_SIZE];
 
     if (err == TALLY_OK) err = prover_take(report->work->prover, item);
     if (err == TALLY_OK) err = learn_record(report->work, item);
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return version_record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
-        MAP_GET(&scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
+        MAP_GET(&scope->known, OUT_HEX(item->event.hash.bytes)) == NULL)
         return TALLY_OK;
     return pack_offer(report->work, item);
 }
@@ -442,13 +442,12 @@ static enum tally_err choose_all(struct pack_work *work, const json_t *value)
 static enum tally_err choose_authority(struct pack_work *work, const struct replay_item *item)
 {
     const uint64_t policy = item->record.event.decision.policy_version;
-    char hex[OUT_HEX_SIZE];
     enum tally_err err = TALLY_OK;
     uint64_t index;
 
     for (uint32_t i = 0; i < item->record.event.signers_count && err == TALLY_OK; i++) {
         const struct tally_hash *key_id = &item->record.event.signers[i].key_id;
-        const json_t *whose = json_object_get(work->report->keys, out_hex(key_id->bytes, hex));
+        const json_t *whose = json_object_get(work->report->keys, OUT_HEX(key_id->bytes));
 
         err = prover_key(work->prover, key_id, &index);
         if (err == TALLY_OK) err = pack_choose(work, index);

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
 #include "ledger/replay/saved.h"
@@ -283,7 +284,6 @@ static enum tally_err check_end(struct audit *audit)
 {
     const struct checkpoint *checkpoint = &audit->options->source->checkpoint.checkpoint;
     struct tally_diag diag = {""};
-    char made[65], claimed[65];
     enum tally_err err = replay_end(audit->replay, &diag);
 
     if (err != TALLY_OK) return fault_at(audit, err, replay_fault_index(audit->replay), &diag);
@@ -291,10 +291,8 @@ static enum tally_err check_end(struct audit *audit)
     if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
     tiles_root(&audit->builder, &audit->result->root);
     if (hash_equal(&audit->result->root, &checkpoint->root)) return TALLY_OK;
-    bytes_hex(audit->result->root.bytes, 32, made);
-    bytes_hex(checkpoint->root.bytes, 32, claimed);
-    tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s", made,
-                   claimed);
+    tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s",
+                   OUT_HEX(audit->result->root.bytes), OUT_HEX(checkpoint->root.bytes));
     return note_fault(audit, TALLY_E_PROOF, false, 0, &diag);
 }
 
@@ -419,14 +417,13 @@ static enum tally_err end_verify(struct audit *audit, struct audit_window *windo
     const struct replay_signature *failed;
     enum tally_err err = TALLY_OK;
     struct tally_diag diag;
-    char key_id[65];
 
     pool_wait(audit->pool, &window->verify);
     failed = audit_window_failed(window, &err);
     if (failed == NULL) return TALLY_OK;
     if (err != TALLY_E_SIGNATURE) return err;
-    bytes_hex(failed->signer.key_id.bytes, 32, key_id);
-    tally_diag_set(&diag, "the signature by key %s is invalid", key_id);
+    tally_diag_set(&diag, "the signature by key %s is invalid",
+                   OUT_HEX(failed->signer.key_id.bytes));
     return fault_at(audit, TALLY_E_SIGNATURE, failed->index, &diag);
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/merkle/tile_tree.h"
@@ -333,14 +334,14 @@ static void print_side(struct output *output, const char *label, const struct fo
 
 void fork_report_print(struct output *output, const struct fork_verdict *verdict)
 {
-    char text[VKEY_TEXT_MAX], time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+    char text[VKEY_TEXT_MAX];
 
     out_line(output, "ledger", "%s", trust_origin(&verdict->sides[FORK_FIRST].trust));
     for (int i = 0; i < FORK_SIDES; i++) print_side(output, side_names[i], &verdict->sides[i]);
     if (verdict->authorised) {
-        out_line(output, "recovery", "%s", out_hex(verdict->recovery_hash.bytes, hex));
+        out_line(output, "recovery", "%s", OUT_HEX(verdict->recovery_hash.bytes));
         out_line(output, "", "at %s; the %s history continues from it",
-                 out_time_ms(verdict->recovery_ms, time), side_names[verdict->recovered_side]);
+                 OUT_TIME_MS(verdict->recovery_ms), side_names[verdict->recovered_side]);
         out_line(output, "dropped", "records %llu to %llu, and any later ones",
                  (unsigned long long)verdict->divergence,
                  (unsigned long long)dropped_end(verdict) - 1);

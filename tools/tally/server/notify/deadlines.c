@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/buffer.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "ledger/views/deadlines.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
@@ -128,7 +129,7 @@ static enum tally_err announce(const struct scan *scan, const struct replay_item
     const char *what = deadline_name(deadline->kind);
     const char *environment = event->environment == NULL ? "" : event->environment;
     const bool passed = notice_ms == 0, timed = deadline->due_ms != 0;
-    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], hash[OUT_HEX_SIZE], time[OUT_TIME_SIZE],
+    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], hash[OUT_HEX_SIZE],
         notice[DURATION_TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
 
@@ -136,7 +137,7 @@ static enum tally_err announce(const struct scan *scan, const struct replay_item
     delivery_put_quoted(&text, kind->noun, event->subject);
     if (environment[0] != '\0') delivery_put_quoted(&text, " in ", environment);
     text_put(&text, " %s", passed ? kind->after : kind->before);
-    if (timed) text_put(&text, " at %s", out_time_s(deadline->due_ms / 1000, time));
+    if (timed) text_put(&text, " at %s", OUT_TIME_S(deadline->due_ms / 1000));
     (void)snprintf(id, sizeof id, "%s-%.16s-%" PRIu64 "-%s", what,
                    out_hex(event->hash.bytes, hash), deadline->due_ms,
                    duration_format(notice_ms, notice));

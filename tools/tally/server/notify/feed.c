@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "server/notify/deadlines.h"
@@ -16,7 +17,6 @@ static enum tally_err read_position(struct feed *feed, const json_t *stored, con
                                     struct tally_diag *diag)
 {
     struct tally_hash ledger_id;
-    char hex[OUT_HEX_SIZE];
 
     feed->position.size = report_number(json_object_get(stored, "size"));
     feed->position.recovered_ms = report_number(json_object_get(stored, "recovered_ms"));
@@ -30,7 +30,7 @@ static enum tally_err read_position(struct feed *feed, const json_t *stored, con
     return fail(diag, TALLY_E_WRONG_LEDGER,
                 "'%s' belongs to the ledger with the id %.16s..., and the trust file to "
                 "another; give each ledger its own 'state' folder",
-                folder, out_hex(ledger_id.bytes, hex));
+                folder, OUT_HEX(ledger_id.bytes));
 }
 
 enum tally_err feed_open(struct output *output, const char *state,

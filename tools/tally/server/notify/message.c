@@ -12,6 +12,7 @@
 
 #include "base/os/clock.h"
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -338,7 +339,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
                                  const struct notify_topic *topic, const char *words,
                                  json_t **ret_message)
 {
-    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], leaf[OUT_HEX_SIZE];
+    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
     char discussed[LIMIT_NAME_SIZE + 1] = ""; /* the environment of a comment's request */
     struct text text = text_begin(line, sizeof line);
     json_t *record = report_event(&log->report, item);
@@ -362,7 +363,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     text_put(&text, ", record %" PRIu64, item->record.index);
     /* A recovery reuses indexes, so the id also contains the leaf hash. */
     (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", item->record.index,
-                   out_hex(item->hash.bytes, leaf));
+                   OUT_HEX(item->hash.bytes));
     struct notify_head head = {.id = id,
                                .type = topic->type,
                                .time_ms = item->record.time_ms,
@@ -388,18 +389,17 @@ static void put_change_id(const struct answer_change *change, enum notify_type t
                           char id[NOTIFY_ID_SIZE])
 {
     const struct answer_item *item = change->item;
-    char line[4 * LIMIT_SUBJECT_SIZE], hex[OUT_HEX_SIZE];
+    char line[4 * LIMIT_SUBJECT_SIZE];
     struct text text = text_begin(line, sizeof line);
     struct tally_hash hash;
 
     text_put(&text, "%s %s %s %s %s", item->endpoint, item->alias, item->environment,
-             item->model, out_hex(item->root.bytes, hex));
-    if (change->record != NULL)
-        text_put(&text, " %s", out_hex(change->record->hash.bytes, hex));
+             item->model, OUT_HEX(item->root.bytes));
+    if (change->record != NULL) text_put(&text, " %s", OUT_HEX(change->record->hash.bytes));
     hash_leaf((const uint8_t *)line, strlen(line), &hash);
     (void)snprintf(id, NOTIFY_ID_SIZE, "%s-%" PRIu64 "-%.32s", notify_type_names[type],
                    change->record != NULL ? change->size - 1 : change->time_ms,
-                   out_hex(hash.bytes, hex));
+                   OUT_HEX(hash.bytes));
 }
 
 json_t *notify_message_change(const struct notify_log *log, const struct answer_change *change)
@@ -410,7 +410,7 @@ json_t *notify_message_change(const struct notify_log *log, const struct answer_
     const enum notify_type type = may_run ? NOTIFY_ELIGIBLE : NOTIFY_INELIGIBLE;
     const char *place = item->endpoint[0] != '\0' ? item->endpoint : item->alias;
     char line[DELIVERY_TEXT_SIZE], why[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE],
-        root[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
+        root[OUT_HEX_SIZE];
     struct text text = text_begin(line, sizeof line);
 
     (void)out_hex(item->root.bytes, root);
@@ -425,7 +425,7 @@ json_t *notify_message_change(const struct notify_log *log, const struct answer_
     if (change->record != NULL)
         text_put(&text, "; record %" PRIu64, change->size - 1);
     else
-        text_put(&text, "; since %s", out_time_s(change->time_ms / 1000, time));
+        text_put(&text, "; since %s", OUT_TIME_S(change->time_ms / 1000));
     put_change_id(change, type, id);
     const struct notify_head head = {.id = id,
                                      .type = type,

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/views/place.h"
@@ -82,7 +83,7 @@ static json_t *message_of(const struct comparison *comparison,
 {
     const struct replay_item *item = comparison->item;
     const char *endpoint = item->event.subject;
-    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], leaf[OUT_HEX_SIZE], hex[OUT_HEX_SIZE];
+    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE], hex[OUT_HEX_SIZE];
     const char *root = out_hex(artifact->bytes, hex);
     struct text text = text_begin(line, sizeof line);
 
@@ -93,7 +94,7 @@ static json_t *message_of(const struct comparison *comparison,
              ended ? " without a deployment" : ", which is not deployed there",
              item->record.index);
     (void)snprintf(id, sizeof id, "mismatch-%" PRIu64 "-%.16s-%s", item->record.index,
-                   out_hex(item->hash.bytes, leaf), root);
+                   OUT_HEX(item->hash.bytes), root);
     const struct notify_head head = {.id = id,
                                      .type = NOTIFY_MISMATCH,
                                      .time_ms = item->record.time_ms,

@@ -16,6 +16,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/authority/person.h"
@@ -176,9 +177,8 @@ static enum tally_err open_outlet(struct witness_alerts *alerts, const char *nam
                                   struct tally_diag *diag)
 {
     struct outlet *outlet = &alerts->outlets[alerts->outlets_count++];
-    char path[DISK_PATH_MAX];
     json_t *position = NULL;
-    const enum tally_err err = delivery_queue_open(witness_path(alerts->witness, name, path),
+    const enum tally_err err = delivery_queue_open(WITNESS_PATH(alerts->witness, name),
                                                    &outlet->queue, &position, diag);
 
     /* The position is committed only with alerts, so the audited size may be beyond it. */
@@ -213,7 +213,6 @@ enum tally_err witness_alerts_open(struct witness *witness, const char *watch, c
                                    struct tally_diag *diag)
 {
     struct witness_alerts *alerts = calloc(1, sizeof *alerts);
-    char path[DISK_PATH_MAX];
 
     *ret_alerts = alerts;
     if (alerts == NULL) return TALLY_E_NO_MEMORY;
@@ -222,7 +221,7 @@ enum tally_err witness_alerts_open(struct witness *witness, const char *watch, c
     enum tally_err err = report_open(witness->output, NULL, &alerts->report);
 
     if (err == TALLY_OK) err = parse_watch(watch, &alerts->watch, diag);
-    if (err == TALLY_OK) err = export_dir_make(witness_path(witness, "alerts", path), diag);
+    if (err == TALLY_OK) err = export_dir_make(WITNESS_PATH(witness, "alerts"), diag);
     if (err == TALLY_OK) err = open_outlet(alerts, "alerts/output", diag);
     return err == TALLY_OK && exec != NULL ? open_exec(alerts, exec, diag) : err;
 }
@@ -338,10 +337,10 @@ static enum tally_err stage_alert(struct witness_alerts *alerts, const struct re
                                   struct tally_diag *diag)
 {
     const uint64_t index = item->record.index;
-    char id[ID_SIZE], leaf[OUT_HEX_SIZE];
+    char id[ID_SIZE];
 
     /* A recovery reuses indexes, so the id also contains the leaf hash. */
-    (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", index, out_hex(item->hash.bytes, leaf));
+    (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", index, OUT_HEX(item->hash.bytes));
     text_put(text, ", record %" PRIu64, index);
     json_t *alert = witness_alert_new(alerts->witness, type, id, text->to, data);
     enum tally_err err = json_object_set_new(data == NULL || alert == NULL ? NULL : data,
@@ -381,14 +380,14 @@ static enum tally_err stage_event(struct witness_alerts *alerts, const struct re
 {
     const struct always *kind = always_of(item);
     const char *words = report_allowed(item) ? "Recorded: " : "Denied: ";
-    char line[DELIVERY_TEXT_SIZE], hex[OUT_HEX_SIZE];
+    char line[DELIVERY_TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
 
     (void)json_object_clear(alerts->report.keys);
     for (uint32_t i = 0; i < item->record.event.signers_count; i++)
         if (owners[i][0] != '\0' &&
             json_object_set_new(alerts->report.keys,
-                                out_hex(item->record.event.signers[i].key_id.bytes, hex),
+                                OUT_HEX(item->record.event.signers[i].key_id.bytes),
                                 json_string(owners[i])) != 0)
             return TALLY_E_NO_MEMORY;
     json_t *record = report_event(&alerts->report, item);

@@ -9,6 +9,7 @@
 
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "log/export/fork.h"
 #include "log/mirror/folder.h"
@@ -27,9 +28,7 @@ struct evidence {
 static enum tally_err read_trust(const struct witness *witness, struct arena *arena,
                                  struct bytes *ret_trust, struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-
-    return disk_read_trust(witness_path(witness, "trust", path), LIMIT_TRUST_FILE_SIZE, arena,
+    return disk_read_trust(WITNESS_PATH(witness, "trust"), LIMIT_TRUST_FILE_SIZE, arena,
                            ret_trust, diag);
 }
 
@@ -43,12 +42,11 @@ static void set_links(struct fork_history *history, struct links links)
 static void stop_at_fork(struct witness *witness, const struct evidence *evidence)
 {
     const struct fork_verdict *verdict = evidence->verdict;
-    char line[DELIVERY_TEXT_SIZE], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
+    char line[DELIVERY_TEXT_SIZE];
     struct tally_diag diag = {""};
     json_t *data = fork_report_json(verdict);
 
-    if (file_write(witness_path(witness, proof_name, path), evidence->proof, 0644, &diag) !=
-        TALLY_OK)
+    if (file_write(WITNESS_PATH(witness, proof_name), evidence->proof, 0644, &diag) != TALLY_OK)
         output_note(witness->output, "cannot store the fork proof: %s", diag.text);
     (void)json_object_set_new(data, "proof", json_string(proof_name));
     (void)snprintf(line, sizeof line,
@@ -56,8 +54,11 @@ static void stop_at_fork(struct witness *witness, const struct evidence *evidenc
                    " and %" PRIu64 " records; the proof is %s in the witness's folder",
                    verdict->sides[FORK_FIRST].checkpoint.size,
                    verdict->sides[FORK_SECOND].checkpoint.size, proof_name);
-    (void)out_hex(verdict->sides[FORK_SECOND].checkpoint.root.bytes, root);
-    witness_stop(witness, witness_alert_new(witness, "fork", root, line, data), true);
+    witness_stop(witness,
+                 witness_alert_new(witness, "fork",
+                                   OUT_HEX(verdict->sides[FORK_SECOND].checkpoint.root.bytes),
+                                   line, data),
+                 true);
 }
 
 /* ---- notes that the following thread found ---- */

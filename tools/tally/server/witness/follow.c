@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
@@ -101,8 +102,7 @@ static int is_note(const struct dirent *entry)
 static int list_notes(const struct witness *witness, const char *folder,
                       struct dirent ***ret_entries)
 {
-    char path[DISK_PATH_MAX];
-    const int count = scandir(witness_path(witness, folder, path), ret_entries, is_note, NULL);
+    const int count = scandir(WITNESS_PATH(witness, folder), ret_entries, is_note, NULL);
 
     if (count < 0) *ret_entries = NULL;
     return count < 0 ? 0 : count;
@@ -161,11 +161,11 @@ static enum tally_err keep_unproven(struct witness_follower *follower,
                                     struct tally_diag *diag)
 {
     const struct witness *witness = follower->witness;
-    char id[48], pending[64], unproven[64], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
+    char id[48], pending[64], unproven[64], path[DISK_PATH_MAX];
     struct stat status;
 
     (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", note->checkpoint.size,
-                   out_hex(note->checkpoint.root.bytes, root));
+                   OUT_HEX(note->checkpoint.root.bytes));
     (void)snprintf(pending, sizeof pending, "pending/%s", id);
     (void)snprintf(unproven, sizeof unproven, "unproven/%s", id);
     const bool alerted = disk_exists(witness_path(witness, unproven, path));

@@ -13,6 +13,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
@@ -113,10 +114,10 @@ enum tally_err witness_recovery_dropped(struct witness_follower *follower, struc
                               .dropped = tile_folder_size(witness->copy, TILE_LATEST) -
                                          verdict->divergence,
                               .recovered = recovered};
-    char id[OUT_HEX_SIZE], name[NAME_SIZE];
+    char name[NAME_SIZE];
     const enum tally_err err = export_file_write_synced(
-        witness->folder, archived(out_hex(stop.id.bytes, id), "recovery.tally-fork", name),
-        proof, diag);
+        witness->folder, archived(OUT_HEX(stop.id.bytes), "recovery.tally-fork", name), proof,
+        diag);
 
     if (err == TALLY_OK) stop_at_recovery(follower, &stop, name);
     return err;
@@ -194,8 +195,6 @@ static const char *stopped_at(const struct witness *witness)
 enum tally_err witness_recovery_accept(const struct witness *witness, const char *id,
                                        struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-
     if (witness->stopped == NULL)
         return fail(
             diag, TALLY_E_INVALID,
@@ -212,7 +211,7 @@ enum tally_err witness_recovery_accept(const struct witness *witness, const char
     char *text = json_dumps(json_object_get(witness->stopped, "data"), JSON_COMPACT);
     const enum tally_err err = text == NULL
                                    ? TALLY_E_NO_MEMORY
-                                   : file_write(witness_path(witness, "accepted", path),
+                                   : file_write(WITNESS_PATH(witness, "accepted"),
                                                 bytes_of(text, strlen(text)), 0644, diag);
 
     free(text);
@@ -240,10 +239,9 @@ static enum tally_err archive(const struct witness *witness, const char *id, con
 static enum tally_err copy_note(const struct witness *witness, const char *from, const char *to,
                                 struct arena *arena, struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
     struct bytes note = {0};
     const enum tally_err err =
-        disk_read(witness_path(witness, from, path), LIMIT_NOTE_SIZE, arena, &note, diag);
+        disk_read(WITNESS_PATH(witness, from), LIMIT_NOTE_SIZE, arena, &note, diag);
 
     if (err != TALLY_OK || note.size == 0) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     return export_file_write_synced(witness->folder, to, note, diag);
@@ -254,12 +252,12 @@ static enum tally_err archive_history(const struct witness *witness, const char 
                                       struct arena *arena, struct tally_diag *diag)
 {
     static const char *const names[] = {"audited", "conflict", "log"};
-    char path[DISK_PATH_MAX], name[NAME_SIZE];
+    char name[NAME_SIZE];
     enum tally_err err =
         copy_note(witness, "cosigned", archived(id, "cosigned", name), arena, diag);
 
     if (err == TALLY_OK)
-        err = file_write(witness_path(witness, "cosigned", path), bytes_of("", 0), 0644, diag);
+        err = file_write(WITNESS_PATH(witness, "cosigned"), bytes_of("", 0), 0644, diag);
     /* The old copy becomes an export of all its records, whether or not they were cosigned. */
     if (err == TALLY_OK) err = copy_note(witness, "log/latest", "log/checkpoint", arena, diag);
     for (size_t i = 0; i < COUNT(names) && err == TALLY_OK; i++)
@@ -273,13 +271,12 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
     const char *id = out_text_in(accepted, "id"), *note = out_text_in(accepted, "note");
     const json_t *dropped = json_object_get(accepted, "dropped");
     struct export_checkpoint recovered;
-    char path[DISK_PATH_MAX];
 
     if (id[0] == '\0' ||
         export_checkpoint_parse(bytes_of(note, strlen(note)), &recovered, NULL) != TALLY_OK)
         return fail(diag, TALLY_E_CORRUPT,
                     "'%s' is damaged; create a new witness with a new key",
-                    witness_path(witness, "accepted", path));
+                    WITNESS_PATH(witness, "accepted"));
     witness_note_set(&witness->accepted, &recovered);
     witness->accepted_ms = (uint64_t)out_number_in(accepted, "time_ms");
     witness->accepted_size = (uint64_t)out_number_in(dropped, "first");
@@ -288,7 +285,7 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
                              ? archive_history(witness, id, arena, diag)
                              : TALLY_OK;
 
-    if (err == TALLY_OK) err = disk_remove(witness_path(witness, "stopped", path), diag);
+    if (err == TALLY_OK) err = disk_remove(WITNESS_PATH(witness, "stopped"), diag);
     if (err != TALLY_OK) return err;
     output_note(witness->output, "continuing after the accepted recovery %s", id);
     json_decref(witness->stopped);

@@ -13,6 +13,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
 #include "http_server/bearer.h"
@@ -353,10 +354,9 @@ static enum tally_err listen_on(struct service *service, const struct http_liste
         .context = service,
     };
     struct tally_hash digest;
-    char hex[OUT_HEX_SIZE];
 
     hash_sha256(witness->origin, strlen(witness->origin), &digest);
-    (void)snprintf(service->prefix, sizeof service->prefix, "/%s/", out_hex(digest.bytes, hex));
+    (void)snprintf(service->prefix, sizeof service->prefix, "/%s/", OUT_HEX(digest.bytes));
     service->site =
         (struct tiles_site){witness->copy, service->prefix, service->tokens != NULL};
     return runtime_listen(&options, &witness->server, diag);

@@ -184,18 +184,15 @@ static enum tally_err take_key(struct witness *witness, struct tally_diag *diag)
 
 struct links witness_links(const struct witness *witness, struct arena *arena)
 {
-    char path[DISK_PATH_MAX];
-
-    return export_chain_read(witness_path(witness, "members", path), arena);
+    return export_chain_read(WITNESS_PATH(witness, "members"), arena);
 }
 
 static enum tally_err read_members(struct witness *witness, struct arena *arena,
                                    struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
     struct bytes text = {0};
-    enum tally_err err = disk_read_trust(witness_path(witness, "trust", path),
-                                         LIMIT_TRUST_FILE_SIZE, arena, &text, diag);
+    enum tally_err err = disk_read_trust(WITNESS_PATH(witness, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                         arena, &text, diag);
 
     if (err == TALLY_OK) err = check_trust(text, &witness->vkey, diag);
     if (err == TALLY_OK) err = trust_chain_open(text, &witness->chain, diag);
@@ -246,7 +243,6 @@ enum tally_err witness_open(struct output *output, const char *folder, bool to_s
                             struct witness *ret_witness, struct tally_diag *diag)
 {
     struct witness *witness = ret_witness;
-    char path[DISK_PATH_MAX];
     struct arena *arena = NULL;
 
     *witness = (struct witness){
@@ -270,9 +266,9 @@ enum tally_err witness_open(struct output *output, const char *folder, bool to_s
     if (err == TALLY_OK)
         err = read_note(witness, "conflict", false, arena, &witness->conflict, diag);
     if (err == TALLY_OK && witness->audited.size < witness->cosigned.size)
-        err = lost_state(witness_path(witness, "audited", path), diag);
+        err = lost_state(WITNESS_PATH(witness, "audited"), diag);
     if (err == TALLY_OK && to_sign)
-        err = tile_folder_open(witness_path(witness, "log", path), &witness->copy, diag);
+        err = tile_folder_open(WITNESS_PATH(witness, "log"), &witness->copy, diag);
     if (err == TALLY_OK && to_sign) err = witness_conflict_resume(witness, diag);
     witness->latest_size = witness->audited.size;
     arena_close(arena);
@@ -331,9 +327,7 @@ enum tally_err witness_store(struct witness *witness, const char *name,
                              const struct export_checkpoint *from, struct witness_note *note,
                              struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-    const enum tally_err err =
-        file_write(witness_path(witness, name, path), from->note, 0644, diag);
+    const enum tally_err err = file_write(WITNESS_PATH(witness, name), from->note, 0644, diag);
 
     if (err == TALLY_OK) witness_note_set(note, from);
     return err;
@@ -382,12 +376,10 @@ enum tally_err witness_forget_conflict(struct witness *witness,
                                        const struct export_checkpoint *note,
                                        struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-
     if (witness->conflict.size != note->checkpoint.size ||
         !hash_equal(&witness->conflict.root, &note->checkpoint.root))
         return TALLY_OK;
-    const enum tally_err err = disk_remove(witness_path(witness, "conflict", path), diag);
+    const enum tally_err err = disk_remove(WITNESS_PATH(witness, "conflict"), diag);
 
     if (err == TALLY_OK) witness_note_set(&witness->conflict, NULL);
     return err;
@@ -415,7 +407,6 @@ void witness_expect(struct witness *witness, const struct export_checkpoint *not
 
 void witness_stop(struct witness *witness, json_t *alert, bool for_ever)
 {
-    char path[DISK_PATH_MAX];
     struct tally_diag diag = {""};
 
     ALLOCATED(alert != NULL);
@@ -428,8 +419,8 @@ void witness_stop(struct witness *witness, json_t *alert, bool for_ever)
     char *text = for_ever ? json_dumps(alert, JSON_COMPACT) : NULL;
 
     ALLOCATED(text != NULL || !for_ever);
-    if (for_ever && file_write(witness_path(witness, "stopped", path),
-                               bytes_of(text, strlen(text)), 0644, &diag) != TALLY_OK)
+    if (for_ever && file_write(WITNESS_PATH(witness, "stopped"), bytes_of(text, strlen(text)),
+                               0644, &diag) != TALLY_OK)
         output_note(witness->output,
                     "cannot store why the witness stopped; do not restart it: %s", diag.text);
     free(text);
