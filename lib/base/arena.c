@@ -192,6 +192,16 @@ void *arena_grow(struct arena *arena, void *items, uint32_t count, size_t size)
     return grown;
 }
 
+bool arena_extend(struct arena *arena, void *items_address, uint32_t count, size_t size)
+{
+    void *items;
+
+    memcpy(&items, items_address, sizeof items);
+    items = arena_grow(arena, items, count, size);
+    if (items != NULL) memcpy(items_address, &items, sizeof items);
+    return items != NULL;
+}
+
 size_t arena_used(const struct arena *arena)
 {
     return arena->used;

@@ -38,6 +38,15 @@ void *arena_list(struct arena *arena, uint32_t count, size_t size);
 /* Make space for one more item in a list of `count` items. The list is empty or comes from
  * these two functions. Returns the list, which may have moved; NULL without memory. */
 void *arena_grow(struct arena *arena, void *items, uint32_t count, size_t size);
+/* Append a value to such a list, and increment `count`. It yields TALLY_OK, or
+ * TALLY_E_NO_MEMORY and then changes nothing. It evaluates `items` and `count` twice:
+ *
+ *     return ARENA_APPEND(arena, list->items, list->count, item); */
+#define ARENA_APPEND(arena, items, count, ...)                                                 \
+    (arena_extend(arena, &(items), (uint32_t)(count), sizeof *(items))                         \
+         ? ((items)[(count)++] = (__VA_ARGS__), TALLY_OK)                                      \
+         : TALLY_E_NO_MEMORY)
+bool arena_extend(struct arena *arena, void *items_address, uint32_t count, size_t size);
 /* Return the bytes allocated since the arena was opened or reset. */
 size_t arena_used(const struct arena *arena);
 

@@ -52,13 +52,7 @@ static enum tally_err append_event(struct reading *reading, const struct tally_b
     const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    struct history_event *events =
-        arena_grow(reading->arena, history->events, history->count, sizeof event);
-
-    if (events == NULL) return TALLY_E_NO_MEMORY;
-    events[history->count++] = event;
-    history->events = events;
-    return TALLY_OK;
+    return ARENA_APPEND(reading->arena, history->events, history->count, event);
 }
 
 static enum tally_err pass_on(struct reading *reading, const struct tally_bytes *leaf,

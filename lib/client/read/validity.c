@@ -32,12 +32,7 @@ static enum tally_err append_item(const struct validity *from, enum event_type t
                     "the node's response lists a record that the request did not ask for");
     if (err == TALLY_OK) err = copy_approvals(&item.recipe, arena);
     if (err != TALLY_OK) return err;
-    struct validity_item *items = arena_grow(arena, list->items, list->count, sizeof item);
-
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[list->count++] = item;
-    list->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, list->items, list->count, item);
 }
 
 enum tally_err validity_read(struct cluster cluster, enum event_type type, const char *subject,

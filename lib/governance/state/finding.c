@@ -63,12 +63,7 @@ struct finding *findings_at(const struct findings *findings, uint64_t index)
 enum tally_err findings_add(struct arena *arena, struct findings *findings,
                             const struct finding *finding)
 {
-    struct finding *items = arena_grow(arena, findings->items, findings->count, sizeof *items);
-
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[findings->count++] = *finding;
-    findings->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, findings->items, findings->count, *finding);
 }
 
 void findings_remove(struct findings *findings, uint32_t position)

@@ -13,18 +13,6 @@
 
 /* ---- corrections ----------------------------------------------------------------------- */
 
-enum tally_err corrections_add(struct arena *arena, struct corrections *corrections,
-                               const struct correction *correction)
-{
-    struct correction *items =
-        arena_grow(arena, corrections->items, corrections->count, sizeof *items);
-
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[corrections->count++] = *correction;
-    corrections->items = items;
-    return TALLY_OK;
-}
-
 void value_corrections(struct value_reader *reader, struct corrections *ret_corrections)
 {
     ret_corrections->items =

@@ -31,9 +31,6 @@ struct corrections {
     } *items;
 };
 /* Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err corrections_add(struct arena *arena,
-                                               struct corrections *corrections,
-                                               const struct correction *correction);
 void value_corrections(struct value_reader *reader, struct corrections *ret_corrections);
 void value_put_corrections(struct bytes_writer *writer, const struct corrections *corrections);
 

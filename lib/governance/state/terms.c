@@ -7,13 +7,8 @@
 enum tally_err terms_add_pass(struct arena *arena, struct terms *terms,
                               const struct approval_pass *pass)
 {
-    struct approval_pass *passes =
-        arena_grow(arena, terms->passes, terms->passes_count, sizeof *passes);
-
-    if (passes == NULL || pass->suite == NULL) return TALLY_E_NO_MEMORY;
-    passes[terms->passes_count++] = *pass;
-    terms->passes = passes;
-    return TALLY_OK;
+    if (pass->suite == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, terms->passes, terms->passes_count, *pass);
 }
 
 bool terms_depend_on(const struct terms *terms, uint8_t kind, struct bytes suite)

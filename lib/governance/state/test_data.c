@@ -26,10 +26,7 @@ static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t 
         data->truncated = true;
         return TALLY_OK;
     }
-    data->prefixes = arena_grow(arena, data->prefixes, data->count, sizeof *data->prefixes);
-    if (data->prefixes == NULL) return TALLY_E_NO_MEMORY;
-    data->prefixes[data->count++] = prefix;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, data->prefixes, data->count, prefix);
 }
 
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash)
@@ -128,15 +125,13 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
                                uint32_t number, const struct test_data *data)
 {
     struct test_data_list list;
-    const enum tally_err err = get_list(entries, key, &list);
+    enum tally_err err = get_list(entries, key, &list);
 
     if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
         return err;
-    while (list.count <= number) {
-        list.items = arena_grow(entries->arena, list.items, list.count, sizeof *list.items);
-        if (list.items == NULL) return TALLY_E_NO_MEMORY;
-        list.items[list.count++] = (struct test_data){.count = 0};
-    }
+    while (err == TALLY_OK && list.count <= number)
+        err = ARENA_APPEND(entries->arena, list.items, list.count, (struct test_data){0});
+    if (err != TALLY_OK) return err;
     list.items[number] = *data;
     return value_put(entries, key, encode_list, &list);
 }

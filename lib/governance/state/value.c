@@ -176,14 +176,8 @@ bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
 enum tally_err hashes_add(struct arena *arena, struct hashes *hashes,
                           const struct tally_hash *hash)
 {
-    struct tally_hash *items;
-
     if (hashes_have(hashes, hash)) return TALLY_OK;
-    items = arena_grow(arena, hashes->items, hashes->count, sizeof *items);
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[hashes->count++] = *hash;
-    hashes->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, hashes->items, hashes->count, *hash);
 }
 
 enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes, struct hashes from)

@@ -122,9 +122,8 @@ static enum tally_err put_pending(void *context, const struct entry_key *key,
         const enum tally_err err = get_unflushed(building, key, arena, &write.before);
 
         if (err != TALLY_OK) return err;
-        overlay->writes = arena_grow(arena, overlay->writes, overlay->count, sizeof write);
-        if (overlay->writes == NULL) return TALLY_E_NO_MEMORY;
-        overlay->writes[overlay->count++] = write;
+        if (ARENA_APPEND(arena, overlay->writes, overlay->count, write) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
     overlay->writes[at].after = arena_copy(arena, value);
     return overlay->writes[at].after.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

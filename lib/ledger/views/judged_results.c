@@ -548,12 +548,8 @@ static void add_row(struct table *table, const struct policy_result *result,
         table->omitted++;
         return;
     }
-    struct tally_metric *rows = arena_grow(table->arena, table->rows, table->count, sizeof row);
-
-    table->out_of_memory |= rows == NULL;
-    if (rows == NULL) return;
-    rows[table->count++] = row;
-    table->rows = rows;
+    table->out_of_memory |=
+        ARENA_APPEND(table->arena, table->rows, table->count, row) != TALLY_OK;
 }
 
 static const char *value_text(struct table *table, const struct metric *metric)

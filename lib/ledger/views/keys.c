@@ -13,9 +13,8 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
     const struct bytes rest = arena_copy(scan->arena, bytes_of(key.data + 1, key.size - 1));
 
     (void)value;
-    keys->items = arena_grow(scan->arena, keys->items, keys->count, sizeof *keys->items);
-    scan->no_memory = keys->items == NULL || rest.data == NULL;
-    if (!scan->no_memory) keys->items[keys->count++] = rest;
+    scan->no_memory = rest.data == NULL ||
+                      ARENA_APPEND(scan->arena, keys->items, keys->count, rest) != TALLY_OK;
     return !scan->no_memory;
 }
 

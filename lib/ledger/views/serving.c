@@ -161,11 +161,8 @@ static enum tally_err add_item(struct listing *listing, struct tally_serving ite
     item.version = answer_copy_text(&listing->result, item.version);
     if (!listing->query->without_answers) err = add_answers(listing, *question, &item);
     if (err != TALLY_OK) return err;
-    listing->items =
-        arena_grow(listing->result.arena, listing->items, listing->count, sizeof item);
-    if (listing->items == NULL || listing->result.no_memory) return TALLY_E_NO_MEMORY;
-    listing->items[listing->count++] = item;
-    return TALLY_OK;
+    if (listing->result.no_memory) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(listing->result.arena, listing->items, listing->count, item);
 }
 
 static enum tally_err add_served(struct listing *listing, const struct place *place,

@@ -69,11 +69,9 @@ static enum tally_err add_config(const struct store_block *block, struct arena *
     if (err != TALLY_OK || header.kind != BLOCK_CONFIG) return err;
     const struct bytes config = arena_copy(arena, block_body(block->data));
 
-    *configs = arena_grow(arena, *configs, *count, sizeof **configs);
-    if (config.data == NULL || *configs == NULL) return TALLY_E_NO_MEMORY;
-    (*configs)[(*count)++] =
-        (struct node_config_block){.index = block->index, .config = config};
-    return TALLY_OK;
+    if (config.data == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, *configs, *count,
+                        (struct node_config_block){.index = block->index, .config = config});
 }
 
 /* Find the Config blocks above the applied index, which are in force although the state does

@@ -322,9 +322,8 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
-    impact->users = arena_grow(impact->arena, impact->users, impact->count, sizeof user);
-    if (impact->users == NULL) return TALLY_E_NO_MEMORY;
-    impact->users[impact->count++] = user;
+    if (ARENA_APPEND(impact->arena, impact->users, impact->count, user) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
     impact->serving_count += user.serving;
     return TALLY_OK;
 }

@@ -225,14 +225,13 @@ static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf
     if (err != TALLY_OK || !loader->wanted(loader->report, &item)) return err;
     const struct bytes copy = arena_copy(loader->arena, leaf);
 
-    history->events =
-        arena_grow(loader->arena, history->events, history->count, sizeof *history->events);
-    if (copy.data == NULL || history->events == NULL) return TALLY_E_NO_MEMORY;
+    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
     err = replay_decode(copy, index, loader->arena, &item, &diag);
     if (err != TALLY_OK) return err;
-    history->events[history->count++] = (struct history_event){
-        .index = index, .time_ms = item.record.time_ms, .event = item.event};
-    return TALLY_OK;
+    return ARENA_APPEND(loader->arena, history->events, history->count,
+                        (struct history_event){.index = index,
+                                               .time_ms = item.record.time_ms,
+                                               .event = item.event});
 }
 
 enum tally_err report_history(struct report *report, report_wanted_fn *wanted,

@@ -49,15 +49,11 @@ static enum tally_err append_suite(struct arena *arena, struct suites *suites,
                                    struct suite suite)
 {
     const bool has_fault = suite.fault != NULL;
-    struct suite *items = arena_grow(arena, suites->items, suites->count, sizeof suite);
 
     suite.name = arena_strdup(arena, suite.name);
     if (has_fault) suite.fault = arena_strdup(arena, suite.fault);
-    if (items == NULL || suite.name == NULL || (has_fault && suite.fault == NULL))
-        return TALLY_E_NO_MEMORY;
-    items[suites->count++] = suite;
-    suites->items = items;
-    return TALLY_OK;
+    if (suite.name == NULL || (has_fault && suite.fault == NULL)) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, suites->items, suites->count, suite);
 }
 
 /* ---- suites by their records ---- */

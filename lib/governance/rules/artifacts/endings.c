@@ -47,7 +47,8 @@ static enum tally_err correct_kind(const struct entries *entries, const char *pa
     enum tally_err err = setting_get(entries, path, &environment);
 
     if (err == TALLY_OK)
-        err = corrections_add(entries->arena, &environment.corrections, correction);
+        err = ARENA_APPEND(entries->arena, environment.corrections.items,
+                           environment.corrections.count, *correction);
     return err == TALLY_OK ? setting_put(entries, path, &environment) : err;
 }
 
@@ -65,7 +66,8 @@ static enum tally_err correct_licence(const struct entries *entries, const char 
     if (err != TALLY_OK) return err;
     licence.index = registration.index;
     licence.subject = path;
-    err = corrections_add(entries->arena, &licence.corrections, correction);
+    err = ARENA_APPEND(entries->arena, licence.corrections.items, licence.corrections.count,
+                       *correction);
     if (err == TALLY_OK) err = licence_put(entries, &licence);
     if (err == TALLY_OK)
         err = licence_put_first(entries, &licence, registration_own(&registration));

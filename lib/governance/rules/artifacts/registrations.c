@@ -303,8 +303,6 @@ static enum tally_err add_run_authors(const struct entries *entries, const char 
 static enum tally_err add_claim(struct arena *arena, struct content *content,
                                 const struct input_claim *claim)
 {
-    struct input_claim *claims;
-
     for (uint32_t i = 0; i < content->claims_count; i++) {
         const struct input_claim *known = &content->claims[i];
 
@@ -313,11 +311,7 @@ static enum tally_err add_claim(struct arena *arena, struct content *content,
             return TALLY_OK;
     }
     if (content->claims_count == CONTENT_CLAIMS_MAX) return TALLY_OK;
-    claims = arena_grow(arena, content->claims, content->claims_count, sizeof *claims);
-    if (claims == NULL) return TALLY_E_NO_MEMORY;
-    claims[content->claims_count++] = *claim;
-    content->claims = claims;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, content->claims, content->claims_count, *claim);
 }
 
 static bool has_maker(const struct content *content, const struct names *authors)

@@ -33,9 +33,8 @@ static enum tally_err add_values(struct arena *arena, const struct metrics *from
         if (strcmp(from->items[i].name, name) != 0 ||
             strcmp(from->items[i].group, threshold->group) != 0)
             continue;
-        *items = arena_grow(arena, *items, *count, sizeof **items);
-        if (*items == NULL) return TALLY_E_NO_MEMORY;
-        (*items)[(*count)++] = from->items[i];
+        if (ARENA_APPEND(arena, *items, *count, from->items[i]) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
 }

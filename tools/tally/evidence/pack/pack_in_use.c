@@ -24,15 +24,9 @@ static enum tally_err add_use(struct pack_in_use *uses, struct pack_use_record i
     item.version = arena_strdup(uses->arena, item.version);
     item.environment = arena_strdup(uses->arena, item.environment);
     if (serves) item.place = arena_strdup(uses->arena, item.place);
-    struct pack_use_record *items =
-        arena_grow(uses->arena, uses->items, uses->count, sizeof *items);
-
-    if (items == NULL || item.version == NULL || item.environment == NULL ||
-        (serves && item.place == NULL))
+    if (item.version == NULL || item.environment == NULL || (serves && item.place == NULL))
         return TALLY_E_NO_MEMORY;
-    uses->items = items;
-    items[uses->count++] = item;
-    return TALLY_OK;
+    return ARENA_APPEND(uses->arena, uses->items, uses->count, item);
 }
 
 /* Ends the serving of this artifact at a place, or of every one if `root` is NULL. */

@@ -51,13 +51,10 @@ struct result_list {
 
 static void add_result(struct result_list *list, uint64_t index, enum pack_use use)
 {
-    struct pack_result *items =
-        arena_grow(list->arena, list->items, list->count, sizeof *items);
+    const struct pack_result item = {index, use};
 
-    list->out_of_memory |= items == NULL;
-    if (items == NULL) return;
-    items[list->count++] = (struct pack_result){index, use};
-    list->items = items;
+    list->out_of_memory |=
+        ARENA_APPEND(list->arena, list->items, list->count, item) != TALLY_OK;
 }
 
 static void add_failures(struct result_list *list, const struct provenance_item *item)

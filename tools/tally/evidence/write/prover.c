@@ -312,11 +312,8 @@ static int compare_positions(const void *a, const void *b)
 static enum tally_err add_match(struct prover *prover, uint64_t index,
                                 struct mirror_matches *matches)
 {
-    matches->items = arena_grow(prover->found, matches->items, (uint32_t)matches->count,
-                                sizeof *matches->items);
-    if (matches->items == NULL) return TALLY_E_NO_MEMORY;
-    matches->items[matches->count++] = (struct mirror_match){.index = index};
-    return TALLY_OK;
+    return ARENA_APPEND(prover->found, matches->items, matches->count,
+                        (struct mirror_match){.index = index});
 }
 
 static enum tally_err find_positions(struct prover *prover, const struct tally_hash *hash,
