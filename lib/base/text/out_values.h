@@ -42,4 +42,11 @@ bool out_is(const struct json_t *object, const char *key, const char *word);
 /* Read an object's member as a hash. False if it is absent or is not 64 hex digits. */
 bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash);
 
+/* A loop that declares `each` and points it at every element of `array`, which it evaluates for
+ * each element. Anything but an array has no elements. The outer loop only holds the index. */
+#define JSON_EACH(array, each)                                                                 \
+    for (size_t each##_at = 0, each##_runs = 1; each##_runs > 0; each##_runs--)                \
+        for (struct json_t * (each); ((each) = json_array_get(array, each##_at)) != NULL;      \
+             each##_at++)
+
 #endif

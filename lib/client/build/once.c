@@ -45,11 +45,10 @@ static bool agree(const json_t *a, const json_t *b, const char *key)
 /* Does the list `all` have every item of the list `some`? An absent list is empty. */
 static bool includes(const json_t *all, const json_t *some)
 {
-    for (size_t i = 0; i < json_array_size(some); i++) {
+    JSON_EACH (some, each) {
         bool found = false;
 
-        for (size_t k = 0; k < json_array_size(all); k++)
-            found = found || json_equal(json_array_get(all, k), json_array_get(some, i)) != 0;
+        JSON_EACH (all, item) found = found || json_equal(item, each) != 0;
         if (!found) return false;
     }
     return true;

@@ -139,9 +139,8 @@ static enum tally_err search_recipes(struct search *search, struct tally_diag *d
         json_t *recipe = history_payload(event, search->arena);
         const json_t *suites = json_object_get(recipe, "suites");
 
-        for (size_t n = 0; n < json_array_size(suites); n++)
-            consider_use(search, json_array_get(suites, n), RANK_RECIPE,
-                         history.events[i].index);
+        JSON_EACH (suites, suite)
+            consider_use(search, suite, RANK_RECIPE, history.events[i].index);
         json_decref(recipe);
     }
     return err;
@@ -631,8 +630,7 @@ static void compare_typed(const struct report *report, const struct results_metr
 {
     const json_t *list = json_object_get(report->run->payload, "metrics");
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *typed = json_array_get(list, i);
+    JSON_EACH (list, typed) {
         const char *name = out_text_or_null(typed, "name");
 
         if (metric->group[0] == '\0' && metric->kind != RESULTS_MISSING &&

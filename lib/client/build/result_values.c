@@ -476,8 +476,8 @@ static void note_only_groups(const struct result_values *values, const json_t *l
 {
     const json_t *first = json_array_get(list, 0);
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_object_get(json_array_get(list, i), "group") == NULL) return;
+    JSON_EACH (list, item)
+        if (json_object_get(item, "group") == NULL) return;
     if (first != NULL)
         context_note(
             values->context,

@@ -59,8 +59,8 @@ bool erasure_index_find(const struct erasure_index *erasures, const struct tally
     char target[OUT_HEX_SIZE], key[KEY_SIZE];
     const json_t *requests = json_object_get(erasures->requests, out_hex(event->bytes, target));
 
-    for (size_t i = 0; i < json_array_size(requests); i++) {
-        const char *request = json_string_value(json_array_get(requests, i));
+    JSON_EACH (requests, item) {
+        const char *request = json_string_value(item);
         const json_t *record =
             json_object_get(erasures->executions, key_of(request, document, key));
 

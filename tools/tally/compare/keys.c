@@ -108,9 +108,7 @@ static bool has_lines(const json_t *value)
 /* A list of plain values reads better as one value than element by element. */
 static bool has_parts(const json_t *value)
 {
-    for (size_t i = 0; i < json_array_size(value); i++) {
-        const json_t *item = json_array_get(value, i);
-
+    JSON_EACH (value, item) {
         if (json_is_object(item) || json_is_array(item) || has_lines(item)) return true;
     }
     return json_object_size(value) > 0;

@@ -215,7 +215,7 @@ bool compare_hunks_apply(const struct json_t *hunks, struct bytes from, struct b
 {
     struct cursor old = {from, 1}, new = {to, 1};
 
-    for (size_t i = 0; i < json_array_size(hunks); i++)
-        if (!apply_hunk(json_array_get(hunks, i), &old, &new)) return false;
+    JSON_EACH (hunks, hunk)
+        if (!apply_hunk(hunk, &old, &new)) return false;
     return json_is_array(hunks) && bytes_equal(old.rest, new.rest);
 }

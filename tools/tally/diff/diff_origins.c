@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "diff/diff_work.h"
@@ -36,8 +37,8 @@ static void append_to(json_t *object, const char *key, json_t *value)
 
 static json_t *find_input(const json_t *list, const char *subject)
 {
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (out_is(json_array_get(list, i), "subject", subject)) return json_array_get(list, i);
+    JSON_EACH (list, item)
+        if (out_is(item, "subject", subject)) return item;
     return NULL;
 }
 
@@ -96,8 +97,8 @@ static bool is_untraced(const struct newer *newer)
 {
     const uint32_t kind = newer->own == NULL ? 0 : newer->own->version_registered.kind;
 
-    for (size_t i = 0; i < json_array_size(newer->inputs); i++)
-        if (out_is(json_array_get(newer->inputs, i), "kind", "source")) return false;
+    JSON_EACH (newer->inputs, input)
+        if (out_is(input, "kind", "source")) return false;
     return kind == REGISTRATION_MERGE || kind == REGISTRATION_QUANTISED;
 }
 
@@ -141,8 +142,7 @@ static bool mark_listed(json_t *items, const json_t *old)
 {
     bool added = false;
 
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        json_t *input = json_array_get(items, i);
+    JSON_EACH (items, input) {
         const json_t *was = find_input(old, out_text_in(input, "subject"));
 
         set_text(input, "change", was == NULL ? "added" : "kept");
@@ -460,8 +460,8 @@ static bool has_state(const json_t *training, const char *state)
 {
     const json_t *list = json_object_get(training, "parts");
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (out_is(json_array_get(list, i), "state", state)) return true;
+    JSON_EACH (list, item)
+        if (out_is(item, "state", state)) return true;
     return false;
 }
 
@@ -499,8 +499,8 @@ static bool is_author(const struct search *search, const char *principal)
     const struct event *started = &search->own->started->event;
 
     if (principal[0] == '\0') return false;
-    for (size_t i = 0; i < json_array_size(authors); i++)
-        if (strcmp(json_string_value(json_array_get(authors, i)), principal) == 0) return true;
+    JSON_EACH (authors, author)
+        if (strcmp(json_string_value(author), principal) == 0) return true;
     return out_is(search->dossier, "registered_by", principal) ||
            strcmp(started->actor, principal) == 0 ||
            strcmp(started->on_behalf_of, principal) == 0;

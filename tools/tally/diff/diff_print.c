@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
 #include "output/out.h"
@@ -70,8 +71,7 @@ static size_t count_of(const json_t *changes, const char *change)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < json_array_size(changes); i++)
-        count += out_is(json_array_get(changes, i), "change", change);
+    JSON_EACH (changes, item) count += out_is(item, "change", change);
     return count;
 }
 
@@ -286,11 +286,7 @@ static void print_hunks(struct printer *printer, const json_t *hunks)
 
 static void print_keys(struct printer *printer, const json_t *keys)
 {
-    const json_t *key = NULL;
-    size_t i = 0;
-
-    json_array_foreach(keys, i, key)
-    {
+    JSON_EACH (keys, key) {
         const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
 
         say(printer, "", "%s %s%s", out_text_in(key, "change"),
@@ -383,11 +379,9 @@ static void put_form(struct text *text, const char *before, const json_t *form)
 
 static size_t count_differing(const json_t *changes, const char *key)
 {
-    const json_t *tensor = NULL;
-    size_t i = 0, count = 0;
+    size_t count = 0;
 
-    json_array_foreach(changes, i, tensor)
-    {
+    JSON_EACH (changes, tensor) {
         count += out_is(tensor, "change", "changed") &&
                  !json_equal(json_object_get(json_object_get(tensor, "from"), key),
                              json_object_get(json_object_get(tensor, "to"), key));
@@ -397,10 +391,9 @@ static size_t count_differing(const json_t *changes, const char *key)
 
 static void print_tensors(struct printer *printer, const json_t *tensors)
 {
-    const json_t *changes = json_object_get(tensors, "changes"), *tensor = NULL;
+    const json_t *changes = json_object_get(tensors, "changes");
     char line[256];
     struct text counts = text_begin(line, sizeof line);
-    size_t i = 0;
 
     if (changes == NULL) {
         say_unknown(printer, "tensors", "cannot compare them, because the list of", tensors);
@@ -416,8 +409,7 @@ static void print_tensors(struct printer *printer, const json_t *tensors)
         line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
         out_number_in(tensors, "to_count"));
     start_part(printer, TENSOR_ROWS_MAX);
-    json_array_foreach(changes, i, tensor)
-    {
+    JSON_EACH (changes, tensor) {
         char forms[4096];
         struct text text = text_begin(forms, sizeof forms);
 
@@ -442,9 +434,8 @@ static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool o
     json_t *summary = diff_summary(diff);
 
     if (of_sources) put_command(&printer, "source", "what they run on differs as follows", "");
-    for (size_t i = 0; i < json_array_size(summary); i++)
-        say(&printer, of_sources ? "source" : "changes", "%s",
-            json_string_value(json_array_get(summary, i)));
+    JSON_EACH (summary, item)
+        say(&printer, of_sources ? "source" : "changes", "%s", json_string_value(item));
     json_decref(summary);
     if (tensors != NULL) print_tensors(&printer, tensors);
     for (size_t i = 0; i < json_array_size(files) && !printer.cut; i++) {
@@ -499,8 +490,7 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
     char inherited[DIFF_LINE_SIZE];
 
     if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *input = json_array_get(items, i);
+    JSON_EACH (items, input) {
         json_t *change = diff_input_change(input);
 
         if (change != NULL)
@@ -528,8 +518,7 @@ static void print_settings(struct output *output, const json_t *part)
 {
     const json_t *keys = json_object_get(part, "keys");
 
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const json_t *key = json_array_get(keys, i);
+    JSON_EACH (keys, key) {
         const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
                    *to = value_in(key, "to", "(absent)");
         const bool cut =
@@ -573,9 +562,7 @@ static void print_parts(struct output *output, const json_t *training)
     struct text same = text_begin(lines[0], DIFF_LINE_SIZE),
                 neither = text_begin(lines[1], DIFF_LINE_SIZE);
 
-    for (size_t i = 0; i < json_array_size(parts); i++) {
-        const json_t *part = json_array_get(parts, i);
-
+    JSON_EACH (parts, part) {
         if (out_is(part, "state", "same"))
             text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name_of(part));
         else if (out_is(part, "from", "") && out_is(part, "to", ""))
@@ -615,15 +602,12 @@ static void print_training(struct output *output, const json_t *training)
         text_put(&text, "%s%s", i == 0 ? "" : ", ",
                  json_string_value(json_array_get(missing, i)));
     if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
-    for (size_t i = 0; i < json_array_size(reproduced); i++) {
-        const json_t *run = json_array_get(reproduced, i);
-
+    JSON_EACH (reproduced, run) {
         out_line(output, "  repeated",
                  "%s, who is not an author, recorded %s with the same inputs and weights at %s",
                  out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
     }
-    for (size_t i = 0; i < json_array_size(limits); i++)
-        out_line(output, "  note", "%s", json_string_value(json_array_get(limits, i)));
+    JSON_EACH (limits, item) out_line(output, "  note", "%s", json_string_value(item));
 }
 
 void diff_print_origins(struct output *output, const json_t *diff)

@@ -374,9 +374,7 @@ void policy_result_print(struct output *output, const json_t *judgement)
     const json_t *rows = json_object_get(judgement, "thresholds"), *last = NULL;
     const json_t *others = json_object_get(judgement, "other_suites");
 
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-
+    JSON_EACH (rows, row) {
         if (!have_same(row, last, "rule") || !have_same(row, last, "category"))
             out_line(output, NULL,
                      "rule '%s', for the %s suite '%s':", out_text_in(row, "rule"),
@@ -384,8 +382,7 @@ void policy_result_print(struct output *output, const json_t *judgement)
         print_threshold(output, row);
         last = row;
     }
-    for (size_t i = 0; i < json_array_size(others); i++) {
-        const json_t *other = json_array_get(others, i);
+    JSON_EACH (others, other) {
         const char *suite = out_text_in(other, "suite"), *near = out_text_in(other, "nearest");
         const bool in_file = strcmp(suite, near) == 0;
 

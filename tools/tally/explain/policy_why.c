@@ -115,8 +115,7 @@ static void print_clause(struct output *output, const struct policy_why *why, ui
     if (breach_of(clause, why->view, text) != NULL) out_line(output, "  breach", "%s", text);
     json_t *facts = facts_of(why->view, clause);
 
-    for (size_t i = 0; i < json_array_size(facts); i++)
-        out_line(output, "", "  %s", json_string_value(json_array_get(facts, i)));
+    JSON_EACH (facts, item) out_line(output, "", "  %s", json_string_value(item));
     if (json_array_size(facts) == 0 && clause->type == POLICY_CLAUSE_APPROVALS)
         out_line(output, "", "  nobody has approved");
     if (json_array_size(facts) == 0 && clause->type == POLICY_CLAUSE_EVIDENCE)

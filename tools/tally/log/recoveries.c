@@ -130,6 +130,5 @@ void recoveries_print(FILE *to, const json_t *list)
 {
     char text[RECOVERIES_TEXT_SIZE];
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        (void)fprintf(to, "recovered  %s\n", recoveries_text(json_array_get(list, i), text));
+    JSON_EACH (list, item) (void)fprintf(to, "recovered  %s\n", recoveries_text(item, text));
 }

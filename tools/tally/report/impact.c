@@ -83,8 +83,8 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
 {
     struct eligibility eligibility;
 
-    for (size_t i = 0; i < json_array_size(answers); i++)
-        if (out_is(json_array_get(answers, i), "environment", environment)) return TALLY_OK;
+    JSON_EACH (answers, item)
+        if (out_is(item, "environment", environment)) return TALLY_OK;
     question.environment = text_bytes(environment);
     const enum tally_err err =
         replay_eligibility(impact->query.replay, &question, &eligibility, impact->query.diag);
@@ -610,8 +610,7 @@ static void add_user(struct graph *graph, const json_t *item)
             json_object_get(graph->nodes, out_text_in(json_array_get(path, i), "from")) == NULL;
     if (!has_space(graph, missing, IMPACT_NODES_MAX)) return;
     add_node(graph, out_text_in(item, "version"), "user");
-    for (size_t i = 0; i < json_array_size(path); i++)
-        add_edge(graph, json_incref(json_array_get(path, i)), "between");
+    JSON_EACH (path, each) add_edge(graph, json_incref(each), "between");
 }
 
 /* Releases the object. */
@@ -636,8 +635,7 @@ enum tally_err impact_view_graph(struct impact *impact, const json_t *items, jso
     graph.err = impact_provenance(impact, impact->query.subject, &provenance);
     add_node(&graph, impact->query.subject, "subject");
     if (graph.err == TALLY_OK) add_inputs(&graph, &provenance);
-    for (size_t i = 0; i < json_array_size(items); i++)
-        add_user(&graph, json_array_get(items, i));
+    JSON_EACH (items, item) add_user(&graph, item);
     *ret_graph = json_pack("{s:o, s:o, s:b}", "nodes", values_of(&graph, graph.nodes), "edges",
                            values_of(&graph, graph.edges), "cut", graph.cut);
     note_status(&graph, *ret_graph == NULL);

@@ -129,15 +129,13 @@ static int add_cells(json_t *row, const json_t *view)
                        json_object_get(view, "manifest_root"), "derived_from", "use",
                        json_object_get(view, "use"), "link", json_object_get(view, "link"),
                        "serving", "answers"));
-    const json_t *each;
-    size_t i;
 
-    json_array_foreach(json_object_get(view, "serving"), i, each) status |=
-        json_array_append_new(
+    JSON_EACH (json_object_get(view, "serving"), each)
+        status |= json_array_append_new(
             json_object_get(row, "serving"),
             json_sprintf("%s:%s", out_text_in(each, "environment"), out_text_in(each, "name")));
-    json_array_foreach(json_object_get(view, "answers"), i, each) status |=
-        json_array_append_new(
+    JSON_EACH (json_object_get(view, "answers"), each)
+        status |= json_array_append_new(
             json_object_get(row, "answers"),
             json_sprintf("%s:%s", out_text_in(each, "environment"),
                          out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason")));

@@ -141,8 +141,7 @@ static char *documents_cell(const json_t *row)
     const json_t *list = json_object_get(row, "documents");
     json_t *by_role = json_object();
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *view = json_array_get(list, i);
+    JSON_EACH (list, view) {
         const char *role = out_text_in(view, "role");
         const bool has_text =
             json_object_get(view, "text") != NULL && strcmp(role, MODEL_CARD_KIND) != 0;
@@ -229,8 +228,7 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
         free(text);
         if (c + 1 == report->kind->head) (void)fputc('\n', out);
     }
-    for (size_t i = 0; i < json_array_size(documents); i++) {
-        const json_t *view = json_array_get(documents, i);
+    JSON_EACH (documents, view) {
         char label[LIMIT_NAME_SIZE + 8];
 
         (void)snprintf(label, sizeof label, "    %-13s ",

@@ -147,8 +147,7 @@ static void each_string(json_t *value, string_visit *visit, json_t *context)
     json_t *member;
 
     if (json_is_string(value)) visit(value, context);
-    for (size_t i = 0; i < json_array_size(value); i++)
-        each_string(json_array_get(value, i), visit, context);
+    JSON_EACH (value, item) each_string(item, visit, context);
     json_object_foreach(value, key, member)
     {
         const bool is_text = strcmp(key, "text") == 0 && json_object_get(value, "role") != NULL;

@@ -199,9 +199,8 @@ static void compare_config(json_t *changes, const json_t *before, const json_t *
 static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
                        const json_t *old_base)
 {
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *input = json_array_get(items, i),
-                     *name = json_object_get(input, "subject");
+    JSON_EACH (items, input) {
+        const json_t *name = json_object_get(input, "subject");
 
         if (!json_equal(name, base) && !json_equal(name, old_base))
             (void)json_array_append_new(changes, diff_input_change(input));
@@ -250,13 +249,8 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
  * policy. */
 static void compare_results(json_t *changes, const json_t *before, const json_t *after)
 {
-    const json_t *old = NULL, *new = NULL;
-    size_t i = 0, k = 0;
-
-    json_array_foreach(after, i, new)
-    {
-        json_array_foreach(before, k, old)
-        {
+    JSON_EACH (after, new) {
+        JSON_EACH (before, old) {
             if (same_member(old, new, "kind") && same_member(old, new, "suite"))
                 compare_result(changes, old, new);
         }

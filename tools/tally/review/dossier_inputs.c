@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "governance/eligibility/provenance.h"
@@ -63,8 +64,8 @@ struct walk {
 
 static json_t *find_input(const json_t *list, const char *subject)
 {
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (out_is(json_array_get(list, i), "subject", subject)) return json_array_get(list, i);
+    JSON_EACH (list, item)
+        if (out_is(item, "subject", subject)) return item;
     return NULL;
 }
 
@@ -188,8 +189,7 @@ enum tally_err dossier_inputs_add(struct dossier_work *work, const struct event 
     if (err == TALLY_OK) err = add_known(&walk, known);
     (void)json_object_set_new(work->dossier, "sources", json_array());
     (void)json_object_set_new(work->dossier, "data", json_array());
-    for (size_t i = 0; i < json_array_size(walk.found); i++) {
-        json_t *input = json_array_get(walk.found, i);
+    JSON_EACH (walk.found, input) {
         const char *subject = out_text_in(input, "subject");
 
         if (strcmp(subject, registered->version_registered.base) == 0)

@@ -18,8 +18,7 @@ void dossier_print_documents(struct output *output, const char *label, const jso
 {
     const json_t *list = json_object_get(owner, "documents");
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        document_view_print(output->out, label, json_array_get(list, i), TEXT_LINES_MAX);
+    JSON_EACH (list, item) document_view_print(output->out, label, item, TEXT_LINES_MAX);
 }
 
 /* ---- inputs -------------------------------------------------------------------------- */
@@ -39,11 +38,9 @@ void dossier_print_inputs(struct output *output, const json_t *facts)
 
     if (json_object_get(facts, "base") != NULL)
         print_input(output, "  base", json_object_get(facts, "base"));
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        print_input(output, "  source", json_array_get(sources, i));
+    JSON_EACH (sources, each) print_input(output, "  source", each);
     if (json_array_size(data) == 0) out_line(output, "  data", "the version names no data set");
-    for (size_t i = 0; i < json_array_size(data); i++)
-        print_input(output, "  data", json_array_get(data, i));
+    JSON_EACH (data, item) print_input(output, "  data", item);
     if (!out_is(facts, "inputs_incomplete", ""))
         out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
 }
@@ -109,9 +106,8 @@ static void print_result(struct output *output, const char *label, const json_t 
 
 static bool has_event(const json_t *list, const json_t *result)
 {
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_object_get(json_array_get(list, i), "event"),
-                       json_object_get(result, "event")))
+    JSON_EACH (list, item)
+        if (json_equal(json_object_get(item, "event"), json_object_get(result, "event")))
             return true;
     return false;
 }
@@ -120,8 +116,8 @@ static bool is_among_runs(const json_t *facts, const json_t *result)
 {
     const json_t *suites = json_object_get(facts, "runs");
 
-    for (size_t i = 0; i < json_array_size(suites); i++)
-        if (has_event(json_object_get(json_array_get(suites, i), "runs"), result)) return true;
+    JSON_EACH (suites, suite)
+        if (has_event(json_object_get(suite, "runs"), result)) return true;
     return false;
 }
 
@@ -132,11 +128,8 @@ void dossier_print_results(struct output *output, const json_t *facts, bool has_
     const json_int_t omitted = out_number_in(facts, "results_omitted");
 
     if (json_array_size(results) == 0) out_line(output, "  result", "no result is recorded");
-    for (size_t i = 0; i < json_array_size(results); i++)
-        print_result(output, "  result", json_array_get(results, i), has_table);
-    for (size_t i = 0; i < json_array_size(others); i++) {
-        const json_t *other = json_array_get(others, i);
-
+    JSON_EACH (results, result) print_result(output, "  result", result, has_table);
+    JSON_EACH (others, other) {
         if (out_true_in(other, "blocks") || !is_among_runs(facts, other))
             print_result(output, "  also", other, false);
     }
@@ -211,11 +204,8 @@ void dossier_print_history(struct output *output, const json_t *facts)
                  *setbacks = json_object_get(facts, "setbacks"),
                  *limits = json_object_get(facts, "limits");
 
-    for (size_t i = 0; i < json_array_size(suites); i++)
-        print_suite(output, facts, json_array_get(suites, i));
-    for (size_t i = 0; i < json_array_size(setbacks); i++)
-        if (!has_event(json_object_get(facts, "rejections"), json_array_get(setbacks, i)))
-            print_setback(output, json_array_get(setbacks, i));
-    for (size_t i = 0; i < json_array_size(limits); i++)
-        out_line(output, "  note", "%s", json_string_value(json_array_get(limits, i)));
+    JSON_EACH (suites, suite) print_suite(output, facts, suite);
+    JSON_EACH (setbacks, each)
+        if (!has_event(json_object_get(facts, "rejections"), each)) print_setback(output, each);
+    JSON_EACH (limits, item) out_line(output, "  note", "%s", json_string_value(item));
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "client/older/results.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
@@ -47,13 +48,11 @@ void dossier_decimal(const json_t *decimal, char to[DOSSIER_DECIMAL_SIZE])
 
 static json_t *metrics_of(const json_t *payload)
 {
-    const json_t *list = json_object_get(payload, "metrics"), *metric = NULL;
+    const json_t *list = json_object_get(payload, "metrics");
     json_t *metrics = json_object();
     char text[DOSSIER_DECIMAL_SIZE];
-    size_t i = 0;
 
-    json_array_foreach(list, i, metric)
-    {
+    JSON_EACH (list, metric) {
         if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
         dossier_decimal(json_object_get(metric, "value"), text);
         dossier_set(metrics, out_text_or_null(metric, "name"), text);
@@ -422,9 +421,7 @@ static void find_compared(struct runs *runs, const char *suite)
     const json_t *results = json_object_get(runs->work->dossier, "results");
 
     runs->compared = (struct tally_hash){{0}};
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        const json_t *result = json_array_get(results, i);
-
+    JSON_EACH (results, result) {
         if (out_is(result, "kind", runs->kind) && out_is(result, "suite", suite))
             (void)out_hash_in(result, "suite_digest", &runs->compared);
     }
@@ -548,8 +545,7 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
 {
     const json_t *suites = json_object_get(dossier, "runs");
 
-    for (size_t i = 0; i < json_array_size(suites); i++) {
-        const json_t *suite = json_array_get(suites, i);
+    JSON_EACH (suites, suite) {
         const long long misses = out_number_in(suite, "misses");
 
         if (!out_true_in(suite, "passed_after_misses")) continue;
@@ -589,8 +585,8 @@ static enum tally_err take_same(void *context, const struct history_event *item)
 /* The node's results can name versions that a bounded search does not reach. */
 static void take_judged(const struct search *search, const json_t *results)
 {
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        const char *version = out_text_in(json_array_get(results, i), "version");
+    JSON_EACH (results, result) {
+        const char *version = out_text_in(result, "version");
 
         if (version[0] != '\0' && json_object_get(search->found, version) == NULL)
             (void)json_object_set_new(search->found, version, json_integer(0));

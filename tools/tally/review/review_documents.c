@@ -133,11 +133,9 @@ static void add_card(struct work *work, json_t *request)
 /* The texts of the request's own discussion go into its entries. */
 static void add_comments(struct work *work, const struct history_event *asked, json_t *request)
 {
-    json_t *list = json_array(), *entry;
-    size_t n;
+    json_t *list = json_array();
 
-    json_array_foreach(json_object_get(request, "discussion"), n, entry)
-    {
+    JSON_EACH (json_object_get(request, "discussion"), entry) {
         json_t *view = view_of(work, event_in(work, entry, "event"), NOTES_COMMENT);
 
         if (view != NULL) (void)json_object_set_new(entry, "comment", view);
@@ -187,20 +185,17 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     struct work work = work_on(source, out_text_in(request, "version"));
     const struct history_event *asked = event_in(&work, request, "request");
     const json_t *facts = json_object_get(request, "facts");
-    json_t *reason = view_of(&work, asked, NOTES_REASON), *result;
-    size_t i;
+    json_t *reason = view_of(&work, asked, NOTES_REASON);
 
     if (reason != NULL) (void)json_object_set_new(request, "reason", reason);
     if (facts == NULL) return work_end(&work);
     add_documents(&work, asked, request);
     add_card(&work, request);
     add_comments(&work, asked, request);
-    json_array_foreach(json_object_get(facts, "results"), i, result)
-    {
+    JSON_EACH (json_object_get(facts, "results"), result) {
         add_documents(&work, event_in(&work, result, "event"), result);
     }
-    json_array_foreach(json_object_get(facts, "other_results"), i, result)
-    {
+    JSON_EACH (json_object_get(facts, "other_results"), result) {
         if (out_true_in(result, "blocks"))
             add_documents(&work, event_in(&work, result, "event"), result);
     }

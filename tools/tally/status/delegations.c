@@ -47,8 +47,7 @@ static const char *cause_in(const json_t *notice)
 
 void delegations_print_notices(struct output *output, const json_t *notices)
 {
-    for (size_t i = 0; i < json_array_size(notices); i++) {
-        const json_t *notice = json_array_get(notices, i);
+    JSON_EACH (notices, notice) {
         const char *service = out_text_in(notice, "principal"),
                    *giver = out_text_in(notice, "giver");
 

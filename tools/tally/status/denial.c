@@ -204,8 +204,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
             output_note(output, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
         json_t *details = details_of(client, event, outcome, rule, id);
 
-        for (size_t k = 0; k < json_array_size(details); k++)
-            output_note(output, "%s", json_string_value(json_array_get(details, k)));
+        JSON_EACH (details, item) output_note(output, "%s", json_string_value(item));
         json_decref(details);
     }
     if (policy.is_any && outcome->index > 0)

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "base/text/out_values.h"
 #include "output/out.h"
 #include "status/answer.h"
 #include "status/serving_list.h"
@@ -60,15 +61,14 @@ bool effects_none(const json_t *effects)
 void effects_print_answer(struct output *output, const char *when, const json_t *answer)
 {
     const char *until = out_text_or_null(answer, "valid_until");
-    const json_t *warning;
-    size_t i;
 
     if (!json_is_object(answer)) return;
     out_line(output, "", "%s %s%s%s: %s", when, out_true_in(answer, "may_run") ? "yes" : "no",
              until == NULL ? "" : " until ", until == NULL ? "" : until,
              out_text_in(answer, "why"));
-    json_array_foreach(json_object_get(answer, "warnings"), i, warning) answer_print_warning(
-        output, "", "        but ", out_text_in(warning, "type"), out_text_in(warning, "text"));
+    JSON_EACH (json_object_get(answer, "warnings"), warning)
+        answer_print_warning(output, "", "        but ", out_text_in(warning, "type"),
+                             out_text_in(warning, "text"));
 }
 
 static void print_effect(struct output *output, const json_t *effect)
@@ -85,9 +85,8 @@ static void print_effect(struct output *output, const json_t *effect)
 
 void effects_print(struct output *output, const json_t *effects)
 {
-    const json_t *items = json_object_get(effects, "items"), *effect;
+    const json_t *items = json_object_get(effects, "items");
     const unsigned long long total = number_in(effects, "total");
-    size_t i;
 
     if (!out_true_in(effects, "known")) {
         out_line(output, "effects",
@@ -96,7 +95,7 @@ void effects_print(struct output *output, const json_t *effects)
         return;
     }
     if (effects_none(effects)) out_line(output, "effects", "none on what is serving");
-    json_array_foreach(items, i, effect) print_effect(output, effect);
+    JSON_EACH (items, effect) print_effect(output, effect);
     if (total > json_array_size(items))
         out_line(output, "effects", "%llu more are not listed; %llu of all %llu are a new no",
                  total - json_array_size(items), number_in(effects, "refused"), total);

@@ -149,12 +149,11 @@ enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 /* Returns the rows with those that may not run first; NULL if memory runs out. */
 static json_t *sorted(const json_t *rows)
 {
-    json_t *bad = json_array(), *good = json_array(), *row;
+    json_t *bad = json_array(), *good = json_array();
     int status = 0;
-    size_t i;
 
-    json_array_foreach(rows, i, row) status |=
-        json_array_append(out_true_in(row, "may_run") ? good : bad, row);
+    JSON_EACH (rows, row)
+        status |= json_array_append(out_true_in(row, "may_run") ? good : bad, row);
     status |= json_array_extend(bad, good);
     json_decref(good);
     if (status == 0) return bad;
@@ -167,11 +166,9 @@ static json_t *sorted(const json_t *rows)
  * run. */
 static json_t *live_of(const json_t *rows)
 {
-    json_t *live = json_array(), *row;
-    size_t i;
+    json_t *live = json_array();
 
-    json_array_foreach(rows, i, row)
-    {
+    JSON_EACH (rows, row) {
         if (out_true_in(row, "may_run") && !out_is(row, "how", "live")) continue;
         if (json_array_append(live, row) == 0) continue;
         json_decref(live);

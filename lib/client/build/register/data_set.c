@@ -299,8 +299,7 @@ static enum tally_err take_again(struct workflow_run *run)
     struct event_documents documents;
     size_t kept = 0;
 
-    for (size_t i = 0; i < json_array_size(named); i++)
-        kept += json_equal(json_array_get(named, i), json_array_get(given, kept)) != 0;
+    JSON_EACH (named, item) kept += json_equal(item, json_array_get(given, kept)) != 0;
     if (named != NULL && kept == json_array_size(given) &&
         json_object_set(run->payload, shares_field, named) != 0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
@@ -420,9 +419,8 @@ static bool names_generator(const struct workflow_run *run)
 {
     const json_t *sources = json_object_get(run->payload, "derived_from");
 
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        if (!text_begins(json_string_value(json_array_get(sources, i)), "dataset/"))
-            return true;
+    JSON_EACH (sources, item)
+        if (!text_begins(json_string_value(item), "dataset/")) return true;
     return false;
 }
 

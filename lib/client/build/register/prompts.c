@@ -118,9 +118,7 @@ static void take_digests(const json_t *artifact, struct weight_digests *digests)
 {
     const json_t *aliases = json_object_get(artifact, "aliases");
 
-    for (size_t i = 0; i < json_array_size(aliases); i++) {
-        const json_t *alias = json_array_get(aliases, i);
-
+    JSON_EACH (aliases, alias) {
         if ((out_is(alias, "kind", EVENT_ALIAS_PRIMARY) ||
              out_is(alias, "kind", EVENT_ALIAS_SECONDARY)) &&
             digests->count < WEIGHTS_DIGESTS_MAX &&

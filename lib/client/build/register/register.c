@@ -391,8 +391,7 @@ static void add_once(json_t *refs, json_t *ref)
 {
     bool known = false;
 
-    for (size_t i = 0; i < json_array_size(refs); i++)
-        known = known || json_equal(json_array_get(refs, i), ref) != 0;
+    JSON_EACH (refs, item) known = known || json_equal(item, ref) != 0;
     if (!known) (void)json_array_append(refs, ref);
     json_decref(ref);
 }

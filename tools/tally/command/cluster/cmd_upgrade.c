@@ -158,9 +158,6 @@ static void print_consequences(struct output *output, uint32_t level,
 
 static void print_changes(struct output *output, uint32_t level, const struct changes *changes)
 {
-    json_t *change;
-    size_t i;
-
     if (changes->unknown) {
         out_line(output, "changes",
                  "unknown, because the node's tallyd is too old to answer by the newer rules");
@@ -169,8 +166,7 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
     if (json_array_size(changes->items) == 0)
         out_line(output, "changes", "none; the result stays the same for everything that is %s",
                  changes->only_serving ? "serving" : "approved or serving");
-    json_array_foreach(changes->items, i, change)
-    {
+    JSON_EACH (changes->items, change) {
         serving_print(output, "changes", change);
         effects_print_answer(output, "before:", change);
         effects_print_answer(output, "after: ", json_object_get(change, "next"));

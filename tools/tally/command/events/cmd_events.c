@@ -149,11 +149,8 @@ static const char *joined(const json_t *list, const char *between, char *to, siz
 static void print_fields(struct cli *cli, const json_t *fields)
 {
     char values[1024];
-    size_t i;
-    const json_t *field;
 
-    json_array_foreach(fields, i, field)
-    {
+    JSON_EACH (fields, field) {
         const json_t *names = json_object_get(field, "values");
         const bool list = out_true_in(field, "list");
 
@@ -171,11 +168,8 @@ static void print_fields(struct cli *cli, const json_t *fields)
 static void print_refs(struct cli *cli, const json_t *refs)
 {
     char names[256];
-    size_t i;
-    const json_t *ref;
 
-    json_array_foreach(refs, i, ref)
-    {
+    JSON_EACH (refs, ref) {
         const json_t *types = json_object_get(ref, "names");
 
         out_line(cli->output, "refs", "%s%s: %s%s%s%s", out_text_or_null(ref, "rel"),

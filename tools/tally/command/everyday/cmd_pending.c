@@ -31,9 +31,7 @@ static void print_entry(struct output *output, const json_t *list, const json_t 
     const char *answers = out_text_in(entry, "answers"), *file = out_text_in(entry, "file");
     char name[64] = "to an earlier comment";
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *other = json_array_get(list, i);
-
+    JSON_EACH (list, other) {
         if (answers[0] == '\0' ? other == entry : out_is(other, "event", answers))
             (void)snprintf(name, sizeof name, "%s%lld", answers[0] == '\0' ? "" : "to ",
                            (long long)out_number_in(other, "index"));
@@ -122,22 +120,20 @@ static void print_cells(struct output *output, const char *label, const struct c
 static void print_metrics(struct output *output, const json_t *row)
 {
     static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
-    const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
+    const json_t *metrics = json_object_get(row, "metrics");
     const json_int_t omitted = out_number_in(row, "metrics_omitted");
     struct cells cells = {{""}};
-    size_t widths[COLUMNS], i = 0;
+    size_t widths[COLUMNS];
 
     if (json_array_size(metrics) == 0) return;
     for (size_t k = 0; k < COLUMNS; k++) widths[k] = strlen(heading.texts[k]);
-    json_array_foreach(metrics, i, metric)
-    {
+    JSON_EACH (metrics, metric) {
         fill_cells(metric, &cells);
         for (size_t k = 0; k < COLUMNS; k++)
             if (strlen(cells.texts[k]) > widths[k]) widths[k] = strlen(cells.texts[k]);
     }
     print_cells(output, "  metrics", &heading, widths);
-    json_array_foreach(metrics, i, metric)
-    {
+    JSON_EACH (metrics, metric) {
         fill_cells(metric, &cells);
         print_cells(output, "", &cells, widths);
     }
@@ -154,11 +150,7 @@ static void print_metrics(struct output *output, const json_t *row)
 
 static void print_licences(struct output *output, const json_t *dossier)
 {
-    const json_t *item = NULL;
-    size_t i = 0;
-
-    json_array_foreach(json_object_get(dossier, "licences"), i, item)
-    {
+    JSON_EACH (json_object_get(dossier, "licences"), item) {
         const char *input = out_text_or_null(item, "input");
         const char *licence = out_text_or_null(item, "licence");
         const char *by = out_text_or_null(item, "stated_by");
@@ -179,8 +171,8 @@ static void print_authors(struct output *output, const json_t *facts)
     const char *first = out_text_in(facts, "registered_by");
 
     out_line(output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
-    for (size_t i = 0; i < json_array_size(authors); i++) {
-        const char *author = json_string_value(json_array_get(authors, i));
+    JSON_EACH (authors, item) {
+        const char *author = json_string_value(item);
 
         if (strcmp(author, first) != 0)
             out_line(output, "  author", "%s, for a part in making it or a source", author);
@@ -236,13 +228,12 @@ static void print_asked(struct output *output, const json_t *row)
 /* Tensor files are left out, because the weights have a statement of their own. */
 static void warn_of_unseen(struct output *output, const json_t *diff, const char *whose)
 {
-    const json_t *files = json_object_get(diff, "files"), *file = NULL;
-    size_t i = 0, count = 0;
+    const json_t *files = json_object_get(diff, "files");
+    size_t count = 0;
 
     if (out_is(files, "state", "unknown"))
         out_line(output, "  warning", "this review cannot show which files%s change", whose);
-    json_array_foreach(json_object_get(files, "changes"), i, file)
-    {
+    JSON_EACH (json_object_get(files, "changes"), file) {
         count += json_object_get(file, "metadata") == NULL &&
                  out_is(json_object_get(file, "content"), "state", "unknown");
     }
@@ -253,16 +244,11 @@ static void warn_of_unseen(struct output *output, const json_t *diff, const char
 
 static void print_warnings(struct output *output, const json_t *row)
 {
-    const json_t *item = NULL;
-    size_t i = 0;
-
-    json_array_foreach(json_object_get(row, "warnings"), i, item)
-    {
+    JSON_EACH (json_object_get(row, "warnings"), item) {
         out_line(output, "  warning", "%s: %s", out_text_in(item, "type"),
                  out_text_in(item, "text"));
     }
-    json_array_foreach(json_object_get(json_object_get(row, "facts"), "results"), i, item)
-    {
+    JSON_EACH (json_object_get(json_object_get(row, "facts"), "results"), item) {
         if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
             out_line(output, "  warning", "the result of %s may be about another model",
                      out_text_in(item, "suite"));
@@ -327,25 +313,20 @@ static void print_comment_of(struct output *output, json_t *comments, const json
 static void print_opinions(struct output *output, const json_t *row)
 {
     json_t *comments = json_copy(json_object_get(row, "comments"));
-    const json_t *item = NULL;
-    size_t i = 0;
 
-    json_array_foreach(json_object_get(json_object_get(row, "facts"), "rejections"), i, item)
-    {
+    JSON_EACH (json_object_get(json_object_get(row, "facts"), "rejections"), item) {
         out_line(output, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
                  out_text_in(item, "time"), out_text_in(item, "cause"));
         print_comment_of(output, comments, item);
     }
-    json_array_foreach(json_object_get(row, "approvals"), i, item)
-    {
+    JSON_EACH (json_object_get(row, "approvals"), item) {
         out_line(output, "  approved", "by %s at %s", out_text_in(item, "by"),
                  out_text_in(item, "time"));
         print_comment_of(output, comments, item);
         if (out_text_in(item, "lost")[0] != '\0')
             out_line(output, "  lost", "%s", out_text_in(item, "lost"));
     }
-    json_array_foreach(comments, i, item)
-    {
+    JSON_EACH (comments, item) {
         const char *type = out_text_in(item, "type");
 
         out_line(output, "  comment", "on %s by %s at %s",

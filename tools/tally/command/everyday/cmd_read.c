@@ -418,9 +418,9 @@ static enum tally_err note_recoveries(struct record_reader *reader)
         recoveries_ask(cluster_of(reader->client), UINT64_MAX, recoveries, &diag);
     char text[RECOVERIES_TEXT_SIZE];
 
-    for (size_t i = 0; i < json_array_size(recoveries); i++)
+    JSON_EACH (recoveries, item)
         cli_note(reader->cli, "warning: the ledger was recovered %s",
-                 recoveries_text(json_array_get(recoveries, i), text));
+                 recoveries_text(item, text));
     json_decref(recoveries);
     return err == TALLY_OK ? err : cluster_fail(reader->cli->output, err, &diag);
 }

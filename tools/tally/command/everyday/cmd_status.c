@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "artifact/weights.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "command/everyday/question.h"
@@ -46,15 +47,10 @@ static bool may_run(const json_t *row)
 
 static void print(struct cli *cli, const json_t *rows)
 {
-    size_t i, k;
-    json_t *row, *warning;
-
-    json_array_foreach(rows, i, row)
-    {
+    JSON_EACH (rows, row) {
         serving_print(cli->output, may_run(row) ? "yes" : "no", row);
         if (!may_run(row)) out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
-        json_array_foreach(json_object_get(row, "warnings"), k, warning)
-        {
+        JSON_EACH (json_object_get(row, "warnings"), warning) {
             answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
                                  out_text_or_null(warning, "text"));
         }
@@ -66,19 +62,16 @@ static void print(struct cli *cli, const json_t *rows)
 static void tell_newer(struct cli *cli, const json_t *newer)
 {
     const json_t *rules = json_object_get(newer, "rules");
-    size_t i, k;
-    json_t *rule, *ask;
 
     if (newer == NULL) return;
     cli_note(cli,
              "policy/%s is an earlier edition than the one installed with this program; run "
              "'tally policy publish --policy=%s' to publish the installed edition, in which:",
              out_text_or_null(newer, "policy"), out_text_or_null(newer, "policy"));
-    json_array_foreach(rules, i, rule)
-    {
+    JSON_EACH (rules, rule) {
         cli_note(cli, "  %s is %s", out_text_or_null(rule, "rule"),
                  out_text_or_null(rule, "change"));
-        json_array_foreach(json_object_get(rule, "asks"), k, ask)
+        JSON_EACH (json_object_get(rule, "asks"), ask)
             cli_note(cli, "    %s", json_string_value(ask));
     }
 }
@@ -101,10 +94,9 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
 
 static void tell_mismatches(struct cli *cli, const json_t *rows)
 {
-    size_t i, count = 0;
-    json_t *row;
+    size_t count = 0;
 
-    json_array_foreach(rows, i, row) count += out_true_in(row, "differs");
+    JSON_EACH (rows, row) count += out_true_in(row, "differs");
     if (count > 0)
         cli_note(
             cli,
@@ -145,8 +137,7 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     const json_t *duties = json_object_get(overview, "due");
     const json_t *open = json_object_get(overview, "open_requests");
     enum tally_err err = TALLY_OK;
-    size_t i, bad = 0;
-    json_t *duty;
+    size_t bad = 0;
 
     while (bad < json_array_size(rows) && !may_run(json_array_get(rows, bad))) bad++;
     if (cli_flag(cli, "json"))
@@ -154,10 +145,12 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
-    json_array_foreach(duties, i, duty) cli_note(
-        cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
-        out_true_in(duty, "late") ? "overdue since" : "due by", out_text_or_null(duty, "due"),
-        out_text_or_null(duty, "event"), out_text_or_null(duty, "subject"));
+    JSON_EACH (duties, duty)
+        cli_note(cli,
+                 "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
+                 out_true_in(duty, "late") ? "overdue since" : "due by",
+                 out_text_or_null(duty, "due"), out_text_or_null(duty, "event"),
+                 out_text_or_null(duty, "subject"));
     recovery_notice_print(cli->output, json_object_get(overview, "unacknowledged_recovery"));
     delegations_print_notices(cli->output, json_object_get(overview, "delegations_at_risk"));
     tell_newer(cli, json_object_get(overview, "newer_policy"));

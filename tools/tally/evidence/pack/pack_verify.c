@@ -461,9 +461,8 @@ static void print_text(const struct check *check)
     recoveries_print(check->output->out, check->recoveries);
     out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
     print_documents(check);
-    for (size_t i = 0; i < json_array_size(check->matches); i++)
-        out_line(check->output, "folder", "has the files of %s",
-                 json_string_value(json_array_get(check->matches, i)));
+    JSON_EACH (check->matches, item)
+        out_line(check->output, "folder", "has the files of %s", json_string_value(item));
     out_line(check->output, "trust", "%s", check->output->trust);
     (void)fprintf(check->output->out,
                   "no file was changed, and the page matches the records\n");
@@ -479,9 +478,6 @@ static enum tally_err check_expiry(const struct check *check)
 
 static enum tally_err print_result(const struct check *check, enum tally_err err)
 {
-    const json_t *fault;
-    size_t i;
-
     if (check->output->json) {
         const enum tally_err printed = print_json(check, err);
 
@@ -489,7 +485,7 @@ static enum tally_err print_result(const struct check *check, enum tally_err err
     } else if (err == TALLY_OK) {
         print_text(check);
     }
-    json_array_foreach(check->faults, i, fault)
+    JSON_EACH (check->faults, fault)
         output_note(check->output, "%s", out_text_or_null(fault, "message"));
     return err;
 }

@@ -262,8 +262,7 @@ static void put_hunks(struct view *view, const json_t *hunks)
         if (json_object_get(hunk, "coarse") != NULL)
             put_remark(view, "These lines are shown as replaced, although some may be equal.",
                        "");
-        for (size_t k = 0; k < json_array_size(runs); k++) {
-            const json_t *run = json_array_get(runs, k);
+        JSON_EACH (runs, run) {
             const char op = out_text_in(run, "op")[0];
             const long long count =
                 put_lines(view, op == '-' ? from : to, op, out_text_in(run, "text"));
@@ -276,8 +275,7 @@ static void put_hunks(struct view *view, const json_t *hunks)
 
 static void put_keys(struct view *view, const json_t *keys)
 {
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const json_t *key = json_array_get(keys, i);
+    JSON_EACH (keys, key) {
         const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
 
         put_remark(view, out_is(key, "key", "") ? "The whole value" : "Key ",

@@ -246,9 +246,8 @@ static const char *merge_of(struct page *page, const struct event *version)
                  *sources = json_object_get(merge, "sources");
     const char *text = "";
 
-    for (size_t i = 0; i < json_array_size(sources); i++) {
-        const json_t *source = json_array_get(sources, i),
-                     *weight = json_object_get(source, "weight");
+    JSON_EACH (sources, source) {
+        const json_t *weight = json_object_get(source, "weight");
         const struct decimal value = {out_number_in(weight, "value"),
                                       (int32_t)out_number_in(weight, "exponent")};
         char number[METRIC_NUMBER_SIZE];

@@ -652,11 +652,8 @@ static enum tally_err choose_answers(struct pack_work *work, struct ledger_repla
     /* Every finding counts in an environment without an approval, such as "". */
     enum tally_err err = version == NULL ? choose_for_environment(work, replay)
                                          : choose_for_version(work, replay, version, "");
-    json_t *value;
-    size_t i;
 
-    json_array_foreach(work->environments, i, value)
-    {
+    JSON_EACH (work->environments, value) {
         if (err == TALLY_OK && version != NULL)
             err = choose_for_version(work, replay, version, json_string_value(value));
     }

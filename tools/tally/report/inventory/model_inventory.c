@@ -280,8 +280,7 @@ static void put_people(struct survey *survey, json_t *item)
     for (size_t i = 0; i < json_array_size(uses); i++) {
         const json_t *approvers = json_object_get(json_array_get(uses, i), "approvers");
 
-        for (size_t k = 0; k < json_array_size(approvers); k++)
-            add_person(survey, item, json_string_value(json_array_get(approvers, k)));
+        JSON_EACH (approvers, each) add_person(survey, item, json_string_value(each));
     }
 }
 
@@ -450,11 +449,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
 
 const json_t *model_inventory_person(const json_t *item, const char *principal)
 {
-    const json_t *person;
-    size_t i;
-
-    json_array_foreach(json_object_get(item, "people"), i, person)
-    {
+    JSON_EACH (json_object_get(item, "people"), person) {
         if (out_is(person, "principal", principal)) return person;
     }
     return NULL;

@@ -124,19 +124,14 @@ static void approver_names(FILE *to, const struct row *row, const struct column 
 {
     const json_t *approvers = json_object_get(row->use, column->member);
 
-    for (size_t i = 0; i < json_array_size(approvers); i++)
-        put_name(to, row, json_string_value(json_array_get(approvers, i)));
+    JSON_EACH (approvers, item) put_name(to, row, json_string_value(item));
 }
 
 /* `member` is a kind of input, or NULL for those that others attributed. With a `part`, the
  * cell has their licences, in the same order. */
 static void inputs(FILE *to, const struct row *row, const struct column *column)
 {
-    const json_t *input;
-    size_t i;
-
-    json_array_foreach(json_object_get(row->use, "inputs"), i, input)
-    {
+    JSON_EACH (json_object_get(row->use, "inputs"), input) {
         const bool by_others = out_is(input, "link", "by_others");
         const json_t *licences = json_object_get(input, "licences");
 
@@ -158,11 +153,7 @@ static void inputs(FILE *to, const struct row *row, const struct column *column)
 /* The suites whose newest result is `member`. */
 static void suites(FILE *to, const struct row *row, const struct column *column)
 {
-    const json_t *each;
-    size_t i;
-
-    json_array_foreach(json_object_get(row->use, "evaluations"), i, each)
-    {
+    JSON_EACH (json_object_get(row->use, "evaluations"), each) {
         if (!out_is(each, "result", column->member)) continue;
         separate(to);
         (void)fputs(out_text_in(each, "suite"), to);
@@ -172,11 +163,8 @@ static void suites(FILE *to, const struct row *row, const struct column *column)
 static void last_evaluation(FILE *to, const struct row *row, const struct column *column)
 {
     const char *newest = "";
-    const json_t *each;
-    size_t i;
 
-    json_array_foreach(json_object_get(row->use, column->member), i, each)
-    {
+    JSON_EACH (json_object_get(row->use, column->member), each) {
         if (strcmp(out_text_in(each, "time"), newest) > 0) newest = out_text_in(each, "time");
     }
     put_time(to, newest);
@@ -326,9 +314,8 @@ static void print_approval(struct output *output, const json_t *item, const json
     out_line(output, "", "approved    %s%s%s; %s%s", out_text_in(use, "approved"),
              if_set(use, "recipe", " by "), out_text_in(use, "recipe"),
              expires[0] == '\0' ? "no expiry" : "expiry ", expires);
-    for (size_t i = 0; i < json_array_size(approvers); i++)
-        out_line(output, "", "approver    %s%s",
-                 person(item, json_string_value(json_array_get(approvers, i)), name),
+    JSON_EACH (approvers, each)
+        out_line(output, "", "approver    %s%s", person(item, json_string_value(each), name),
                  if_set(use, "recipe", ", of the recipe"));
 }
 
@@ -359,11 +346,9 @@ static void print_input(struct output *output, const json_t *input)
 static void print_results(struct output *output, const json_t *use)
 {
     const json_t *evaluations = json_object_get(use, "evaluations");
-    const json_t *report = json_object_get(use, "monitoring"), *each;
-    size_t i;
+    const json_t *report = json_object_get(use, "monitoring");
 
-    json_array_foreach(evaluations, i, each)
-    {
+    JSON_EACH (evaluations, each) {
         out_line(output, "", "evaluation  %s (%s): %s, %s%s%s", out_text_in(each, "suite"),
                  out_text_in(each, "category"), out_text_in(each, "result"),
                  out_text_in(each, "time"), if_set(each, "missed_threshold", "; "),
@@ -377,8 +362,7 @@ static void print_results(struct output *output, const json_t *use)
                  out_text_in(report, "period_end"));
     else if (out_text_in(use, "endpoint")[0] != '\0')
         out_line(output, "", "monitoring  none");
-    json_array_foreach(json_object_get(use, "breaches"), i, each)
-    {
+    JSON_EACH (json_object_get(use, "breaches"), each) {
         out_line(output, "", "breach      %s at %s has not ended%s%s",
                  out_text_in(each, "kind"), out_text_in(each, "endpoint"),
                  if_set(each, "missed_threshold", "; "), out_text_in(each, "missed_threshold"));
@@ -389,9 +373,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
 {
     const char *version = out_text_in(use, "version");
     const bool yes = out_true_in(use, "may_run"), serving = out_true_in(use, "serving");
-    const json_t *each;
     char label[16];
-    size_t i;
 
     (void)snprintf(label, sizeof label, "  %s",
                    out_text_in(use, "environment")[0] == '\0' ? "newest"
@@ -413,8 +395,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
     if (out_true_in(use, "differs"))
         out_line(output, "  !!",
                  "DIFFERS     the endpoint serves an artifact that is not deployed there");
-    json_array_foreach(json_object_get(use, "warnings"), i, each)
-    {
+    JSON_EACH (json_object_get(use, "warnings"), each) {
         answer_print_warning(output, "", "warning     ", out_text_in(each, "type"),
                              out_text_in(each, "text"));
     }
@@ -426,7 +407,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
                  out_text_in(use, "tier"));
     if (out_text_in(use, "hosted")[0] != '\0')
         out_line(output, "", "hosted      %s", out_text_in(use, "hosted"));
-    json_array_foreach(json_object_get(use, "inputs"), i, each) print_input(output, each);
+    JSON_EACH (json_object_get(use, "inputs"), each) print_input(output, each);
     print_results(output, use);
 }
 
@@ -434,9 +415,7 @@ void model_inventory_print(struct output *output, const json_t *item)
 {
     const char *model = out_text_in(item, "model");
     const json_int_t older = out_number_in(item, "older_approvals");
-    const json_t *each;
     char name[PERSON_SIZE];
-    size_t i;
 
     out_line(output, NULL, "%s%s%s", model[0] == '\0' ? "artifacts of no model" : model,
              out_true_in(item, "archived") ? "  archived" : "",
@@ -451,14 +430,13 @@ void model_inventory_print(struct output *output, const json_t *item)
         out_line(output, "  versions", "%lld",
                  (long long)out_number_in(item, "versions_count"));
     }
-    json_array_foreach(json_object_get(item, "incidents"), i, each)
-    {
+    JSON_EACH (json_object_get(item, "incidents"), each) {
         out_line(output, "  incident", "%s%s%s, severity %s, open since %s",
                  out_text_in(each, "incident"), if_set(each, "about", " about "),
                  out_text_in(each, "about"), out_text_in(each, "severity"),
                  out_text_in(each, "opened"));
     }
-    json_array_foreach(json_object_get(item, "uses"), i, each) print_use(output, item, each);
+    JSON_EACH (json_object_get(item, "uses"), each) print_use(output, item, each);
     if (older > 0)
         out_line(output, "  older", "approvals of versions that may not run, not listed: %lld",
                  (long long)older);

@@ -31,9 +31,8 @@ enum { NAMES_IN_TEXT = 8 };
 static enum tally_err add_person(json_t *people, const struct event *event, struct bytes person)
 {
     if (bytes_equal(person, text_bytes(event->actor))) return TALLY_OK;
-    for (size_t i = 0; i < json_array_size(people); i++)
-        if (bytes_equal(person, text_bytes(json_string_value(json_array_get(people, i)))))
-            return TALLY_OK;
+    JSON_EACH (people, item)
+        if (bytes_equal(person, text_bytes(json_string_value(item)))) return TALLY_OK;
     return json_array_append_new(people,
                                  json_stringn((const char *)person.data, person.size)) == 0
                ? TALLY_OK

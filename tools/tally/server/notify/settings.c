@@ -97,8 +97,8 @@ bool notify_wants_any(const struct notify_target *target, struct notify_topic to
 
 bool notify_wants_request(const struct notify_target *target, const json_t *principals)
 {
-    for (size_t i = 0; i < json_array_size(principals); i++) {
-        const char *subject = json_string_value(json_array_get(principals, i));
+    JSON_EACH (principals, item) {
+        const char *subject = json_string_value(item);
 
         if (lists(&target->waiting_for, subject) ||
             lists(&target->waiting_for, subject + PRINCIPAL_PREFIX_SIZE))

@@ -159,9 +159,7 @@ static enum tally_err admit_entry(const json_t *entries, json_t *entry, struct t
     const char *actor = out_text_in(entry, "actor");
     size_t own = 0;
 
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        json_t *stored = json_array_get(entries, i);
-
+    JSON_EACH (entries, stored) {
         own += out_is(stored, "actor", actor);
         if (strcmp(hash_of(stored), hash_of(entry)) != 0) continue;
         merge_stored(entry, stored);
