@@ -111,22 +111,17 @@ bool adapter_base_differs(const char *subject, const char *name)
 
 /* ---- LoRA tensors ---------------------------------------------------------------------- */
 
-static bool contains(struct bytes name, const char *part)
-{
-    return memmem(name.data, name.size, part, strlen(part)) != NULL;
-}
-
 /* A tensor visitor that fills the LoRA fields of `weights`, a zeroed struct adapter_weights. */
 static void visit_tensor(void *weights, const struct tensor_entry *entry)
 {
     struct adapter_weights *to = weights;
     uint64_t rank = 0;
 
-    to->lora = to->lora || contains(entry->name, "lora");
+    to->lora = to->lora || bytes_contain(entry->name, "lora");
     if (entry->rank < 2 || entry->rank > TENSOR_RANK_MAX) return;
     /* The down projection is [rank, inputs] in PEFT, and [inputs, rank] in MLX-LM. */
-    if (contains(entry->name, ".lora_A.")) rank = entry->shape[0];
-    if (contains(entry->name, ".lora_a") && entry->rank == 2) rank = entry->shape[1];
+    if (bytes_contain(entry->name, ".lora_A.")) rank = entry->shape[0];
+    if (bytes_contain(entry->name, ".lora_a") && entry->rank == 2) rank = entry->shape[1];
     if (rank == 0) return;
     if (to->rank_min == 0 || rank < to->rank_min) to->rank_min = rank;
     if (rank > to->rank_max) to->rank_max = rank;

@@ -10,22 +10,14 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* Is the word among those in `words`, each of which a space follows? Case is ignored. */
-static bool is_among(const char *words, const char *word, size_t size)
-{
-    for (; *words != '\0'; words = strchr(words, ' ') + 1)
-        if (strcspn(words, " ") == size && strncasecmp(words, word, size) == 0) return true;
-    return false;
-}
-
 /* Tables such as labels.csv usually have a row for each sample, so they are data. */
 static bool is_label_list(const char *name, const char *dot)
 {
     static const char stems[] = "class_names classes id2label label2id label_list label_map "
                                 "label_names labelmap labels ";
 
-    return is_among(".json .names .pbtxt .txt .yaml .yml ", dot, strlen(dot)) &&
-           is_among(stems, name, (size_t)(dot - name));
+    return text_word_in(".json .names .pbtxt .txt .yaml .yml ", dot, strlen(dot)) &&
+           text_word_in(stems, name, (size_t)(dot - name));
 }
 
 static bool is_metadata(const char *path)
@@ -38,13 +30,14 @@ static bool is_metadata(const char *path)
         "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
     const char *name = text_last_segment(path), *dot = strrchr(name, '.');
 
-    if (name[0] == '.' || is_among(names, name, strlen(name))) return true;
+    if (name[0] == '.' || text_word_in(names, name, strlen(name))) return true;
     if (dot == NULL) return false;
     if (is_label_list(name, dot)) return true;
-    if (is_among(".avsc .proto .xsd ", dot, strlen(dot)) || faults_ends(name, ".schema.json"))
+    if (text_word_in(".avsc .proto .xsd ", dot, strlen(dot)) ||
+        faults_ends(name, ".schema.json"))
         return true;
-    return is_among(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
-           is_among(stems, name, (size_t)(dot - name));
+    return text_word_in(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
+           text_word_in(stems, name, (size_t)(dot - name));
 }
 
 static bool is_empty(const struct tally_manifest_file *file)

@@ -11,6 +11,18 @@ int bytes_compare(struct bytes a, struct bytes b)
     return (a.size > b.size) - (a.size < b.size);
 }
 
+bool bytes_contain(struct bytes bytes, const char *text)
+{
+    return memmem(bytes.data, bytes.size, text, strlen(text)) != NULL;
+}
+
+bool bytes_skip(struct bytes *rest, struct bytes prefix)
+{
+    if (!bytes_begin_with(*rest, prefix)) return false;
+    *rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
+    return true;
+}
+
 void bytes_get_copy(struct bytes_reader *reader, void *to, size_t size)
 {
     const uint8_t *from = bytes_get(reader, size);
@@ -21,6 +33,14 @@ void bytes_get_copy(struct bytes_reader *reader, void *to, size_t size)
     } else {
         memcpy(to, from, size);
     }
+}
+
+struct bytes bytes_get_sized(struct bytes_reader *reader, size_t number_size)
+{
+    const size_t size = (size_t)bytes_get_number(reader, number_size);
+    const uint8_t *data = bytes_get(reader, size);
+
+    return bytes_of(data, reader->bad ? 0 : size);
 }
 
 bool bytes_reader_done(const struct bytes_reader *reader)

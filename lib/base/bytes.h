@@ -38,6 +38,12 @@ static inline struct bytes bytes_of(const void *data, size_t size)
     return (struct bytes){(const uint8_t *)data, size};
 }
 
+/* The bytes of a string; empty for NULL. */
+static inline struct bytes text_bytes(const char *text)
+{
+    return text == NULL ? bytes_of("", 0) : bytes_of(text, strlen(text));
+}
+
 static inline bool bytes_equal(struct bytes a, struct bytes b)
 {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
@@ -47,6 +53,10 @@ static inline bool bytes_begin_with(struct bytes bytes, struct bytes prefix)
     return bytes.size >= prefix.size && bytes_equal(bytes_of(bytes.data, prefix.size), prefix);
 }
 int bytes_compare(struct bytes a, struct bytes b); /* as memcmp; a prefix sorts first */
+/* Do the bytes contain this string? */
+bool bytes_contain(struct bytes bytes, const char *text);
+/* If *rest begins with `prefix`, advance it past the prefix and return true. */
+bool bytes_skip(struct bytes *rest, struct bytes prefix);
 
 static inline struct bytes_reader bytes_reader(const void *data, size_t size)
 {
@@ -96,6 +106,8 @@ static inline uint64_t bytes_get_u64(struct bytes_reader *reader)
 }
 /* Copy the next `size` bytes to `to`; zeros when they are not there. */
 void bytes_get_copy(struct bytes_reader *reader, void *to, size_t size);
+/* A byte string that is prefixed with its size in `number_size` bytes; empty if it is cut. */
+struct bytes bytes_get_sized(struct bytes_reader *reader, size_t number_size);
 /* Did every read succeed, and was all input consumed? */
 bool bytes_reader_done(const struct bytes_reader *reader);
 

@@ -116,8 +116,8 @@ static enum tally_err make_events(const char *const *json, size_t count,
     for (size_t i = 0; i < count; i++) {
         struct tally_diag detail = {""};
         struct event event;
-        enum tally_err err = draft_text_encode(bytes_of(json[i], strlen(json[i])), fill, arena,
-                                               &events[i], &detail);
+        enum tally_err err =
+            draft_text_encode(text_bytes(json[i]), fill, arena, &events[i], &detail);
 
         if (err == TALLY_OK) err = event_decode(events[i], arena, &event, &detail);
         if (err != TALLY_OK) return fail(diag, err, "event %zu: %s", i, detail.text);

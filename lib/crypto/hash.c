@@ -79,6 +79,13 @@ bool hash_equal(const struct tally_hash *a, const struct tally_hash *b)
     return memcmp(a->bytes, b->bytes, TALLY_HASH_BYTES) == 0;
 }
 
+bool hash_among(const struct tally_hash *hash, const struct tally_hash *hashes, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (hash_equal(hash, &hashes[i])) return true;
+    return false;
+}
+
 bool hash_is_zero(const struct tally_hash *hash)
 {
     static const struct tally_hash zeros;

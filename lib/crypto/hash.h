@@ -48,6 +48,8 @@ void hash_short(uint64_t number, const void *data, size_t size, uint8_t ret_hash
 
 /* Hashes are public values: the comparison takes a data-dependent time. */
 bool hash_equal(const struct tally_hash *a, const struct tally_hash *b);
+/* Is `hash` one of `count` hashes? */
+bool hash_among(const struct tally_hash *hash, const struct tally_hash *hashes, size_t count);
 /* 32 zero bytes stand for "none" where a hash may be absent; no hash is that. */
 bool hash_is_zero(const struct tally_hash *hash);
 /* Compare two hashes, for qsort() and bsearch(). */

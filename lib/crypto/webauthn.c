@@ -21,17 +21,9 @@ _Static_assert(JSON_SCAN_DEPTH == 64, "the format fixes the depth of client data
 
 enum { FLAGS_OFFSET = TALLY_HASH_BYTES, LABEL_SIZE_MAX = 63, PORT_MAX = 65535 };
 
-/* Removes `prefix` from the start of *rest, if it is there. */
-static bool skip(struct bytes *rest, struct bytes prefix)
-{
-    if (!bytes_begin_with(*rest, prefix)) return false;
-    *rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
-    return true;
-}
-
 static bool skip_text(struct bytes *rest, const char *prefix)
 {
-    return skip(rest, bytes_of(prefix, strlen(prefix)));
+    return bytes_skip(rest, text_bytes(prefix));
 }
 
 /* Takes the contents of a string that has no escapes, and its closing quote. */
@@ -192,7 +184,7 @@ bool webauthn_origin_valid(struct bytes origin)
     if (skip_text(&origin, "http://localhost:")) return port_valid(origin, 80);
     if (!skip_text(&origin, "https://")) return false;
     const struct bytes host = before_colon(origin);
-    if (!host_valid(host) || !skip(&origin, host)) return false;
+    if (!host_valid(host) || !bytes_skip(&origin, host)) return false;
     return !skip_text(&origin, ":") || port_valid(origin, 443);
 }
 

@@ -46,7 +46,7 @@ struct http_response http_response_copy(unsigned status, const char *type, struc
 
 struct http_response http_response_text(unsigned status, const char *text)
 {
-    return http_response_copy(status, "text/plain", bytes_of(text, strlen(text)));
+    return http_response_copy(status, "text/plain", text_bytes(text));
 }
 
 struct http_response http_response_file(const char *type, int fd, size_t size)

@@ -16,6 +16,7 @@
 
 #include "base/arena.h"
 #include "base/count.h"
+#include "base/text/text.h"
 #include "http_server/allocated.h"
 #include "wire/http/url.h"
 
@@ -255,9 +256,7 @@ static bool is_standard(const char *method)
     static const char *const names[] = {"GET",     "POST",  "HEAD",  "PUT",    "DELETE",
                                         "OPTIONS", "TRACE", "PATCH", "CONNECT"};
 
-    for (size_t i = 0; i < COUNT(names); i++)
-        if (strcmp(method, names[i]) == 0) return true;
-    return false;
+    return text_among(method, names, COUNT(names));
 }
 
 /* llhttp refuses a method that it does not know, but a handler answers it with status 405. The

@@ -143,7 +143,7 @@ static void visit(const struct reading *reading, struct tensor_entry entry, uint
         (void)snprintf(numbered, sizeof numbered, "GGML_%llu", (unsigned long long)type);
         name = numbered;
     }
-    entry.dtype = bytes_of(name, strlen(name));
+    entry.dtype = text_bytes(name);
     reading->visitor->visit(reading->visitor->context, &entry);
 }
 

@@ -582,7 +582,7 @@ void inspect_read(struct reader *reader, struct elements document)
 
 static bool is_named(const struct zip_entry *entry, const char *name)
 {
-    return bytes_equal(bytes_of(entry->name, entry->name_size), bytes_of(name, strlen(name)));
+    return bytes_equal(bytes_of(entry->name, entry->name_size), text_bytes(name));
 }
 
 static bool is_sample(const struct zip_entry *entry)

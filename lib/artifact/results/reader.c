@@ -223,13 +223,7 @@ const char *reader_text(struct reader *reader, const char *format, ...)
 
 bool reader_word_in(const char *words, const char *text)
 {
-    for (const char *at = words; *at != '\0'; at += strspn(at, " ")) {
-        const size_t size = strcspn(at, " ");
-
-        if (strncasecmp(at, text, size) == 0 && text[size] == '\0') return true;
-        at += size;
-    }
-    return false;
+    return text_word_in(words, text, strlen(text));
 }
 
 static bool count_value(struct reader *reader)

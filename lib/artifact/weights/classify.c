@@ -213,11 +213,6 @@ static bool has_magic(struct bytes start, const struct magic *magics, size_t cou
     return false;
 }
 
-static bool contains(struct bytes start, const char *text)
-{
-    return memmem(start.data, start.size, text, strlen(text)) != NULL;
-}
-
 /* An ONNX file is a protobuf message that starts with a small version and a second field. */
 static bool starts_as_onnx(struct bytes start)
 {
@@ -232,11 +227,11 @@ static bool starts_as_model(struct bytes start)
     static const struct magic magics[] = {{0, "\x89HDF\r\n"}, {0, "\x93NUMPY"},     {4, "TFL3"},
                                           {4, "ORTM"},        {0, "CBM1"},          {0, "lmgg"},
                                           {0, "tjgg"},        {0, "tree\nversion="}};
-    const bool xgboost = start.data[0] == '{' && contains(start, "learner") &&
-                         contains(start, "attributes"); /* JSON or UBJSON */
+    const bool xgboost = start.data[0] == '{' && bytes_contain(start, "learner") &&
+                         bytes_contain(start, "attributes"); /* JSON or UBJSON */
 
     return has_magic(start, magics, COUNT(magics)) || starts_as_onnx(start) || xgboost ||
-           (start.data[0] == '<' && contains(start, "<PMML"));
+           (start.data[0] == '<' && bytes_contain(start, "<PMML"));
 }
 
 /* NumPy's npz, skops and Keras files are zip archives. */

@@ -9,11 +9,7 @@
 /* Is `word` one of the words in `list`, each of which ends with a space? Case is ignored. */
 static bool is_listed(struct bytes word, const char *list)
 {
-    for (const char *end; (end = strchr(list, ' ')) != NULL; list = end + 1)
-        if ((size_t)(end - list) == word.size &&
-            strncasecmp(list, (const char *)word.data, word.size) == 0)
-            return true;
-    return false;
+    return text_word_in(list, (const char *)word.data, word.size);
 }
 
 /* Return the text after `prefix` and one separator; it is empty if these are absent. */
@@ -48,7 +44,7 @@ bool documentation_path(const char *path)
     const char *name = text_last_segment(path), *dot = strrchr(name, '.');
     const struct bytes folder = bytes_of(path, (size_t)(name - path));
     const struct bytes end = bytes_of(dot == NULL ? "" : dot, dot == NULL ? 0 : strlen(dot));
-    const struct bytes whole = bytes_of(name, strlen(name));
+    const struct bytes whole = text_bytes(name);
     const bool text = is_listed(end, ".html .md .pdf .rst .txt ");
     const struct bytes stem = text ? bytes_of(name, whole.size - end.size) : whole;
 

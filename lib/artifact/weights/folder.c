@@ -71,7 +71,7 @@ static void behaviour_add_file(struct behaviour *behaviour,
 {
     struct part *part = &behaviour->parts[file - behaviour->manifest->files];
 
-    part->label = bytes_of(file->path, strlen(file->path));
+    part->label = text_bytes(file->path);
     part->omitted = class == CLASS_OTHER && documentation_path(file->path);
     /* Under another name, a loader may read the bytes that the tensor digests leave out. */
     if (tensors != NULL && tensors->count > 0 &&

@@ -146,15 +146,15 @@ static void add_pair(struct listing *listing, struct bytes key, json_t *value, s
 static void listing_add_safetensors_pair(struct listing *listing,
                                          const struct safetensors_pair *pair)
 {
-    const struct bytes text = bytes_of(pair->value, strlen(pair->value));
+    const struct bytes text = text_bytes(pair->value);
     struct tally_hash hash;
 
     if (listing->metadata_state != NULL) return;
     json_t *value = json_text(text);
 
     hash_sha256(text.data, text.size, &hash);
-    add_pair(listing, bytes_of(pair->key, strlen(pair->key)),
-             value != NULL ? value : summary(text.size, &hash), value != NULL ? text.size : 0);
+    add_pair(listing, text_bytes(pair->key), value != NULL ? value : summary(text.size, &hash),
+             value != NULL ? text.size : 0);
 }
 
 /* The first bytes of a GGUF pair. Reading beyond them sets `cut`. */

@@ -24,3 +24,10 @@ size_t decimal_format(uint64_t value, char ret_text[DECIMAL_TEXT_MAX])
     for (size_t i = digits; i-- > 0; value /= 10) ret_text[i] = (char)('0' + value % 10);
     return digits;
 }
+
+void decimal_put(struct bytes_writer *writer, uint64_t value)
+{
+    char digits[DECIMAL_TEXT_MAX];
+
+    bytes_put(writer, digits, decimal_format(value, digits));
+}

@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
+
 #define DECIMAL_TEXT_MAX 20u /* digits of UINT64_MAX, without a NUL */
 
 /* Parse exactly `size` characters; false when they are not the canonical form of a number
@@ -17,5 +19,6 @@ bool decimal_parse(const char *text, size_t size, uint64_t max, uint64_t *ret_va
 
 /* Write the digits, without a NUL; returns how many. */
 size_t decimal_format(uint64_t value, char ret_text[DECIMAL_TEXT_MAX]);
+void decimal_put(struct bytes_writer *writer, uint64_t value); /* the same, to a writer */
 
 #endif

@@ -96,10 +96,53 @@ bool out_is(const struct json_t *object, const char *key, const char *word)
     return strcmp(out_text_in(object, key), word) == 0;
 }
 
+bool out_same(const struct json_t *a, const struct json_t *b, const char *key)
+{
+    return out_is(a, key, out_text_in(b, key));
+}
+
 bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash)
 {
     const char *hex = out_text_or_null(object, key);
 
     return hex != NULL &&
            bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);
+}
+
+struct json_t *out_find(const struct json_t *array, const char *key, const char *word)
+{
+    JSON_EACH (array, item)
+        if (out_is(item, key, word)) return item;
+    return NULL;
+}
+
+bool out_has(const struct json_t *array, const struct json_t *value)
+{
+    JSON_EACH (array, item)
+        if (json_equal(item, value) != 0) return true;
+    return false;
+}
+
+void out_set_text(struct json_t *object, const char *key, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        (void)json_object_set_new(object, key, json_string(text));
+}
+
+void out_append(struct json_t *object, const char *key, struct json_t *value)
+{
+    if (json_object_get(object, key) == NULL)
+        (void)json_object_set_new(object, key, json_array());
+    (void)json_array_append_new(json_object_get(object, key), value);
+}
+
+bool out_insert_sorted(struct json_t *array, const char *text)
+{
+    size_t at = 0;
+    int order = 1;
+
+    while (at < json_array_size(array) &&
+           (order = strcmp(text, json_string_value(json_array_get(array, at)))) > 0)
+        at++;
+    return order == 0 || json_array_insert_new(array, at, json_string(text)) == 0;
 }

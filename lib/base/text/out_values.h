@@ -1,5 +1,5 @@
-/* out_values - Formats times, hashes and numbers as text and as JSON, and reads members of JSON
- * objects. Thread-safe. */
+/* out_values - Formats times, hashes and numbers as text and as JSON, and reads and fills JSON
+ * objects and arrays. Thread-safe. */
 #ifndef TEXT_OUT_VALUES_H
 #define TEXT_OUT_VALUES_H
 
@@ -39,8 +39,22 @@ long long out_number_in(const struct json_t *object, const char *key);
 bool out_true_in(const struct json_t *object, const char *key);
 /* Does out_text_in() return `word`? */
 bool out_is(const struct json_t *object, const char *key, const char *word);
+/* Does out_text_in() return the same for both objects? */
+bool out_same(const struct json_t *a, const struct json_t *b, const char *key);
 /* Read an object's member as a hash. False if it is absent or is not 64 hex digits. */
 bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash);
+
+/* Return the first object of an array for which out_is() holds, or NULL. */
+struct json_t *out_find(const struct json_t *array, const char *key, const char *word);
+/* Does an array have an element that equals `value`? */
+bool out_has(const struct json_t *array, const struct json_t *value);
+
+/* Set a string member, unless `text` is NULL or empty. */
+void out_set_text(struct json_t *object, const char *key, const char *text);
+/* Append a value to a member, which becomes an array if it is absent, and release the value. */
+void out_append(struct json_t *object, const char *key, struct json_t *value);
+/* Insert a string into a sorted array of strings, unless it is there. False without memory. */
+bool out_insert_sorted(struct json_t *array, const char *text);
 
 /* A loop that declares `each` and points it at every element of `array`, which it evaluates for
  * each element. Anything but an array has no elements. The outer loop only holds the index. */

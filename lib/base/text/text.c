@@ -56,6 +56,24 @@ bool text_same(const char *a, const char *b)
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
+bool text_among(const char *text, const char *const *texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(text, texts[i]) == 0) return true;
+    return false;
+}
+
+bool text_word_in(const char *words, const char *word, size_t size)
+{
+    for (const char *at = words; *at != '\0'; at += strspn(at, " ")) {
+        const size_t length = strcspn(at, " ");
+
+        if (length == size && strncasecmp(at, word, size) == 0) return true;
+        at += length;
+    }
+    return false;
+}
+
 const char *text_or_null(const char *text)
 {
     return text == NULL || text[0] == '\0' ? NULL : text;

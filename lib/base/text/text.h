@@ -26,6 +26,10 @@ bool text_ends(const char *text, const char *suffix);
 bool text_is_below(const char *subject, const char *top);
 /* Are both equal, or both NULL? */
 bool text_same(const char *a, const char *b);
+/* Is `text` one of `count` strings? */
+bool text_among(const char *text, const char *const *texts, size_t count);
+/* Is the word of `size` characters one of the space-separated `words`, ignoring case? */
+bool text_word_in(const char *words, const char *word, size_t size);
 /* Return `text`, or NULL if it is NULL or empty. */
 const char *text_or_null(const char *text);
 /* Return what follows the last "/", or the whole path if it has none. */

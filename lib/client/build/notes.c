@@ -97,7 +97,7 @@ enum tally_err notes_take(struct workflow_run *run)
     if (text != NULL && path != NULL)
         return context_failf(run->context, TALLY_E_INVALID,
                              "give either --%s or --%s, but not both", kind, options[1].name);
-    if (text != NULL) return commit_text(run, kind, kind, bytes_of(text, strlen(text)));
+    if (text != NULL) return commit_text(run, kind, kind, text_bytes(text));
     if (path == NULL && options == discussion)
         return context_failf(run->context, TALLY_E_INVALID,
                              "the text is missing; give --%s=TEXT or --%s=FILE", kind,
@@ -113,7 +113,7 @@ enum tally_err notes_take(struct workflow_run *run)
 enum tally_err notes_take_name(struct workflow_run *run)
 {
     const char *text = context_text(run->context, "name");
-    const struct bytes name = bytes_of(text, strlen(text));
+    const struct bytes name = text_bytes(text);
     const char *fault = names_fault(run->subject, name);
 
     if (fault != NULL)

@@ -45,12 +45,8 @@ static bool agree(const json_t *a, const json_t *b, const char *key)
 /* Does the list `all` have every item of the list `some`? An absent list is empty. */
 static bool includes(const json_t *all, const json_t *some)
 {
-    JSON_EACH (some, each) {
-        bool found = false;
-
-        JSON_EACH (all, item) found = found || json_equal(item, each) != 0;
-        if (!found) return false;
-    }
+    JSON_EACH (some, item)
+        if (!out_has(all, item)) return false;
     return true;
 }
 

@@ -27,6 +27,7 @@
 #include "client/build/workflow.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 
 /* ---- the test digest --------------------------------------------------------------------- */
@@ -58,16 +59,13 @@ struct search {
 
 static bool is_weak(const struct results_task *task, const struct tally_hash *digest)
 {
-    for (uint32_t i = 0; i < task->aliases_weak; i++)
-        if (hash_equal(digest, &task->aliases[i])) return true;
-    return false;
+    return hash_among(digest, task->aliases, task->aliases_weak);
 }
 
 static bool is_of_task(const struct results_task *task, const struct tally_hash *digest)
 {
-    for (uint32_t i = 0; i < task->aliases_count; i++)
-        if (hash_equal(digest, &task->aliases[i])) return true;
-    return hash_equal(digest, &task->digest);
+    return hash_among(digest, task->aliases, task->aliases_count) ||
+           hash_equal(digest, &task->digest);
 }
 
 /* `test` is an evaluation or a suite of a recipe. The records of one rank arrive in order. */

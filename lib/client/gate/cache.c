@@ -137,7 +137,7 @@ static enum tally_err note_environment(const struct cache *cache, const char *en
 
     if (find_environment(cache, known) && strcmp(known, environment) == 0) return TALLY_OK;
     name_endpoint(cache, path);
-    return file_write(path, bytes_of(environment, strlen(environment)), 0644, diag);
+    return file_write(path, text_bytes(environment), 0644, diag);
 }
 
 static void slot_name(const struct cache *cache, const char *environment, struct slot *slot)

@@ -53,13 +53,6 @@ static size_t count_digest(struct tally_contents listed, const struct tally_hash
     return count_key(listed, &key);
 }
 
-static bool has_digest(const struct weight_digests *weights, const struct tally_hash *digest)
-{
-    for (uint32_t i = 0; i < weights->count; i++)
-        if (hash_equal(&weights->digests[i], digest)) return true;
-    return false;
-}
-
 /* A registration lists the digests either as weights_follow() gives them, or as they were read.
  * Returns those that fit it, without the alias "weights", which the caller counts. */
 static struct weight_digests as_listed(const struct weight_digests *read,
@@ -75,7 +68,7 @@ static struct weight_digests as_listed(const struct weight_digests *read,
     }
     for (uint32_t i = 0; i < read->count; i++)
         if (count_digest(listed, &read->digests[i]) > 0 &&
-            !has_digest(&fitting, &read->digests[i]))
+            !hash_among(&read->digests[i], fitting.digests, fitting.count))
             return *read;
     return fitting;
 }
@@ -96,7 +89,7 @@ static enum tally_err count_differences(struct gate_folder *folder,
         found += count_digest(listed, &weights->digests[i]);
     *ret_unlisted = found < weights->count;
     /* The same files may have been registered as a data set before. */
-    if (!has_digest(weights, &data.digests[0]))
+    if (!hash_among(&data.digests[0], weights->digests, weights->count))
         others -= count_digest(listed, &data.digests[0]);
     if (others == 0) return TALLY_OK;
     if (weights->count - found > folder->omitted) folder->omitted = weights->count - found;

@@ -115,7 +115,7 @@ void gate_result_doubt(struct gate_result *result, enum tally_err defect, const 
     result->defect = defect;
     tally_diag_set(&result->unverified, "%s", why[0] != '\0' ? why : tally_err_text(defect));
     /* It can quote a node, and it may have been cut inside a character. */
-    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    (void)inert_copy(text_bytes(text), false, text);
 }
 
 void gate_result_refuse_mismatch(struct gate_result *result)

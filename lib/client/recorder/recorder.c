@@ -697,8 +697,7 @@ enum tally_err tally_service_post(struct tally_service *service, const char *eve
     enum tally_err err = check_process(service, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK)
-        err = draft_text_encode(bytes_of(event, strlen(event)), &fill, arena, &bytes, diag);
+    if (err == TALLY_OK) err = draft_text_encode(text_bytes(event), &fill, arena, &bytes, diag);
     if (err == TALLY_OK) err = event_decode(bytes, arena, &decoded, diag);
     if (err == TALLY_OK && ret_event_hash != NULL)
         memcpy(ret_event_hash, decoded.hash.bytes, TALLY_HASH_BYTES);

@@ -55,7 +55,7 @@ static enum tally_err find_passphrase(const char *path, struct passphrase *ret_p
 
     if (file != NULL && file[0] != '\0') return passphrase_read(file, ret_passphrase, diag);
     (void)snprintf(prompt, sizeof prompt, "Passphrase for %.*s: ", PATH_SHOWN_MAX, path);
-    prompt[inert_copy(bytes_of(prompt, strlen(prompt)), false, prompt)] = '\0';
+    prompt[inert_copy(text_bytes(prompt), false, prompt)] = '\0';
     if (prompts.allowed) err = passphrase_ask(prompt, ret_passphrase, diag);
     if (err != TALLY_E_NOT_FOUND) return err;
     return fail(diag, TALLY_E_INVALID,

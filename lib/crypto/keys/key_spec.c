@@ -310,7 +310,7 @@ static bool take_signer(struct bytes value, struct key_spec *spec, struct tally_
     const uint8_t *space = memchr(value.data, ' ', value.size);
 
     spec->custody = space == NULL ? KEY_SSH_AGENT : KEY_PROGRAM;
-    if (space == NULL) return bytes_equal(value, bytes_of("ssh-agent", strlen("ssh-agent")));
+    if (space == NULL) return bytes_equal(value, text_bytes("ssh-agent"));
     const size_t size = (size_t)(space - value.data);
 
     return signer_program_make(bytes_of(value.data, size),

@@ -87,7 +87,7 @@ enum tally_err passphrase_ask(const char *prompt, struct passphrase *ret_secret,
     if (before.fd < 0) return TALLY_E_NOT_FOUND;
     if (tcgetattr(before.fd, &before.modes) == 0) {
         hide_input();
-        if (file_write_on(before.fd, bytes_of(prompt, strlen(prompt))))
+        if (file_write_on(before.fd, text_bytes(prompt)))
             got = read(before.fd, line, sizeof line);
         restore();
     }

@@ -151,8 +151,7 @@ enum tally_err signer_program_sign(const struct signer_program *program, struct 
                                            deadline_ms, &result, diag);
     const struct bytes out = bytes_of(result.out.data, result.out.size);
 
-    *ret_final =
-        bytes_begin_with(out, bytes_of(SIGNER_DO_NOT_RETRY, strlen(SIGNER_DO_NOT_RETRY)));
+    *ret_final = bytes_begin_with(out, text_bytes(SIGNER_DO_NOT_RETRY));
     if (err != TALLY_OK) return err;
     if (pubkey_signature_import(key, out, ret_signature) == TALLY_OK) return TALLY_OK;
     return fail_program(program, "returned no signature", &result.err, diag);

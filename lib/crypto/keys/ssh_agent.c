@@ -29,14 +29,6 @@ static void put_string(struct bytes_writer *writer, const void *data, size_t siz
     bytes_put(writer, data, size);
 }
 
-static struct bytes get_string(struct bytes_reader *reader)
-{
-    const uint32_t size = bytes_get_u32(reader);
-    const uint8_t *data = bytes_get(reader, size);
-
-    return bytes_of(data, reader->bad ? 0 : size);
-}
-
 static struct bytes blob_of(struct bytes key, uint8_t to[BLOB_SIZE_MAX])
 {
     struct bytes_writer writer = bytes_writer(to, BLOB_SIZE_MAX);
@@ -97,7 +89,7 @@ enum tally_err ssh_agent_parse_key(struct bytes text, struct pubkey *ret_key,
 /* Reads a non-negative mpint into a fixed-size big-endian number. */
 static bool get_scalar(struct bytes_reader *reader, uint8_t to[SCALAR_BYTES])
 {
-    struct bytes number = get_string(reader);
+    struct bytes number = bytes_get_sized(reader, 4);
 
     if (number.size > 0 && number.data[0] == 0)
         number = bytes_of(number.data + 1, number.size - 1);
@@ -113,8 +105,8 @@ static bool get_signature(struct bytes key, struct bytes blob,
     struct bytes_reader reader = bytes_reader(blob.data, blob.size);
     uint8_t raw[SIGN_SIGNATURE_BYTES];
 
-    (void)get_string(&reader); /* the algorithm; verification rejects a wrong one */
-    struct bytes signature = get_string(&reader);
+    (void)bytes_get_sized(&reader, 4); /* the algorithm; verification rejects a wrong one */
+    struct bytes signature = bytes_get_sized(&reader, 4);
     if (pubkey_type(key) == PUBKEY_P256) {
         reader = bytes_reader(signature.data, signature.size);
         if (!get_scalar(&reader, raw) || !get_scalar(&reader, raw + SCALAR_BYTES)) return false;
@@ -225,6 +217,6 @@ enum tally_err ssh_agent_sign(struct bytes key, struct bytes message, uint64_t d
         return fail(diag, TALLY_E_IO,
                     "ssh-agent refused to sign; add the key with ssh-add, unlock the "
                     "agent, or confirm the use of the key");
-    if (get_signature(key, get_string(&reader), ret_signature)) return TALLY_OK;
+    if (get_signature(key, bytes_get_sized(&reader, 4), ret_signature)) return TALLY_OK;
     return fail(diag, TALLY_E_IO, "ssh-agent returned a malformed signature");
 }

@@ -190,7 +190,7 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
     if (err != TALLY_OK) return err;
     char *text = json_dumps(draft, JSON_COMPACT);
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    err = event_json_decode(bytes_of(text, strlen(text)), arena, ret_event, diag);
+    err = event_json_decode(text_bytes(text), arena, ret_event, diag);
     free(text);
     return err;
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
+#include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/note.h"
@@ -81,10 +82,8 @@ bool add_checkpoint_size_parse(struct bytes body, uint64_t *ret_size)
 
 void add_checkpoint_size_put(struct bytes_writer *writer, uint64_t size)
 {
-    char digits[DECIMAL_TEXT_MAX];
-
     ASSERT(size < MERKLE_SIZE_MAX);
-    bytes_put(writer, digits, decimal_format(size, digits));
+    decimal_put(writer, size);
     bytes_put_text(writer, "\n");
 }
 

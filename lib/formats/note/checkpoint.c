@@ -43,7 +43,6 @@ enum tally_err checkpoint_parse(struct bytes text, struct checkpoint *ret_checkp
 
 void checkpoint_put(struct bytes_writer *writer, const struct checkpoint *checkpoint)
 {
-    char digits[DECIMAL_TEXT_MAX];
     char root[ROOT_TEXT_SIZE];
 
     ASSERT(vkey_name_valid((const char *)checkpoint->origin.data, checkpoint->origin.size));
@@ -51,7 +50,7 @@ void checkpoint_put(struct bytes_writer *writer, const struct checkpoint *checkp
     base64_encode(checkpoint->root.bytes, TALLY_HASH_BYTES, root);
     bytes_put(writer, checkpoint->origin.data, checkpoint->origin.size);
     bytes_put(writer, "\n", 1);
-    bytes_put(writer, digits, decimal_format(checkpoint->size, digits));
+    decimal_put(writer, checkpoint->size);
     bytes_put(writer, "\n", 1);
     bytes_put(writer, root, sizeof root);
     bytes_put(writer, "\n", 1);

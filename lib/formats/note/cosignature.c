@@ -12,11 +12,10 @@ static const char header[] = "cosignature/v1\ntime ";
 /* Build the signed message and return its size. */
 static size_t message(struct bytes text, uint64_t time_s, uint8_t ret_message[MESSAGE_MAX])
 {
-    char digits[DECIMAL_TEXT_MAX];
     struct bytes_writer writer = bytes_writer(ret_message, MESSAGE_MAX);
 
     bytes_put(&writer, header, sizeof header - 1);
-    bytes_put(&writer, digits, decimal_format(time_s, digits));
+    decimal_put(&writer, time_s);
     bytes_put(&writer, "\n", 1);
     bytes_put(&writer, text.data, text.size);
     ASSERT(!writer.bad);

@@ -106,8 +106,7 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
 
 bool note_line_by(const struct note_line *line, const struct vkey *vkey)
 {
-    return line->key_id == vkey->id &&
-           bytes_equal(line->name, bytes_of(vkey->name, strlen(vkey->name)));
+    return line->key_id == vkey->id && bytes_equal(line->name, text_bytes(vkey->name));
 }
 
 bool note_line_signature(const struct note_line *line, void *ret_signature, size_t size)

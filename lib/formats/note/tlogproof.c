@@ -133,8 +133,6 @@ void tlogproof_put(struct bytes_writer *writer, struct bytes extra, uint64_t ind
                    const struct tally_hash *hashes, size_t hashes_count,
                    struct bytes checkpoint)
 {
-    char digits[DECIMAL_TEXT_MAX];
-
     ASSERT(hashes_count <= TALLY_PROOF_HASHES_MAX);
     ASSERT(index < MERKLE_SIZE_MAX);
     ASSERT(checkpoint.size > 0);
@@ -146,7 +144,7 @@ void tlogproof_put(struct bytes_writer *writer, struct bytes extra, uint64_t ind
         bytes_put(writer, "\n", 1);
     }
     bytes_put(writer, index_word, WORD_SIZE);
-    bytes_put(writer, digits, decimal_format(index, digits));
+    decimal_put(writer, index);
     bytes_put(writer, "\n", 1);
     for (size_t i = 0; i < hashes_count; i++) {
         base64_put(writer, bytes_of(hashes[i].bytes, sizeof hashes[i].bytes));

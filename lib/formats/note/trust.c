@@ -255,7 +255,7 @@ static enum tally_err read_checkpoint(const struct trust *trust, const void *not
     if (note_parse(note, note_size, ret_note, diag) != TALLY_OK)
         return TALLY_E_MALFORMED; /* too large is malformed here, too */
     found->text = ret_note->text;
-    if (of_another_log(found->text, bytes_of(origin, strlen(origin))))
+    if (of_another_log(found->text, text_bytes(origin)))
         return fail(diag, TALLY_E_WRONG_LEDGER, "the checkpoint belongs to a log other than %s",
                     origin);
     return checkpoint_parse(found->text, &found->checkpoint, diag);
@@ -380,7 +380,7 @@ struct bytes trust_unindent(struct bytes line)
 
 static bool line_begins(struct bytes line, const char *prefix)
 {
-    return bytes_begin_with(line, bytes_of(prefix, strlen(prefix)));
+    return bytes_begin_with(line, text_bytes(prefix));
 }
 
 static bool contains(struct bytes line, const char *text)
@@ -403,7 +403,7 @@ bool trust_requirement_line(struct bytes line)
 
 static bool word_is(struct bytes name, const char *text)
 {
-    return bytes_equal(name, bytes_of(text, strlen(text)));
+    return bytes_equal(name, text_bytes(text));
 }
 
 uint8_t trust_find_name(const struct trust *trust, struct bytes name)

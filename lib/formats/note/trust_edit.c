@@ -70,7 +70,7 @@ static void reduce(const struct trust *old, struct outside *ret_outside)
 
 static bool is_kept(const struct outside *outside, const char *name)
 {
-    const uint8_t number = trust_find_name(outside->old, bytes_of(name, strlen(name)));
+    const uint8_t number = trust_find_name(outside->old, text_bytes(name));
 
     return number != TRUST_NOBODY && outside->used[number];
 }
@@ -80,8 +80,7 @@ static void choose_group_name(const struct outside *outside, const struct trust 
 {
     (void)snprintf(ret_name, NAME_SIZE, "%s", wanted);
     for (unsigned n = 2;
-         is_kept(outside, ret_name) ||
-         trust_find_name(now, bytes_of(ret_name, strlen(ret_name))) < TRUST_GROUP;
+         is_kept(outside, ret_name) || trust_find_name(now, text_bytes(ret_name)) < TRUST_GROUP;
          n++)
         (void)snprintf(ret_name, NAME_SIZE, "%s-%u", wanted, n);
 }
@@ -106,7 +105,7 @@ static void put_word(struct bytes_writer *writer, const char *word)
 
 static bool begins_with(struct bytes line, const char *word)
 {
-    return bytes_begin_with(trust_unindent(line), bytes_of(word, strlen(word)));
+    return bytes_begin_with(trust_unindent(line), text_bytes(word));
 }
 
 /* Is this a comment that nothing regenerates? */
@@ -131,7 +130,6 @@ static bool is_foreign_key(const struct outside *outside, uint32_t number, struc
 static void copy_lines(const struct outside *outside, struct bytes text, bool comments,
                        struct bytes_writer *writer)
 {
-
     for (uint32_t number = 1; text.size > 0; number++) {
         struct bytes line = take_line(&text);
 
@@ -229,8 +227,7 @@ static struct bytes take_word(struct bytes *line)
 static bool take_head(struct bytes *line)
 {
     return bytes_equal(take_word(line), bytes_of("#", 1)) &&
-           bytes_equal(take_word(line),
-                       bytes_of(TRUST_DOCUMENTS_WORD, strlen(TRUST_DOCUMENTS_WORD)));
+           bytes_equal(take_word(line), text_bytes(TRUST_DOCUMENTS_WORD));
 }
 
 static bool is_documents_line(struct bytes line)
@@ -241,7 +238,6 @@ static bool is_documents_line(struct bytes line)
 enum tally_err trust_documents_url(struct bytes text, char ret_url[TRUST_URL_MAX + 1],
                                    struct tally_diag *diag)
 {
-
     ret_url[0] = '\0';
     for (unsigned number = 1; text.size > 0; number++) {
         struct bytes line = take_line(&text);

@@ -33,15 +33,6 @@ static bool take_policy_line(struct bytes *rest, struct bytes *ret_line)
     return false;
 }
 
-static bool take_prefix(struct bytes *line, const char *prefix)
-{
-    const size_t size = strlen(prefix);
-
-    if (line->size < size || memcmp(line->data, prefix, size) != 0) return false;
-    *line = bytes_of(line->data + size, line->size - size);
-    return true;
-}
-
 /* Parse "<records> <time_ms>". */
 static bool parse_end(struct bytes text, struct trust_end *ret_end)
 {
@@ -75,7 +66,7 @@ bool trust_history_line(struct bytes line)
     struct bytes text;
 
     return take_line(&line, &text) &&
-           (take_prefix(&text, former) || take_prefix(&text, recovery));
+           (bytes_skip(&text, text_bytes(former)) || bytes_skip(&text, text_bytes(recovery)));
 }
 
 /* ---- reading and writing ---- */
@@ -91,10 +82,10 @@ enum tally_err trust_history_read(struct bytes text, struct bytes_writer *writer
         struct trust_end end;
         bool valid;
 
-        if (take_prefix(&rest, recovery))
-            valid = take_prefix(&rest, "until ") && parse_end(rest, ret_recovery);
-        else if (take_prefix(&rest, former))
-            valid = !take_prefix(&rest, "until ") || parse_end(rest, &end);
+        if (bytes_skip(&rest, text_bytes(recovery)))
+            valid = bytes_skip(&rest, text_bytes("until ")) && parse_end(rest, ret_recovery);
+        else if (bytes_skip(&rest, text_bytes(former)))
+            valid = !bytes_skip(&rest, text_bytes("until ")) || parse_end(rest, &end);
         else
             continue;
         if (!valid)
@@ -110,7 +101,7 @@ bool trust_history_has_members(struct bytes history)
     struct bytes line;
 
     while (take_line(&history, &line))
-        if (take_prefix(&line, former)) return true;
+        if (bytes_skip(&line, text_bytes(former))) return true;
     return false;
 }
 
@@ -120,8 +111,9 @@ bool trust_history_has_recovery(struct bytes history, struct trust_end from)
     struct bytes line;
 
     while (take_line(&history, &line))
-        if (take_prefix(&line, recovery) && take_prefix(&line, "until ") &&
-            parse_end(line, &end) && end.records == from.records && end.time_ms == from.time_ms)
+        if (bytes_skip(&line, text_bytes(recovery)) &&
+            bytes_skip(&line, text_bytes("until ")) && parse_end(line, &end) &&
+            end.records == from.records && end.time_ms == from.time_ms)
             return true;
     return false;
 }
@@ -172,11 +164,11 @@ enum tally_err trust_history_find(struct bytes history, struct bytes note,
     struct bytes_writer policy = bytes_writer(text, history.size);
 
     while (take_line(&history, &line)) {
-        const bool is_recovery = take_prefix(&line, recovery);
+        const bool is_recovery = bytes_skip(&line, text_bytes(recovery));
         struct trust_end end;
 
-        if (!is_recovery && !take_prefix(&line, former)) continue;
-        if (!take_prefix(&line, "until ") || !parse_end(line, &end)) {
+        if (!is_recovery && !bytes_skip(&line, text_bytes(former))) continue;
+        if (!bytes_skip(&line, text_bytes("until ")) || !parse_end(line, &end)) {
             put_line(&policy, "", line);
             continue;
         }

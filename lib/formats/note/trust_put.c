@@ -11,18 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void put_number(struct bytes_writer *writer, uint64_t value)
-{
-    char digits[DECIMAL_TEXT_MAX];
-
-    bytes_put(writer, digits, decimal_format(value, digits));
-}
-
-static void put_hash_hex(struct bytes_writer *writer, const struct tally_hash *hash)
-{
-    bytes_put_text(writer, OUT_HEX(hash->bytes));
-}
-
 /* Write the end of a `log` or `witness` line. `url` may be "". */
 static void put_key(struct bytes_writer *writer, const struct vkey *key, const char *url)
 {
@@ -40,20 +28,20 @@ static void put_comments(struct bytes_writer *writer, const struct trust *trust)
 {
     if (trust->has_ledger) {
         bytes_put_text(writer, "# tally ledger ");
-        put_hash_hex(writer, &trust->ledger_id);
+        bytes_put_text(writer, OUT_HEX(trust->ledger_id.bytes));
         bytes_put_text(writer, "\n");
     }
     if (trust->config_version != 0) {
         bytes_put_text(writer, "# tally config ");
-        put_number(writer, trust->config_version);
+        decimal_put(writer, trust->config_version);
         bytes_put_text(writer, "\n");
     }
     if (trust->roots_count > 0) {
         bytes_put_text(writer, "# tally root ");
-        put_number(writer, trust->roots_threshold);
+        decimal_put(writer, trust->roots_threshold);
         for (uint32_t i = 0; i < trust->roots_count; i++) {
             bytes_put_text(writer, " ");
-            put_hash_hex(writer, &trust->roots[i]);
+            bytes_put_text(writer, OUT_HEX(trust->roots[i].bytes));
         }
         bytes_put_text(writer, "\n");
     }
@@ -62,14 +50,14 @@ static void put_comments(struct bytes_writer *writer, const struct trust *trust)
 
         base64_encode(trust->checkpoint_root.bytes, TALLY_HASH_BYTES, root);
         bytes_put_text(writer, "# tally checkpoint ");
-        put_number(writer, trust->checkpoint_size);
+        decimal_put(writer, trust->checkpoint_size);
         bytes_put_text(writer, " ");
         bytes_put(writer, root, sizeof root);
         bytes_put_text(writer, "\n");
     }
     if (trust->expires_s != 0) {
         bytes_put_text(writer, "# tally expires ");
-        put_number(writer, trust->expires_s);
+        decimal_put(writer, trust->expires_s);
         bytes_put_text(writer, "\n");
     }
     for (uint32_t i = 0; i < trust->tls_count; i++) {
@@ -105,7 +93,7 @@ void trust_put_definitions(struct bytes_writer *writer, const struct trust *trus
         bytes_put_text(writer, "group ");
         bytes_put_text(writer, group->name);
         bytes_put_text(writer, " ");
-        put_number(writer, group->threshold);
+        decimal_put(writer, group->threshold);
         for (uint32_t i = 0; i < group->members_count; i++) {
             bytes_put_text(writer, " ");
             bytes_put_text(writer, trust_member_name(trust, group->members[i]));
@@ -288,7 +276,7 @@ static void put_group_head(struct bytes_writer *writer, const struct trust_group
     bytes_put_text(writer, "group ");
     bytes_put_text(writer, group->name);
     bytes_put_text(writer, " ");
-    put_number(writer, threshold);
+    decimal_put(writer, threshold);
 }
 
 static enum tally_err put_voters_group(const struct updating *updating,

@@ -39,14 +39,9 @@ struct parser {
     bool no_memory;
 };
 
-static bool starts_with(struct bytes data, const char *word)
-{
-    return bytes_begin_with(data, bytes_of(word, strlen(word)));
-}
-
 bool fork_file_is(struct bytes data)
 {
-    return starts_with(data, "tally-fork ");
+    return bytes_begin_with(data, text_bytes("tally-fork "));
 }
 
 /* Get the rest of the next line if it starts with `word`. The line is not consumed. */
@@ -54,7 +49,7 @@ static bool peek(const struct parser *parser, const char *word, struct bytes *re
 {
     struct bytes rest = parser->rest, line;
 
-    if (!lines_take(&rest, &line) || !starts_with(line, word)) return false;
+    if (!lines_take(&rest, &line) || !bytes_begin_with(line, text_bytes(word))) return false;
     *ret_value = bytes_of(line.data + strlen(word), line.size - strlen(word));
     return true;
 }
@@ -177,10 +172,9 @@ static void put_line(struct bytes_writer *writer, const char *word, struct bytes
 static void put_divergence(struct bytes_writer *writer, const struct fork_file *file)
 {
     struct tally_hash hashes[1 + TALLY_PROOF_HASHES_MAX];
-    char digits[DECIMAL_TEXT_MAX];
 
     bytes_put_text(writer, "divergence ");
-    bytes_put(writer, digits, decimal_format(file->divergence, digits));
+    decimal_put(writer, file->divergence);
     bytes_put_text(writer, "\n");
     for (int i = 0; i < FORK_SIDES; i++) {
         const struct merkle_proof *path = &file->sides[i].path;

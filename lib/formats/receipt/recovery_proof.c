@@ -46,18 +46,13 @@ static struct roots roots_of(uint32_t threshold, uint32_t count,
     return roots;
 }
 
-static bool has(const struct roots *roots, const struct tally_hash *id)
-{
-    for (uint32_t i = 0; i < roots->count; i++)
-        if (hash_equal(&roots->ids[i], id)) return true;
-    return false;
-}
-
 static bool same_roots(const struct roots *a, const struct roots *b)
 {
     if (a->threshold != b->threshold || a->count != b->count) return false;
     for (uint32_t i = 0; i < a->count; i++)
-        if (!has(b, &a->ids[i]) || !has(a, &b->ids[i])) return false;
+        if (!hash_among(&a->ids[i], b->ids, b->count) ||
+            !hash_among(&b->ids[i], a->ids, a->count))
+            return false;
     return true;
 }
 
@@ -97,7 +92,7 @@ static enum tally_err check_signed(const struct signed_event *item, const struct
         if (!complete || !signature_valid(item, i))
             return fail(diag, TALLY_E_SIGNATURE, "signature %u of the %s event does not verify",
                         i + 1, type);
-        if (has(roots, &event->signers[i].key_id)) count++;
+        if (hash_among(&event->signers[i].key_id, roots->ids, roots->count)) count++;
     }
     if (count >= roots->threshold && event->actor[0] == '\0') return TALLY_OK;
     return fail(diag, TALLY_E_SIGNERS,

@@ -17,8 +17,8 @@ bool role_covers(struct bytes scope, const char *subject)
 
 bool role_is(const struct held_role *role, const char *name, const char *scope)
 {
-    return bytes_equal(role->name, bytes_of(name, strlen(name))) &&
-           bytes_equal(role->scope, bytes_of(scope, strlen(scope)));
+    return bytes_equal(role->name, text_bytes(name)) &&
+           bytes_equal(role->scope, text_bytes(scope));
 }
 
 const struct held_role *role_find(const struct held_role *roles, uint32_t count,

@@ -116,6 +116,5 @@ bool licence_accepted(const struct policy_licence_list *list, const char *text)
     bool accepted = false;
 
     if (text[0] == '\0') return false;
-    return is_listed(list, bytes_of(text, strlen(text))) ||
-           (evaluate(list, text, &accepted) && accepted);
+    return is_listed(list, text_bytes(text)) || (evaluate(list, text, &accepted) && accepted);
 }

@@ -439,7 +439,7 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
     }
     person = &to->persons[position];
     *person = (struct policy_person){
-        .id = view_text(maker, bytes_of(id, strlen(id)), &err),
+        .id = view_text(maker, text_bytes(id), &err),
         .unit = view_text(maker, to->person.unit, &err),
         .site = view_text(maker, to->person.site, &err),
         .roles = roles_over(maker->policy, &to->person, maker->event->subject, to->view.now_ms),

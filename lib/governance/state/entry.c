@@ -120,7 +120,5 @@ void entry_text_put(struct bytes_writer *writer, struct bytes text)
 
 struct bytes entry_text_get(struct bytes_reader *reader)
 {
-    const size_t size = bytes_get_u16(reader);
-
-    return bytes_of(bytes_get(reader, size), reader->bad ? 0 : size);
+    return bytes_get_sized(reader, 2);
 }

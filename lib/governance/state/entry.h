@@ -140,12 +140,6 @@ TALLY_NODISCARD enum tally_err entry_damaged(const struct entries *entries, cons
 void entry_text_put(struct bytes_writer *writer, struct bytes text);
 struct bytes entry_text_get(struct bytes_reader *reader);
 
-/* The bytes of a string; empty for NULL. */
-static inline struct bytes text_bytes(const char *text)
-{
-    return text == NULL ? bytes_of("", 0) : bytes_of(text, strlen(text));
-}
-
 static inline struct bytes hash_bytes(const struct tally_hash *hash)
 {
     return bytes_of(hash->bytes, sizeof hash->bytes);

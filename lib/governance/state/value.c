@@ -1,5 +1,6 @@
 #include "governance/state/value.h"
 
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { LONG_COUNT = 255, SMALL_VALUE_SIZE = 2048 };
@@ -105,21 +106,13 @@ void value_put_count(struct bytes_writer *writer, uint32_t count)
 
 bool names_have(const struct names *names, const char *name)
 {
-    for (uint32_t i = 0; i < names->count; i++)
-        if (strcmp(names->items[i], name) == 0) return true;
-    return false;
+    return text_among(name, names->items, names->count);
 }
 
 enum tally_err names_add(struct arena *arena, struct names *names, const char *name)
 {
-    const char **items;
-
     if (names_have(names, name)) return TALLY_OK;
-    items = arena_grow(arena, names->items, names->count, sizeof *items);
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[names->count++] = name;
-    names->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, names->items, names->count, name);
 }
 
 enum tally_err names_add_all(struct arena *arena, struct names *names, const struct names *from)
@@ -168,9 +161,7 @@ void value_encode_names(struct bytes_writer *writer, const void *from)
 
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
 {
-    for (uint32_t i = 0; i < hashes->count; i++)
-        if (hash_equal(&hashes->items[i], hash)) return true;
-    return false;
+    return hash_among(hash, hashes->items, hashes->count);
 }
 
 enum tally_err hashes_add(struct arena *arena, struct hashes *hashes,

@@ -47,7 +47,7 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     principal->kind = (uint8_t)from->kind;
     for (uint32_t i = 0; i < from->roles_count && i < PRINCIPAL_ROLES_MAX; i++) {
         principal->roles[principal->roles_count++] =
-            (struct held_role){.name = bytes_of(from->roles[i], strlen(from->roles[i]))};
+            (struct held_role){.name = text_bytes(from->roles[i])};
     }
     err = enroll(ledger, subject, from, principal, governance);
     if (err == TALLY_OK) err = principal_put(&ledger->govern.entries, subject, principal);

@@ -23,7 +23,7 @@ enum {
 
 static struct bytes saved_key(void)
 {
-    return bytes_of("replay", strlen("replay"));
+    return text_bytes("replay");
 }
 
 static enum tally_err flush_position(struct ledger_replay *replay, struct tally_diag *diag)

@@ -13,15 +13,6 @@ static uint64_t first_of(uint64_t index)
     return index - index % LOCATORS_PAGE;
 }
 
-/* Return the next locator of a page. Its data is NULL at the end. */
-static struct bytes next(struct bytes_reader *page)
-{
-    const uint32_t size = bytes_get_u32(page);
-    const uint8_t *data = bytes_get(page, size);
-
-    return bytes_of(data, data == NULL ? 0 : size);
-}
-
 /* ---- reading ---- */
 
 enum tally_err locators_get(const struct entries *entries, uint64_t index,
@@ -38,7 +29,7 @@ enum tally_err locators_get(const struct entries *entries, uint64_t index,
         struct bytes_reader page = bytes_reader(value.data, value.size);
 
         for (uint32_t position = 0; position <= index % LOCATORS_PAGE; position++)
-            value = next(&page);
+            value = bytes_get_sized(&page, 4);
     } else {
         codec_key_record(index, &key);
         err = entry_get(entries, &key, &value);
@@ -84,7 +75,7 @@ enum tally_err locators_read(struct store *store, uint64_t index, locators_visit
     if (err != TALLY_OK) return err;
     struct bytes_reader page = bytes_reader(value.data, value.size);
     for (uint32_t position = 0; position < LOCATORS_PAGE; position++) {
-        const struct bytes locator = next(&page);
+        const struct bytes locator = bytes_get_sized(&page, 4);
 
         if (locator.data != NULL) visit(context, position, locator);
     }
@@ -119,7 +110,7 @@ enum tally_err locators_resume(struct locators *page, const struct entries *entr
     struct bytes_reader stored = bytes_reader(value.data, value.size);
     page->joined = true;
     for (uint64_t index = page->first; index < records && err == TALLY_OK; index++)
-        err = append(page, next(&stored));
+        err = append(page, bytes_get_sized(&stored, 4));
     if (err != TALLY_OK || bytes_reader_done(&stored)) return err;
     return entry_damaged(entries, "page of the newest records");
 }

@@ -48,7 +48,7 @@ void run_rebuild_want(const char *data, const char *why)
     char path[4096];
 
     if (run_path(data, marker_name, path, NULL) != TALLY_OK) return;
-    (void)!file_write(path, bytes_of(why, strlen(why)), 0644, NULL);
+    (void)!file_write(path, text_bytes(why), 0644, NULL);
 }
 
 /* Remove a database that was not finished; it has files only. */

@@ -270,7 +270,7 @@ static enum tally_err format_recovery_proof(struct store *store, struct receipt_
         err = ledger_read_inclusion(store, parts.index, checkpoint.size, NULL, path,
                                     &parts.path_count, diag);
     if (err != TALLY_OK) return err;
-    checkpoint.origin = bytes_of(identity.origin, strlen(identity.origin));
+    checkpoint.origin = text_bytes(identity.origin);
     checkpoint_put(&writer, &checkpoint);
     parts.path = path;
     parts.checkpoint = bytes_of(text, writer.at);

@@ -25,8 +25,7 @@ bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
                          const struct tally_hash *b, uint32_t b_count)
 {
     for (uint32_t i = 0; i < a_count; i++)
-        for (uint32_t k = 0; k < b_count; k++)
-            if (hash_equal(&a[i], &b[k])) return true;
+        if (hash_among(&a[i], b, b_count)) return true;
     return false;
 }
 
@@ -49,18 +48,12 @@ bool compare_same_weights(const struct event *a, const struct event *b)
             compare_same_primaries(one, other));
 }
 
-static bool has_subject(struct event_subjects subjects, const char *subject)
-{
-    for (uint32_t i = 0; i < subjects.count; i++)
-        if (strcmp(subjects.items[i], subject) == 0) return true;
-    return false;
-}
-
 static bool names_as_shared(const struct event *data, const struct event *other)
 {
     return data->type == EVENT_DATASET_REGISTERED &&
-           (has_subject(data->shares_files_with, other->subject) ||
-            has_subject(data->derived_from, other->subject));
+           (text_among(other->subject, data->shares_files_with.items,
+                       data->shares_files_with.count) ||
+            text_among(other->subject, data->derived_from.items, data->derived_from.count));
 }
 
 bool compare_overlap(const struct event *a, const struct event *b)

@@ -186,7 +186,7 @@ static bool apply_run(json_t *run, struct cursor *from, struct cursor *to)
     if (json_unpack(run, "{s:s, s:s !}", "op", &op, "text", &text) != 0 || strlen(op) != 1 ||
         strchr(" -+", op[0]) == NULL)
         return false;
-    const struct bytes lines = bytes_of(text, strlen(text));
+    const struct bytes lines = text_bytes(text);
 
     return (op[0] == '+' || advance(from, lines)) && (op[0] == '-' || advance(to, lines));
 }

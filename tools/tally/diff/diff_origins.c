@@ -19,28 +19,7 @@
 
 enum { REPEATS_MAX = 16, KEYS_MAX = 100 };
 
-/* Sets a member of an object, unless the text is NULL or empty. */
-static void set_text(json_t *object, const char *key, const char *text)
-{
-    if (text_or_null(text) != NULL) (void)json_object_set_new(object, key, json_string(text));
-}
-
-/* Appends a value to the list with this key, which is created if needed, and releases it. */
-static void append_to(json_t *object, const char *key, json_t *value)
-{
-    if (json_object_get(object, key) == NULL)
-        (void)json_object_set_new(object, key, json_array());
-    (void)json_array_append_new(json_object_get(object, key), value);
-}
-
 /* ---- the inputs of two versions ---------------------------------------------------------- */
-
-static json_t *find_input(const json_t *list, const char *subject)
-{
-    JSON_EACH (list, item)
-        if (out_is(item, "subject", subject)) return item;
-    return NULL;
-}
 
 static const char *kind_of(const char *subject)
 {
@@ -60,7 +39,7 @@ static json_t *inputs_of(const json_t *dossier)
     for (size_t i = 0; i < json_array_size(list); i++) {
         json_t *input = json_copy(json_array_get(list, i));
 
-        set_text(input, "kind", kind_of(out_text_in(input, "subject")));
+        out_set_text(input, "kind", kind_of(out_text_in(input, "subject")));
         (void)json_array_set_new(list, i, input);
     }
     return list;
@@ -132,7 +111,7 @@ static enum tally_err judge_absent(struct newer *newer, json_t *input)
     if (err != TALLY_OK) return err;
     json_t *doubt = doubt_of(newer, registered, out_text_in(input, "kind"));
 
-    set_text(input, "change", doubt == NULL ? "removed" : "unknown");
+    out_set_text(input, "change", doubt == NULL ? "removed" : "unknown");
     if (doubt != NULL) (void)json_object_set_new(input, "reason", doubt);
     return TALLY_OK;
 }
@@ -143,9 +122,9 @@ static bool mark_listed(json_t *items, const json_t *old)
     bool added = false;
 
     JSON_EACH (items, input) {
-        const json_t *was = find_input(old, out_text_in(input, "subject"));
+        const json_t *was = out_find(old, "subject", out_text_in(input, "subject"));
 
-        set_text(input, "change", was == NULL ? "added" : "kept");
+        out_set_text(input, "change", was == NULL ? "added" : "kept");
         if (json_object_get(was, "inherited") != NULL)
             (void)json_object_set(input, "was_inherited", json_object_get(was, "inherited"));
         added |= was == NULL;
@@ -168,7 +147,7 @@ enum tally_err diff_add_inputs(struct records records, const struct diff_query *
         json_t *input = json_array_get(old, i);
         const char *subject = out_text_in(input, "subject");
 
-        if (find_input(items, subject) != NULL) continue;
+        if (out_find(items, "subject", subject) != NULL) continue;
         differs = true;
         if (strcmp(subject, out_text_in(to, "version")) == 0) continue;
         err = judge_absent(&newer, input);
@@ -258,14 +237,15 @@ static enum tally_err read_started(struct records records, struct run *run)
                              ? TALLY_E_NO_MEMORY
                              : TALLY_OK;
 
-    set_text(run->shown, "method", event_value_text(event->bytes, "method", records.arena));
-    set_text(run->shown, "hyper_parameters", out_text_in(payload, "hyper_parameters_digest"));
-    set_text(run->shown, "image", out_text_in(payload, "image_digest"));
-    set_text(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
+    out_set_text(run->shown, "method", event_value_text(event->bytes, "method", records.arena));
+    out_set_text(run->shown, "hyper_parameters",
+                 out_text_in(payload, "hyper_parameters_digest"));
+    out_set_text(run->shown, "image", out_text_in(payload, "image_digest"));
+    out_set_text(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
     if (json_integer_value(seed) != 0)
         (void)json_object_set_new(run->shown, "seed",
                                   json_sprintf("%lld", (long long)json_integer_value(seed)));
-    set_text(run->shown, "accelerator", accelerator);
+    out_set_text(run->shown, "accelerator", accelerator);
     if (count != 0)
         (void)json_object_set_new(
             run->shown, "accelerator",
@@ -361,20 +341,20 @@ static enum tally_err add_keys(struct bytes from, struct bytes to, json_t *part)
     json_t *keys = NULL;
 
     if (from.size > COMPARE_SETTINGS_SIZE_MAX || to.size > COMPARE_SETTINGS_SIZE_MAX) {
-        set_text(part, "reason", "a file is too large to compare by key");
+        out_set_text(part, "reason", "a file is too large to compare by key");
         return TALLY_OK;
     }
     const enum tally_err err = compare_settings(from, to, &keys);
     const size_t count = json_array_size(keys);
 
     if (count == 0)
-        set_text(
+        out_set_text(
             part, "reason",
             keys != NULL
                 ? "every key has the same value"
                 : "a file is not plain JSON or YAML with unique keys, so no keys are compared");
     for (size_t i = 0; i < count && i < KEYS_MAX; i++)
-        append_to(part, "keys", json_incref(json_array_get(keys, i)));
+        out_append(part, "keys", json_incref(json_array_get(keys, i)));
     if (count > KEYS_MAX)
         (void)json_object_set_new(part, "keys_omitted", out_json_number(count - KEYS_MAX));
     json_decref(keys);
@@ -427,7 +407,7 @@ static enum tally_err add_part(const struct diff_query *query, const struct run 
     const enum tally_err err = differ && strcmp(what, "hyper_parameters") == 0
                                    ? add_settings(query, from, to, part)
                                    : TALLY_OK;
-    append_to(training, "parts", part);
+    out_append(training, "parts", part);
     return err;
 }
 
@@ -440,29 +420,25 @@ static void add_missing(const struct diff_query *query, const struct run *run, j
     struct document settings = {0};
 
     if (run->started == NULL) {
-        append_to(training, "missing", json_string("the run"));
+        out_append(training, "missing", json_string("the run"));
         return;
     }
     const char *state = read_settings(query, run, &settings);
 
     document_free(&settings);
     if (json_object_size(json_object_get(run->roots, "data")) == 0)
-        append_to(training, "missing", json_string("the data sets of the run"));
+        out_append(training, "missing", json_string("the data sets of the run"));
     if (state != NULL && strcmp(state, "restricted") != 0)
-        append_to(training, "missing",
-                  json_sprintf("the file of hyper-parameters (%s)", state));
+        out_append(training, "missing",
+                   json_sprintf("the file of hyper-parameters (%s)", state));
     for (size_t i = 0; i < COUNT(texts); i++)
         if (json_object_get(run->shown, texts[i][0]) == NULL)
-            append_to(training, "missing", json_string(texts[i][1]));
+            out_append(training, "missing", json_string(texts[i][1]));
 }
 
 static bool has_state(const json_t *training, const char *state)
 {
-    const json_t *list = json_object_get(training, "parts");
-
-    JSON_EACH (list, item)
-        if (out_is(item, "state", state)) return true;
-    return false;
+    return out_find(json_object_get(training, "parts"), "state", state) != NULL;
 }
 
 static void set_state(const json_t *from, const json_t *to, json_t *training)
@@ -478,10 +454,10 @@ static void set_state(const json_t *from, const json_t *to, json_t *training)
         reason = json_string("there is no version to compare with");
     else if (has_state(training, "unknown") && !has_state(training, "different"))
         reason = json_string("the runs do not record everything");
-    set_text(training, "state",
-             has_state(training, "different") ? "different"
-             : reason != NULL                 ? "unknown"
-                                              : "same");
+    out_set_text(training, "state",
+                 has_state(training, "different") ? "different"
+                 : reason != NULL                 ? "unknown"
+                                                  : "same");
     if (reason != NULL) (void)json_object_set_new(training, "reason", reason);
 }
 
@@ -544,9 +520,9 @@ static enum tally_err add_repeat(struct records records, const struct search *se
     for (size_t i = 0; i < PARTS_REPEATED && same; i++)
         same = same_part(&run, search->own, parts[i]);
     if (same)
-        append_to(training, "reproduced",
-                  json_pack("{s:s, s:s, s:o}", "run", subject, "by", completed->event.actor,
-                            "time", out_json_time(completed->time_ms)));
+        out_append(training, "reproduced",
+                   json_pack("{s:s, s:s, s:o}", "run", subject, "by", completed->event.actor,
+                             "time", out_json_time(completed->time_ms)));
     run_free(&run);
     return err;
 }
@@ -564,8 +540,8 @@ static enum tally_err add_repeats(struct records records, const json_t *dossier,
             err = add_repeat(records, &search,
                              json_string_value(json_array_get(search.found, i)), training);
     if (cut || json_array_size(search.found) > REPEATS_MAX)
-        append_to(training, "limits",
-                  json_string("not every run of the ledger was searched for a reproduction"));
+        out_append(training, "limits",
+                   json_string("not every run of the ledger was searched for a reproduction"));
     json_decref(search.found);
     return err;
 }
@@ -593,10 +569,10 @@ enum tally_err diff_add_training(struct records records, const struct diff_query
     for (size_t i = 0; i < COUNT(parts) && err == TALLY_OK && new.started != NULL; i++)
         err = add_part(query, &old, &new, parts[i], training);
     if (old.merge != NULL || new.merge != NULL)
-        append_to(training, "parts",
-                  json_pack("{s:s, s:s, s:O*, s:O*}", "what", "merge", "state",
-                            json_equal(old.merge, new.merge) ? "same" : "different", "from",
-                            old.merge, "to", new.merge));
+        out_append(training, "parts",
+                   json_pack("{s:s, s:s, s:O*, s:O*}", "what", "merge", "state",
+                             json_equal(old.merge, new.merge) ? "same" : "different", "from",
+                             old.merge, "to", new.merge));
     set_state(from, to, training);
     if (err == TALLY_OK) add_missing(query, &new, training);
     if (err == TALLY_OK && new.started != NULL) err = add_repeats(records, to, &new, training);

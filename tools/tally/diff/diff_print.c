@@ -80,6 +80,11 @@ static void put_count(struct text *text, size_t count, const char *what)
     if (count > 0) text_put(text, ", %zu %s", count, what);
 }
 
+static const char *value_in(const json_t *object, const char *key, const char *absent)
+{
+    return json_object_get(object, key) == NULL ? absent : out_text_in(object, key);
+}
+
 static json_t *files_summary(const json_t *diff)
 {
     static const char *const kinds[] = {"changed", "added", "removed"};
@@ -111,11 +116,6 @@ static json_t *files_summary(const json_t *diff)
     return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
 }
 
-static const char *hosted_in(const json_t *hosted, const char *side)
-{
-    return json_object_get(hosted, side) == NULL ? "none" : out_text_in(hosted, side);
-}
-
 struct json_t *diff_source_summary(const struct json_t *diff)
 {
     const json_t *runs_on = json_object_get(diff, "runs_on");
@@ -141,11 +141,11 @@ struct json_t *diff_summary(const struct json_t *diff)
 
     if (out_is(hosted, "state", "same"))
         (void)json_array_append_new(list, json_sprintf("hosted model: the same identifier, %s",
-                                                       hosted_in(hosted, "to")));
+                                                       value_in(hosted, "to", "none")));
     else if (hosted != NULL)
         (void)json_array_append_new(list, json_sprintf("hosted model: %s -> %s",
-                                                       hosted_in(hosted, "from"),
-                                                       hosted_in(hosted, "to")));
+                                                       value_in(hosted, "from", "none"),
+                                                       value_in(hosted, "to", "none")));
     (void)json_array_append_new(list, diff_source_summary(diff));
     (void)json_array_append_new(list, files_summary(diff));
     return list;
@@ -291,8 +291,8 @@ static void print_keys(struct printer *printer, const json_t *keys)
 
         say(printer, "", "%s %s%s", out_text_in(key, "change"),
             out_is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"));
-        if (from[0] != '\0') put_line(printer, 0, '-', bytes_of(from, strlen(from)));
-        if (to[0] != '\0') put_line(printer, 0, '+', bytes_of(to, strlen(to)));
+        if (from[0] != '\0') put_line(printer, 0, '-', text_bytes(from));
+        if (to[0] != '\0') put_line(printer, 0, '+', text_bytes(to));
         print_hunks(printer, json_object_get(key, "hunks"));
     }
 }
@@ -507,11 +507,6 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
     if (!out_is(inputs, "reason", ""))
         out_line(output, "  inputs", "cannot tell whether others differ: %s",
                  out_text_in(inputs, "reason"));
-}
-
-static const char *value_in(const json_t *object, const char *key, const char *absent)
-{
-    return json_object_get(object, key) == NULL ? absent : out_text_in(object, key);
 }
 
 static void print_settings(struct output *output, const json_t *part)

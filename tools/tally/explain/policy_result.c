@@ -364,18 +364,13 @@ static void print_threshold(struct output *output, const json_t *row)
                  out_text_in(row, "value"), hint);
 }
 
-static bool have_same(const json_t *a, const json_t *b, const char *key)
-{
-    return out_is(a, key, out_text_in(b, key));
-}
-
 void policy_result_print(struct output *output, const json_t *judgement)
 {
     const json_t *rows = json_object_get(judgement, "thresholds"), *last = NULL;
     const json_t *others = json_object_get(judgement, "other_suites");
 
     JSON_EACH (rows, row) {
-        if (!have_same(row, last, "rule") || !have_same(row, last, "category"))
+        if (!out_same(row, last, "rule") || !out_same(row, last, "category"))
             out_line(output, NULL,
                      "rule '%s', for the %s suite '%s':", out_text_in(row, "rule"),
                      out_text_in(row, "category"), out_text_in(row, "suite"));

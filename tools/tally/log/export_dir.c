@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 
 static enum tally_err join(const char *directory, const char *path, char to[DISK_PATH_MAX],
                            struct tally_diag *diag)
@@ -144,10 +145,8 @@ static bool part_of_export(const char *name)
         ".",         "..",     "tile",       "chain",    "checkpoint",    "checkpoint.new",
         "documents", "latest", "restricted", "evidence", "snapshot.json", "server-state"};
 
-    for (size_t i = 0; i < COUNT(parts); i++) {
-        if (strcmp(name, parts[i]) == 0) return true;
-    }
-    return file_belongs_to_volume(name) || file_is_temporary(name);
+    return text_among(name, parts, COUNT(parts)) || file_belongs_to_volume(name) ||
+           file_is_temporary(name);
 }
 
 enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
@@ -163,7 +162,7 @@ enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
                     strerror(errno));
     while (ret_name->data == NULL && (entry = readdir(open)) != NULL) {
         if (part_of_export(entry->d_name)) continue;
-        *ret_name = arena_copy(arena, bytes_of(entry->d_name, strlen(entry->d_name)));
+        *ret_name = arena_copy(arena, text_bytes(entry->d_name));
         if (ret_name->data == NULL) {
             err = TALLY_E_NO_MEMORY;
             break;

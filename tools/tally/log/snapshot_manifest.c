@@ -77,9 +77,8 @@ enum tally_err snapshot_manifest_write(const char *directory,
         "server_digest", out_json_hex(manifest->server_digest.bytes, TALLY_HASH_BYTES));
     char *text = json_dumps(object, JSON_INDENT(2));
     const enum tally_err err =
-        text == NULL
-            ? TALLY_E_NO_MEMORY
-            : export_file_write_synced(directory, NAME, bytes_of(text, strlen(text)), diag);
+        text == NULL ? TALLY_E_NO_MEMORY
+                     : export_file_write_synced(directory, NAME, text_bytes(text), diag);
 
     free(text);
     json_decref(object);

@@ -14,7 +14,7 @@ enum { LINE_SIZE = 4096 };
 /* Jansson escapes only the characters below a space, but a terminal acts on others too. */
 void out_json_text(FILE *out, const char *text)
 {
-    struct bytes rest = bytes_of(text, strlen(text));
+    struct bytes rest = text_bytes(text);
 
     while (rest.size > 0) {
         const char *at = (const char *)rest.data;
@@ -76,7 +76,7 @@ void out_line(struct output *output, const char *label, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    (void)inert_copy(text_bytes(text), false, text);
     if (label != NULL) (void)fprintf(output->out, "%-10s ", label);
     (void)fprintf(output->out, "%s\n", text);
 }

@@ -112,7 +112,7 @@ void output_note(struct output *output, const char *format, ...)
     redact(text, sizeof text);
     if (output->shorten != NULL) output->shorten(output->shorten_context, text);
     /* Replace control characters: the text may come from an untrusted file. */
-    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    (void)inert_copy(text_bytes(text), false, text);
     /* One call writes the line, so that no other thread's note can divide it. */
     (void)fprintf(output->err, "tally%s%s: %s\n", output->command == NULL ? "" : " ",
                   output->command == NULL ? "" : output->command, text);

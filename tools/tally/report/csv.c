@@ -17,7 +17,7 @@ static bool begins_with(const char *text, const char *skipped, const char *chara
 
 void csv_put_field(FILE *out, size_t column, char *text)
 {
-    (void)inert_copy(bytes_of(text, strlen(text)), true, text);
+    (void)inert_copy(text_bytes(text), true, text);
     (void)fputs(column == 0 ? "\"" : ",\"", out);
     if (begins_with(text, " ", FORMULA_STARTS "\n")) (void)fputc('\'', out);
     for (const char *c = text; *c != '\0'; c++) {

@@ -83,8 +83,7 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
 {
     struct eligibility eligibility;
 
-    JSON_EACH (answers, item)
-        if (out_is(item, "environment", environment)) return TALLY_OK;
+    if (out_find(answers, "environment", environment) != NULL) return TALLY_OK;
     question.environment = text_bytes(environment);
     const enum tally_err err =
         replay_eligibility(impact->query.replay, &question, &eligibility, impact->query.diag);

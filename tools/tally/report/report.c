@@ -526,8 +526,7 @@ enum tally_err report_add(struct report *report, json_t *row)
 
     json_decref(row);
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err =
-        spool_add(&report->rows, 0, bytes_of(text, strlen(text)), &report->refusal);
+    const enum tally_err err = spool_add(&report->rows, 0, text_bytes(text), &report->refusal);
     free(text);
     return err;
 }

@@ -207,7 +207,7 @@ static char *line_text(const json_t *value)
 {
     char *text = cell_text(value, true);
 
-    if (text != NULL) (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    if (text != NULL) (void)inert_copy(text_bytes(text), false, text);
     return text;
 }
 

@@ -84,7 +84,7 @@ static struct bytes take_line(struct bytes *rest)
 
 static void print_text(FILE *out, const char *label, const json_t *view, size_t lines_max)
 {
-    struct bytes rest = bytes_of(out_text_in(view, "text"), strlen(out_text_in(view, "text")));
+    struct bytes rest = text_bytes(out_text_in(view, "text"));
     const int width = (int)strlen(label);
 
     while (rest.size > 0 && strchr(" \n", rest.data[rest.size - 1]) != NULL) rest.size--;

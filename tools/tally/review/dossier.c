@@ -209,11 +209,6 @@ static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
 
 /* ---- results ------------------------------------------------------------------------- */
 
-static bool same_member(const json_t *a, const json_t *b, const char *key)
-{
-    return out_is(a, key, out_text_in(b, key));
-}
-
 /* A missed threshold overrules the verdict that was recorded. */
 static const json_t *verdict_of(const json_t *result)
 {
@@ -231,7 +226,7 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
     (void)snprintf(what, sizeof what, "%s%s%s", kind, suite == NULL ? "" : " ",
                    suite == NULL ? "" : suite);
     add_change(changes, what, verdict_of(before), verdict_of(after));
-    if (!same_member(before, after, "suite_digest")) {
+    if (!out_same(before, after, "suite_digest")) {
         (void)json_array_append_new(
             changes, json_sprintf("%s: the tests differ, so no metric is compared", what));
         return;
@@ -251,7 +246,7 @@ static void compare_results(json_t *changes, const json_t *before, const json_t 
 {
     JSON_EACH (after, new) {
         JSON_EACH (before, old) {
-            if (same_member(old, new, "kind") && same_member(old, new, "suite"))
+            if (out_same(old, new, "kind") && out_same(old, new, "suite"))
                 compare_result(changes, old, new);
         }
     }
@@ -275,19 +270,6 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
 
 /* ---- what the dossier*.c files share ----------------------------------------------------- */
 
-void dossier_set(json_t *object, const char *key, const char *text)
-{
-    if (text != NULL && text[0] != '\0')
-        (void)json_object_set_new(object, key, json_string(text));
-}
-
-void dossier_append(json_t *object, const char *key, json_t *value)
-{
-    if (json_object_get(object, key) == NULL)
-        (void)json_object_set_new(object, key, json_array());
-    (void)json_array_append_new(json_object_get(object, key), value);
-}
-
 json_t *dossier_act(const struct history_event *item)
 {
     return json_pack("{s:s, s:o, s:o}", "by", item->event.actor, "time",
@@ -305,8 +287,8 @@ static void read_rejections(struct dossier_work *work, const struct history *his
         if (item->event.type != EVENT_APPROVAL_REJECTED) continue;
         json_t *rejection = dossier_act(item);
 
-        dossier_set(rejection, "cause",
-                    event_value_text(item->event.bytes, "cause", work->arena));
+        out_set_text(rejection, "cause",
+                     event_value_text(item->event.bytes, "cause", work->arena));
         (void)json_array_append_new(list, rejection);
     }
     (void)json_object_set_new(work->dossier, "rejections", list);
@@ -329,9 +311,10 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
                   out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
                   out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
-    dossier_set(work->dossier, "kind",
-                event_value_text(item->event.bytes, "kind", work->arena));
-    if (event_is_hosted(&item->event)) dossier_set(work->dossier, "hosted", item->event.hosted);
+    out_set_text(work->dossier, "kind",
+                 event_value_text(item->event.bytes, "kind", work->arena));
+    if (event_is_hosted(&item->event))
+        out_set_text(work->dossier, "hosted", item->event.hosted);
     if (out_true_in(payload, "pickle"))
         (void)json_object_set_new(work->dossier, "pickle", json_true());
     (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));

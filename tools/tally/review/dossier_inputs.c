@@ -62,23 +62,16 @@ struct walk {
     const char *how, *from; /* of the inputs that are being added; NULL: they are direct */
 };
 
-static json_t *find_input(const json_t *list, const char *subject)
-{
-    JSON_EACH (list, item)
-        if (out_is(item, "subject", subject)) return item;
-    return NULL;
-}
-
 static void add_input(struct walk *walk, const char *subject)
 {
     const enum event_subject_kind kind = event_subject_kind(subject, NULL);
 
     if ((kind != SUBJECT_DATASET && kind != SUBJECT_BASE && kind != SUBJECT_VERSION) ||
-        find_input(walk->found, subject) != NULL ||
+        out_find(walk->found, "subject", subject) != NULL ||
         strcmp(subject, out_text_in(walk->work->dossier, "version")) == 0)
         return;
     if (json_array_size(walk->found) == INPUTS_MAX) {
-        dossier_set(walk->work->dossier, "inputs_incomplete", "the list of inputs is cut");
+        out_set_text(walk->work->dossier, "inputs_incomplete", "the list of inputs is cut");
         return;
     }
     json_t *input = json_pack("{s:s}", "subject", subject);
@@ -136,7 +129,7 @@ static enum tally_err visit_new(struct walk *walk)
         err =
             records_of_subject(dossier_records(walk->work), walk->from, &history, &registered);
         if (err != TALLY_OK) break;
-        dossier_set(input, "state", state_of(&history, walk->work->arena));
+        out_set_text(input, "state", state_of(&history, walk->work->arena));
         if (registered == NULL) continue;
         if (registered->type == EVENT_VERSION_REGISTERED) {
             walk->how = "source";
@@ -166,16 +159,16 @@ static enum tally_err add_known(struct walk *walk, const struct tally_approvals_
 
     for (size_t i = 0; i < known->inputs_count && err == TALLY_OK; i++) {
         err = add_attributed(walk, known->inputs[i].subject);
-        dossier_set(find_input(walk->found, known->inputs[i].subject), "state",
-                    state_for(known->inputs[i].reason));
+        out_set_text(out_find(walk->found, "subject", known->inputs[i].subject), "state",
+                     state_for(known->inputs[i].reason));
     }
     for (size_t i = 0; known->inputs_count == 0 && i < known->licences_count; i++)
         if (err == TALLY_OK) err = add_attributed(walk, known->licences[i].input);
     if (known->inputs_count == 0 && known->licences_count > 0)
-        dossier_set(walk->work->dossier, "inputs_incomplete",
-                    "the node is too old to list all inherited inputs");
+        out_set_text(walk->work->dossier, "inputs_incomplete",
+                     "the node is too old to list all inherited inputs");
     if (known->inputs_count >= PROVENANCE_BY_MAKER_MAX)
-        dossier_set(walk->work->dossier, "inputs_incomplete", "the list of inputs may be cut");
+        out_set_text(walk->work->dossier, "inputs_incomplete", "the list of inputs may be cut");
     return err;
 }
 
@@ -195,10 +188,10 @@ enum tally_err dossier_inputs_add(struct dossier_work *work, const struct event 
         if (strcmp(subject, registered->version_registered.base) == 0)
             (void)json_object_set(work->dossier, "base", input);
         else
-            dossier_append(work->dossier,
-                           event_subject_kind(subject, NULL) == SUBJECT_DATASET ? "data"
-                                                                                : "sources",
-                           json_incref(input));
+            out_append(work->dossier,
+                       event_subject_kind(subject, NULL) == SUBJECT_DATASET ? "data"
+                                                                            : "sources",
+                       json_incref(input));
     }
     json_decref(walk.found);
     return err;

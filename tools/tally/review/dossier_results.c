@@ -55,7 +55,7 @@ static json_t *metrics_of(const json_t *payload)
     JSON_EACH (list, metric) {
         if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
         dossier_decimal(json_object_get(metric, "value"), text);
-        dossier_set(metrics, out_text_or_null(metric, "name"), text);
+        out_set_text(metrics, out_text_or_null(metric, "name"), text);
     }
     return metrics;
 }
@@ -72,23 +72,23 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     json_t *payload = history_payload(event, work->arena);
     json_t *result = dossier_act(item);
 
-    dossier_set(
+    out_set_text(
         result, "kind",
         assesses ? "risk"
                  : event_value_text(event->bytes, attests ? "kind" : "category", work->arena));
-    dossier_set(result, "suite", event->judged.suite);
+    out_set_text(result, "suite", event->judged.suite);
     DOSSIER_RESULT_DETAILS(COPY_DETAIL);
     if (event->type == EVENT_EVALUATION_RECORDED)
         (void)json_object_set_new(
             result, "suite_digest",
             out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
-    dossier_set(result, "result",
-                event_value_text(event->bytes,
-                                 assesses  ? "tier"
-                                 : attests ? "verdict"
-                                           : "result",
-                                 work->arena));
-    if (attests && !event_is_compared(event)) dossier_set(result, "result", "not-compared");
+    out_set_text(result, "result",
+                 event_value_text(event->bytes,
+                                  assesses  ? "tier"
+                                  : attests ? "verdict"
+                                            : "result",
+                                  work->arena));
+    if (attests && !event_is_compared(event)) out_set_text(result, "result", "not-compared");
     (void)json_object_set_new(result, "metrics", metrics_of(payload));
     json_decref(payload);
     return result;
@@ -101,12 +101,12 @@ static json_t *judged_result_of(struct dossier_work *work, const struct history_
     json_t *result = result_of(work, item);
 
     if (strcmp(item->event.subject, out_text_in(work->dossier, "version")) != 0)
-        dossier_set(result, "version", item->event.subject);
+        out_set_text(result, "version", item->event.subject);
     if (judged == NULL) return result;
-    dossier_set(result, "artifact", judged->artifact);
-    dossier_set(result, "note", judged->note);
+    out_set_text(result, "artifact", judged->artifact);
+    out_set_text(result, "note", judged->note);
     if (item->event.type == EVENT_EVALUATION_RECORDED)
-        dossier_set(result, "outcome", judged->outcome);
+        out_set_text(result, "outcome", judged->outcome);
     if (judged->counts) (void)json_object_set_new(result, "counts", json_true());
     if (judged->blocks) (void)json_object_set_new(result, "blocks", json_true());
     return result;
@@ -258,8 +258,8 @@ static enum tally_err read_recipes(struct runs *runs)
     }
     json_decref(runs->proposed);
     if (cut)
-        dossier_append(runs->work->dossier, "limits",
-                       json_string("the runs were not compared with every recipe"));
+        out_append(runs->work->dossier, "limits",
+                   json_string("the runs were not compared with every recipe"));
     return err;
 }
 
@@ -404,13 +404,13 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
     json_t *row = judged_result_of(runs->work, run->item, judged);
 
     if (judged == NULL && !hash_equal(root_of(run->name), root_of(runs->own)))
-        dossier_set(row, "artifact", "relative");
+        out_set_text(row, "artifact", "relative");
     if (miss != NULL) (void)json_object_set(row, "missed", miss);
     if (retraction == NULL) return row;
     json_t *retracted = dossier_act(retraction);
 
-    dossier_set(retracted, "cause",
-                event_value_text(retraction->event.bytes, "cause", runs->work->arena));
+    out_set_text(retracted, "cause",
+                 event_value_text(retraction->event.bytes, "cause", runs->work->arena));
     (void)json_object_set_new(row, "retracted", retracted);
     return row;
 }
@@ -501,15 +501,15 @@ static void add_suites(struct runs *runs, const struct run *list, uint32_t count
             json_object_get(suite, "last_miss") == NULL ? SUITES_MAX : 2 * SUITES_MAX;
 
         if (json_array_size(json_object_get(dossier, "runs")) < most)
-            dossier_append(dossier, "runs", json_incref(suite));
+            out_append(dossier, "runs", json_incref(suite));
         else
             omitted++;
         json_decref(suite);
     }
     if (omitted > 0)
-        dossier_append(dossier, "limits",
-                       json_sprintf("the history omits %u suite%s; see 'tally log'", omitted,
-                                    omitted == 1 ? "" : "s"));
+        out_append(dossier, "limits",
+                   json_sprintf("the history omits %u suite%s; see 'tally log'", omitted,
+                                omitted == 1 ? "" : "s"));
 }
 
 /* The first name is the version's own. */
@@ -609,10 +609,10 @@ static enum tally_err find_names(struct dossier_work *work, struct search *searc
                        search, &model_cut);
     take_judged(search, json_object_get(work->dossier, "results"));
     take_judged(search, json_object_get(work->dossier, "other_results"));
-    dossier_append(work->dossier, "limits",
-                   json_sprintf("only %d recent versions of %s were searched for the same "
-                                "weights, so the history may be incomplete",
-                                RECORDS_SCAN_MAX, model_cut ? "this model" : "other models"));
+    out_append(work->dossier, "limits",
+               json_sprintf("only %d recent versions of %s were searched for the same "
+                            "weights, so the history may be incomplete",
+                            RECORDS_SCAN_MAX, model_cut ? "this model" : "other models"));
     return err;
 }
 
@@ -631,7 +631,7 @@ static const char *newest_of(json_t *found)
 
 static void add_name(struct dossier_work *work, const struct dossier_name *name)
 {
-    dossier_append(
+    out_append(
         work->dossier, "same_weights",
         json_pack("{s:s, s:o}", "version", name->registered->subject, "manifest_root",
                   out_json_hex(event_artifact(name->registered, "adapter")->manifest_root.bytes,
@@ -659,11 +659,10 @@ static enum tally_err read_names(struct dossier_work *work, struct dossier_name 
         ++*count;
     }
     if (json_object_size(search.found) > 0)
-        dossier_append(
-            work->dossier, "limits",
-            json_sprintf("the history omits %zu older version%s with the same weights",
-                         json_object_size(search.found),
-                         json_object_size(search.found) == 1 ? "" : "s"));
+        out_append(work->dossier, "limits",
+                   json_sprintf("the history omits %zu older version%s with the same weights",
+                                json_object_size(search.found),
+                                json_object_size(search.found) == 1 ? "" : "s"));
     json_decref(search.found);
     return err;
 }
@@ -690,16 +689,16 @@ static json_t *setback_of(struct dossier_work *work, const struct setback *setba
     const bool of_request = ended != NULL && ended->event.type == EVENT_APPROVAL_REQUESTED;
     json_t *row = dossier_act(setback->item);
 
-    dossier_set(row, "type",
-                event->type == EVENT_APPROVAL_REJECTED     ? "rejected"
-                : event->type == EVENT_VERSION_QUARANTINED ? "quarantined"
-                : event->type == EVENT_VERSION_REVOKED     ? "revoked"
-                : of_request                               ? "request_withdrawn"
-                                                           : "approval_withdrawn");
-    dossier_set(row, "cause", event_value_text(event->bytes, "cause", work->arena));
-    if (ended != NULL) dossier_set(row, "environment", ended->event.environment);
+    out_set_text(row, "type",
+                 event->type == EVENT_APPROVAL_REJECTED     ? "rejected"
+                 : event->type == EVENT_VERSION_QUARANTINED ? "quarantined"
+                 : event->type == EVENT_VERSION_REVOKED     ? "revoked"
+                 : of_request                               ? "request_withdrawn"
+                                                            : "approval_withdrawn");
+    out_set_text(row, "cause", event_value_text(event->bytes, "cause", work->arena));
+    if (ended != NULL) out_set_text(row, "environment", ended->event.environment);
     if (strcmp(event->subject, out_text_in(work->dossier, "version")) != 0)
-        dossier_set(row, "version", event->subject);
+        out_set_text(row, "version", event->subject);
     return row;
 }
 
@@ -730,12 +729,12 @@ static enum tally_err add_setbacks(struct dossier_work *work, const struct dossi
     if (count > 1) qsort(list, count, sizeof *list, oldest_first);
     (void)json_object_set_new(work->dossier, "setbacks", json_array());
     for (uint32_t i = omitted; i < count; i++)
-        dossier_append(work->dossier, "setbacks", setback_of(work, &list[i]));
+        out_append(work->dossier, "setbacks", setback_of(work, &list[i]));
     if (omitted > 0)
-        dossier_append(work->dossier, "limits",
-                       json_sprintf("only the newest %d of %u rejections, withdrawals and "
-                                    "quarantines are listed",
-                                    SETBACKS_MAX, count));
+        out_append(work->dossier, "limits",
+                   json_sprintf("only the newest %d of %u rejections, withdrawals and "
+                                "quarantines are listed",
+                                SETBACKS_MAX, count));
     return TALLY_OK;
 }
 

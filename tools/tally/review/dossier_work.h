@@ -26,10 +26,6 @@ struct dossier_name {
 
 /* ---- dossier.c ---- */
 
-/* Set a member of an object, unless the text is NULL or empty. */
-void dossier_set(struct json_t *object, const char *key, const char *text);
-/* Append a value to the list with this key, which is created if needed, and release it. */
-void dossier_append(struct json_t *object, const char *key, struct json_t *value);
 /* {by, time, event} of a record. */
 struct json_t *dossier_act(const struct history_event *item);
 

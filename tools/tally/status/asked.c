@@ -11,7 +11,7 @@ enum { QUESTIONS_MAX = 32, ROOT_END = 2 + TALLY_HASH_BYTES };
 /* Returns the path in a key that begins with `start`, up to a zero byte; or NULL. */
 static json_t *path_in(struct bytes key, const char *start)
 {
-    if (!bytes_begin_with(key, bytes_of(start, strlen(start)))) return NULL;
+    if (!bytes_begin_with(key, text_bytes(start))) return NULL;
     const char *path = (const char *)key.data + 1;
 
     return json_stringn(path, strnlen(path, key.size - 1));

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "client/build/defaults/defaults.h"
 #include "config/recipe_config.h"
 #include "formats/event/level.h"
@@ -38,18 +39,6 @@ static enum tally_err set(struct workflow_run *run, const struct event_message *
 
 /* ---- lists ---- */
 
-/* Insert a text into an ascending list, unless it is there. Returns false if out of memory. */
-static bool insert(json_t *list, const char *text)
-{
-    size_t at = 0;
-    int order = 1;
-
-    while (at < json_array_size(list) &&
-           (order = strcmp(text, json_string_value(json_array_get(list, at)))) > 0)
-        at++;
-    return order == 0 || json_array_insert_new(list, at, json_string(text)) == 0;
-}
-
 /* A pattern stays as it is, a principal becomes its subject, and any other subject becomes its
  * manifest root. */
 static enum tally_err resolve(struct workflow_run *run, enum event_subject_kind kind,
@@ -81,7 +70,7 @@ static enum tally_err set_list(struct workflow_run *run, const char *name,
         char item[LIMIT_SUBJECT_SIZE + 1];
 
         err = resolve(run, kind, texts->items[i].text, item);
-        if (err == TALLY_OK && !insert(list, item))
+        if (err == TALLY_OK && !out_insert_sorted(list, item))
             err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     }
     return err;

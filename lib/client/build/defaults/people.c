@@ -109,18 +109,6 @@ static const char *const tasks[][2] = {
     {"retire", "version.deprecated version.retired model.archived"},
 };
 
-/* Insert a text into an ascending list, unless the list has it. */
-static void insert_sorted(json_t *list, const char *text)
-{
-    size_t at = 0;
-    int order = 1;
-
-    while (at < json_array_size(list) &&
-           (order = strcmp(json_string_value(json_array_get(list, at)), text)) < 0)
-        at++;
-    if (order != 0) (void)json_array_insert_new(list, at, json_string(text));
-}
-
 static enum tally_err add_types(struct workflow_run *run, const char *word, json_t *list)
 {
     const char *names = word;
@@ -135,7 +123,7 @@ static enum tally_err add_types(struct workflow_run *run, const char *word, json
                                  "--events: %s cannot be delegated; a person must sign each "
                                  "such event",
                                  event_types[i]->name);
-        insert_sorted(list, event_types[i]->name);
+        (void)out_insert_sorted(list, event_types[i]->name);
         found = true;
     }
     if (found) return TALLY_OK;
@@ -152,7 +140,7 @@ static enum tally_err add_scope(struct workflow_run *run, const char *scope, jso
                              "--scope: '%.200s' is not the start of a subject, such as "
                              "dataset, model/credit-scorer or model/support-*",
                              scope);
-    insert_sorted(list, scope);
+    (void)out_insert_sorted(list, scope);
     if (json_array_size(list) <= DELEGATION_SCOPES_MAX) return TALLY_OK;
     return context_failf(run->context, TALLY_E_INVALID,
                          "--scope: a delegation has at most %d scopes; use a wider scope or a "

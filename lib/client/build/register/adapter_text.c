@@ -7,12 +7,6 @@
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-/* Set `key` unless the value is empty: that means absent. */
-static void set_text(json_t *object, const char *key, const char *value)
-{
-    if (value[0] != '\0') (void)json_object_set_new(object, key, json_string(value));
-}
-
 static void set_set(json_t *object, const char *key, const struct object_set *set)
 {
     json_t *list = json_array();
@@ -47,17 +41,17 @@ json_t *adapter_json_config(const struct adapter_view *view, uint32_t modules_ma
 {
     json_t *config = json_object();
 
-    set_text(config, "schema", view->schema);
+    out_set_text(config, "schema", view->schema);
     (void)json_object_set_new(config, "raw_digest",
                               out_json_hex(view->raw_digest.bytes, TALLY_HASH_BYTES));
-    set_text(config, "method", view->method);
-    set_text(config, "base_name", view->base_name);
-    set_text(config, "base_revision", view->base_revision);
+    out_set_text(config, "method", view->method);
+    out_set_text(config, "base_name", view->base_name);
+    out_set_text(config, "base_revision", view->base_revision);
     if (view->rank != 0) (void)json_object_set_new(config, "rank", json_integer(view->rank));
     set_decimal(config, "alpha", &view->alpha);
     if (view->target_modules.count <= modules_max)
         set_set(config, "target_modules", &view->target_modules);
-    set_text(config, "target_pattern", view->target_pattern);
+    out_set_text(config, "target_pattern", view->target_pattern);
     return config;
 }
 
@@ -66,17 +60,17 @@ static json_t *json_more(const struct adapter_view *view)
 {
     json_t *more = json_object(), *settings = json_object();
 
-    set_text(more, "file", view->file);
-    set_text(more, "version", view->version);
-    set_text(more, "task", view->task);
+    out_set_text(more, "file", view->file);
+    out_set_text(more, "version", view->version);
+    out_set_text(more, "task", view->task);
     set_decimal(more, "scale", &view->scale);
     set_set(more, "exclude_modules", &view->exclude_modules);
-    set_text(more, "exclude_pattern", view->exclude_pattern);
+    out_set_text(more, "exclude_pattern", view->exclude_pattern);
     set_set(more, "modules_to_save", &view->modules_to_save);
     set_choice(more, "rslora", view->rslora);
     set_choice(more, "dora", view->dora);
     for (uint32_t i = 0; i < view->settings_count; i++)
-        set_text(settings, view->settings[i].name, view->settings[i].text);
+        out_set_text(settings, view->settings[i].name, view->settings[i].text);
     if (view->settings_count > 0) (void)json_object_set(more, "settings", settings);
     json_decref(settings);
     return more;

@@ -389,10 +389,7 @@ struct inputs {
 
 static void add_once(json_t *refs, json_t *ref)
 {
-    bool known = false;
-
-    JSON_EACH (refs, item) known = known || json_equal(item, ref) != 0;
-    if (!known) (void)json_array_append(refs, ref);
+    if (!out_has(refs, ref)) (void)json_array_append(refs, ref);
     json_decref(ref);
 }
 

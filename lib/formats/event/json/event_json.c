@@ -120,7 +120,7 @@ enum tally_err message_json_text(json_t *json, bool pretty, struct arena *arena,
 
     json_decref(json);
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    *ret_json = arena_copy(arena, bytes_of(text, strlen(text)));
+    *ret_json = arena_copy(arena, text_bytes(text));
     free(text);
     return ret_json->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

@@ -4,13 +4,6 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/state/legacy/limits.h"
 
-static bool is_listed(const struct request *request, const struct tally_hash *event)
-{
-    for (uint32_t i = 0; i < request->evidence_count; i++)
-        if (hash_equal(&request->evidence[i], event)) return true;
-    return false;
-}
-
 static enum tally_err add_pass(struct arena *arena, const struct result *result,
                                uint32_t requirement, struct terms *terms)
 {
@@ -59,7 +52,8 @@ enum tally_err legacy_terms_add_listed(const struct entries *entries, const stru
 
         err = result_get(entries, root, i, &result);
         if (err != TALLY_OK || (result.verdict != POLICY_VERDICT_PASSED && !result.measured) ||
-            result.owning_subject != model || !is_listed(request, &result.event))
+            result.owning_subject != model ||
+            !hash_among(&result.event, request->evidence, request->evidence_count))
             continue;
         err = add_result(entries, &result, i, terms);
     }

@@ -80,8 +80,8 @@ static enum tally_err gather_key(const struct entries *entries, const struct eve
 static bool signed_by(const struct event *event, const struct principal *principal)
 {
     for (uint32_t i = 0; i < event->signers_count; i++)
-        for (uint32_t k = 0; k < principal->keys_count; k++)
-            if (hash_equal(&event->signers[i].key_id, &principal->keys[k])) return true;
+        if (hash_among(&event->signers[i].key_id, principal->keys, principal->keys_count))
+            return true;
     return false;
 }
 

@@ -118,14 +118,6 @@ static enum tally_err store_origin(const struct govern *govern, const struct eve
 
 #define ORIGIN_FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_ORIGIN, __VA_ARGS__)
 
-static bool is_among(const struct tally_hash *roots, uint32_t count,
-                     const struct tally_hash *root)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (hash_equal(&roots[i], root)) return true;
-    return false;
-}
-
 /* The approval trusts this step, so it depends on the key that signed it. */
 static enum tally_err check_step(struct match *match, const struct origin_step *step,
                                  const struct recipe_texts *actors, const char *subject,
@@ -213,7 +205,7 @@ static enum tally_err is_permitted(struct match *match, const char *subject,
     if (err == TALLY_OK) err = is_named(match, subject, ret_permitted);
     if (err == TALLY_OK && !*ret_permitted)
         *ret_permitted =
-            is_among(recipe->data_roots, recipe->data_roots_count, &registration.root);
+            hash_among(&registration.root, recipe->data_roots, recipe->data_roots_count);
     return err;
 }
 
@@ -284,7 +276,7 @@ static enum tally_err check_input(struct match *match, const char *input, struct
 
     if (err != TALLY_OK) return err;
     if (kind == SUBJECT_BASE) {
-        if (!is_among(recipe->base_roots, recipe->base_roots_count, &registration.root))
+        if (!hash_among(&registration.root, recipe->base_roots, recipe->base_roots_count))
             ORIGIN_FAULT(match, "%s does not have the manifest root of a base in the recipe",
                          input);
         return TALLY_OK;
@@ -296,7 +288,7 @@ static enum tally_err check_input(struct match *match, const char *input, struct
         return TALLY_OK;
     }
     *has_data = true;
-    if (is_among(recipe->data_roots, recipe->data_roots_count, &registration.root))
+    if (hash_among(&registration.root, recipe->data_roots, recipe->data_roots_count))
         return TALLY_OK;
     err = judge_name(match, input, &named, &other);
     if (other != NULL)
@@ -328,7 +320,7 @@ static enum tally_err check_run(struct match *match, const char *path,
     if (err != TALLY_OK) return err;
     if (origin.code.count == 0) ORIGIN_FAULT(match, "%s names no training code", path);
     for (uint32_t i = 0; i < origin.code.count; i++)
-        if (!is_among(recipe->code_roots, recipe->code_roots_count, &origin.code.items[i]))
+        if (!hash_among(&origin.code.items[i], recipe->code_roots, recipe->code_roots_count))
             ORIGIN_FAULT(match, "%s ran code that does not have a manifest root in the recipe",
                          path);
     /* The inputs of a version include those of its run. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -50,16 +51,10 @@ static void times_merge(struct bench_times *to, struct bench_times *from)
     bench_times_free(from);
 }
 
-static int compare(const void *a, const void *b)
-{
-    const uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
-
-    return left < right ? -1 : left > right ? 1 : 0;
-}
-
 static void times_sort(struct bench_times *times)
 {
-    if (times->count > 0) qsort(times->items, times->count, sizeof times->items[0], compare);
+    if (times->count > 0)
+        qsort(times->items, times->count, sizeof times->items[0], compare_u32);
 }
 
 uint32_t bench_percentile(const struct bench_times *times, uint32_t permille)

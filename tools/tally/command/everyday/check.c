@@ -112,7 +112,7 @@ static enum tally_err roots_file_read(struct cli *cli, const char *path,
            take_line(&text, "weights", &weights[asked->weights_count]))
         asked->weights_count++;
     if (asked->weights_count > 0) asked->weights = weights;
-    if (has_root && bytes_equal(text, bytes_of(last_line, strlen(last_line)))) return TALLY_OK;
+    if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
     return cli_failf(cli, TALLY_E_MALFORMED,
                      "'%s' is not a complete file of roots; write it again with 'tally check "
                      "--save-roots'",

@@ -36,7 +36,7 @@ static const char *obstacle(const struct http_url *url)
                "put it behind an HTTPS proxy";
     (void)snprintf(origin, sizeof origin, "%s://%s", url->tls ? "https" : "http",
                    url->authority);
-    if (!webauthn_origin_valid(bytes_of(origin, strlen(origin))))
+    if (!webauthn_origin_valid(text_bytes(origin)))
         return "the ledger accepts only https://HOST[:PORT] and http://localhost:PORT, with at "
                "most 128 characters and an ASCII host name";
     return NULL;

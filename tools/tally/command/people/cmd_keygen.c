@@ -128,8 +128,8 @@ static enum tally_err from_agent(const char *path, struct key_spec *spec,
 static enum tally_err from_program(const char *name, const char *uri, struct key_spec *spec,
                                    struct tally_diag *diag)
 {
-    const enum tally_err err = signer_program_make(
-        bytes_of(name, strlen(name)), bytes_of(uri, strlen(uri)), &spec->program, diag);
+    const enum tally_err err =
+        signer_program_make(text_bytes(name), text_bytes(uri), &spec->program, diag);
 
     if (err != TALLY_OK) return err;
     spec->custody = KEY_PROGRAM;

@@ -250,7 +250,7 @@ static enum tally_err write_text(const char *directory, const char *name, const 
     char path[PATH_MAX];
 
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    return file_write_unsynced(path, bytes_of(text, strlen(text)), 0644, diag);
+    return file_write_unsynced(path, text_bytes(text), 0644, diag);
 }
 
 static enum tally_err write_sample(const struct sample *sample, const char *directory,

@@ -43,8 +43,8 @@ enum tally_err sandbox_write(const struct sandbox *sandbox, const char *name, co
 {
     struct tally_diag diag = {""};
     char path[PATH_MAX];
-    const enum tally_err err = file_write_unsynced(sandbox_path(sandbox, name, path),
-                                                   bytes_of(text, strlen(text)), 0644, &diag);
+    const enum tally_err err =
+        file_write_unsynced(sandbox_path(sandbox, name, path), text_bytes(text), 0644, &diag);
 
     return err == TALLY_OK ? err : cli_fail(sandbox->cli, err, &diag);
 }

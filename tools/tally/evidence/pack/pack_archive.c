@@ -97,8 +97,7 @@ static enum tally_err put_file(struct archive *archive, const char *name)
     (void)snprintf(path, sizeof path, "%s/%s", archive->directory, name);
     enum tally_err err = file_read(path, PACK_ARCHIVE_SIZE_MAX, &content, &size, archive->diag);
     if (err == TALLY_E_TOO_LARGE) return too_large(archive->diag);
-    if (err == TALLY_OK)
-        err = put_entry(archive, bytes_of(name, strlen(name)), bytes_of(content, size));
+    if (err == TALLY_OK) err = put_entry(archive, text_bytes(name), bytes_of(content, size));
     free(content);
     return err;
 }

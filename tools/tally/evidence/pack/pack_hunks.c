@@ -78,7 +78,7 @@ enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct arena *arena,
     if (hunks->proposer == NULL || json_object_size(hunks->used) == 0) return TALLY_OK;
     char *text = json_dumps(hunks->used, JSON_COMPACT);
 
-    if (text != NULL) *ret_file = arena_copy(arena, bytes_of(text, strlen(text)));
+    if (text != NULL) *ret_file = arena_copy(arena, text_bytes(text));
     free(text);
     return ret_file->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

@@ -238,8 +238,7 @@ static enum tally_err compare_guide(struct check *check, struct arena *arena)
 
     if (err == TALLY_E_NOT_FOUND)
         return pack_fault(check->faults, PACK_GUIDE, err, "the file is missing");
-    if (err == TALLY_OK && bytes_equal(text, bytes_of(pack_guide, strlen(pack_guide))))
-        return TALLY_OK;
+    if (err == TALLY_OK && bytes_equal(text, text_bytes(pack_guide))) return TALLY_OK;
     return pack_fault(check->faults, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
 }
 

@@ -1,6 +1,7 @@
 /* Lists the decisions that changed eligibility, each with the records that it refers to. */
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 
@@ -25,13 +26,6 @@ static bool decides(enum event_type type)
     }
 }
 
-static int compare_positions(const void *a, const void *b)
-{
-    const uint32_t one = *(const uint32_t *)a, other = *(const uint32_t *)b;
-
-    return one < other ? -1 : one > other;
-}
-
 /* Writes the label `word`, followed by those of the events that the pack contains, in record
  * order. */
 static void put_events(struct page *page, const char *word, const struct tally_hash *events,
@@ -43,7 +37,7 @@ static void put_events(struct page *page, const char *word, const struct tally_h
         positions[count] = page_find(page, &events[i]);
         if (positions[count] != UINT32_MAX) count++;
     }
-    qsort(positions, count, sizeof *positions, compare_positions);
+    qsort(positions, count, sizeof *positions, compare_u32);
     if (count > 0) (void)fprintf(page->to, "<dt>%s</dt>\n", word);
     for (uint32_t i = 0; i < count; i++) {
         (void)fputs("<dd>", page->to);

@@ -271,8 +271,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
     (void)snprintf(path, sizeof path, "%s/" PACK_DIFF, out);
     if (err == TALLY_OK && diff.size > 0) err = write_file(path, diff, &report->refusal);
     (void)snprintf(path, sizeof path, "%s/" PACK_GUIDE, out);
-    if (err == TALLY_OK)
-        err = write_file(path, bytes_of(pack_guide, strlen(pack_guide)), &report->refusal);
+    if (err == TALLY_OK) err = write_file(path, text_bytes(pack_guide), &report->refusal);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
     free((void *)page.data);

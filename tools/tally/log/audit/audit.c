@@ -82,7 +82,7 @@ static enum tally_err check_saved(struct source *source, struct ledger_replay *r
     enum tally_err err = TALLY_OK;
 
     genesis_origin(replay_ledger_name(replay), replay_ledger_id(replay), origin);
-    if (!bytes_equal(checkpoint->origin, bytes_of(origin, strlen(origin))) ||
+    if (!bytes_equal(checkpoint->origin, text_bytes(origin)) ||
         (trust != NULL && !hash_equal(&trust->ledger_id, replay_ledger_id(replay))))
         return fail(diag, TALLY_E_WRONG_LEDGER, "it belongs to another ledger, %s", origin);
     if (size > checkpoint->size)
@@ -268,7 +268,7 @@ static enum tally_err check_ledger(struct audit *audit)
 
     *ledger_id = *replay_ledger_id(audit->replay);
     genesis_origin(replay_ledger_name(audit->replay), ledger_id, origin);
-    if (!bytes_equal(checkpoint->origin, bytes_of(origin, strlen(origin)))) {
+    if (!bytes_equal(checkpoint->origin, text_bytes(origin))) {
         tally_diag_set(
             &diag, "the genesis belongs to ledger %s, but the checkpoint belongs to %.*s",
             origin, (int)checkpoint->origin.size, (const char *)checkpoint->origin.data);

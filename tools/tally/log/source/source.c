@@ -387,8 +387,7 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
     enum tally_err err;
 
     if (trust == NULL) return TALLY_OK;
-    if (!bytes_equal(checkpoint->origin,
-                     bytes_of(trust_origin(trust), strlen(trust_origin(trust)))))
+    if (!bytes_equal(checkpoint->origin, text_bytes(trust_origin(trust))))
         return fail(diag, TALLY_E_WRONG_LEDGER,
                     "the checkpoint belongs to ledger %.*s, but the trust file is for %s",
                     (int)checkpoint->origin.size, (const char *)checkpoint->origin.data,

@@ -449,8 +449,5 @@ enum tally_err model_inventory_read(struct report *report, const struct document
 
 const json_t *model_inventory_person(const json_t *item, const char *principal)
 {
-    JSON_EACH (json_object_get(item, "people"), person) {
-        if (out_is(person, "principal", principal)) return person;
-    }
-    return NULL;
+    return out_find(json_object_get(item, "people"), "principal", principal);
 }

@@ -78,9 +78,8 @@ static enum tally_err read_json(const char *path, json_t **ret_value, struct tal
 static enum tally_err write_json(const char *path, json_t *value, struct tally_diag *diag)
 {
     char *text = json_dumps(value, JSON_COMPACT);
-    const enum tally_err err = text == NULL
-                                   ? TALLY_E_NO_MEMORY
-                                   : file_write(path, bytes_of(text, strlen(text)), 0600, diag);
+    const enum tally_err err =
+        text == NULL ? TALLY_E_NO_MEMORY : file_write(path, text_bytes(text), 0600, diag);
 
     free(text);
     json_decref(value);

@@ -13,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/state/entry.h"
 #include "governance/state/governance.h"
@@ -480,13 +481,6 @@ static enum tally_err on_before(void *context, const struct replay_item *item)
                                                       : err;
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-    const uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
-
-    return (left > right) - (left < right);
-}
-
 enum tally_err answers_follow(struct answers *answers, const struct replay_item *record)
 {
     enum tally_err err = TALLY_OK;
@@ -515,7 +509,7 @@ enum tally_err answers_follow(struct answers *answers, const struct replay_item 
     if (answers->no_memory || answers->written == NULL) return TALLY_E_NO_MEMORY;
     if (answers->outdated_count > 1)
         qsort(answers->outdated, answers->outdated_count, sizeof *answers->outdated,
-              compare_numbers);
+              compare_u32);
     for (size_t i = 0; i < answers->outdated_count && err == TALLY_OK; i++) {
         answers->items[answers->outdated[i]].outdated = false;
         err = evaluate(answers, answers->outdated[i], record);

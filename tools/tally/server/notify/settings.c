@@ -111,9 +111,7 @@ bool notify_wants_request(const struct notify_target *target, const json_t *prin
 
 static bool is_type(const char *text)
 {
-    for (size_t i = 0; i < NOTIFY_TYPES; i++)
-        if (strcmp(notify_type_names[i], text) == 0) return true;
-    return false;
+    return text_among(text, notify_type_names, NOTIFY_TYPES);
 }
 
 static bool is_event(const char *text)

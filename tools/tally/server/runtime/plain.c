@@ -25,7 +25,7 @@ static void put_inert(struct text *text, const char *before, const char *value,
                       bool is_sentence)
 {
     const size_t used = text->at + strlen(before) + sizeof "`...`";
-    struct bytes rest = bytes_of(value, strlen(value));
+    struct bytes rest = text_bytes(value);
     char copy[VALUE_MAX + 1];
     size_t size = 0;
 

@@ -90,7 +90,7 @@ static enum tally_err write_entry(struct signature_requests *store, const json_t
     enum tally_err err = state_folder_create(store->folder, diag);
 
     if (err == TALLY_OK)
-        err = file_write(path_of(store, entry, path), bytes_of(text, strlen(text)), 0600, diag);
+        err = file_write(path_of(store, entry, path), text_bytes(text), 0600, diag);
     free(text);
     return err;
 }

@@ -86,7 +86,7 @@ static bool names_key(const struct replay_item *item, const struct tally_hash *k
 static bool names_subject(const struct replay_item *item, const char *const *owners,
                           const char *text)
 {
-    const struct bytes prefix = bytes_of(text, strlen(text));
+    const struct bytes prefix = text_bytes(text);
     const struct event *event = &item->event;
 
     for (uint32_t i = 0; i < item->record.event.signers_count; i++)

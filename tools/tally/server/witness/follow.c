@@ -359,7 +359,7 @@ static void stop_at_fault(struct witness_follower *follower)
     if (result->has_index) text_put(&text, ", at record %" PRIu64, result->index);
     text_put(&text, ": ");
     /* The diagnosis may quote the record. */
-    (void)inert_copy(bytes_of(result->diag.text, strlen(result->diag.text)), false, cause);
+    (void)inert_copy(text_bytes(result->diag.text), false, cause);
     delivery_put_quoted(&text, "", cause);
     (void)snprintf(id, sizeof id, "%" PRIu64, result->index);
     json_t *data = json_pack("{s:o*, s:s, s:s, s:s%}", "index",

@@ -209,10 +209,9 @@ enum tally_err witness_recovery_accept(const struct witness *witness, const char
                     "with the holders of the root keys",
                     stopped_at(witness));
     char *text = json_dumps(json_object_get(witness->stopped, "data"), JSON_COMPACT);
-    const enum tally_err err = text == NULL
-                                   ? TALLY_E_NO_MEMORY
-                                   : file_write(WITNESS_PATH(witness, "accepted"),
-                                                bytes_of(text, strlen(text)), 0644, diag);
+    const enum tally_err err = text == NULL ? TALLY_E_NO_MEMORY
+                                            : file_write(WITNESS_PATH(witness, "accepted"),
+                                                         text_bytes(text), 0644, diag);
 
     free(text);
     return err;
@@ -273,7 +272,7 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
     struct export_checkpoint recovered;
 
     if (id[0] == '\0' ||
-        export_checkpoint_parse(bytes_of(note, strlen(note)), &recovered, NULL) != TALLY_OK)
+        export_checkpoint_parse(text_bytes(note), &recovered, NULL) != TALLY_OK)
         return fail(diag, TALLY_E_CORRUPT,
                     "'%s' is damaged; create a new witness with a new key",
                     WITNESS_PATH(witness, "accepted"));

@@ -112,7 +112,7 @@ static bool is_vouched(const struct witness *witness, const struct trust *trust,
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
         if (note_line_by(line, &trust->witnesses[i].key)) return true;
     /* Other readers may know a log key that the witness's trust file lacks. */
-    return bytes_equal(line->name, bytes_of(witness->origin, strlen(witness->origin)));
+    return bytes_equal(line->name, text_bytes(witness->origin));
 }
 
 /* Chooses the lines to store and serve. Anyone may submit a note, and one false line by a key
@@ -207,8 +207,7 @@ static struct http_response handle_submission(struct witness *witness,
     if (add_checkpoint_parse(request->body, &call.request, &call.diag) != TALLY_OK ||
         export_checkpoint_parse(call.request.note, &call.note, &call.diag) != TALLY_OK)
         return refuse_call(400, call.diag.text);
-    if (!bytes_equal(call.note.checkpoint.origin,
-                     bytes_of(witness->origin, strlen(witness->origin))))
+    if (!bytes_equal(call.note.checkpoint.origin, text_bytes(witness->origin)))
         return refuse_call(404, "the witness does not follow the log with this origin");
     witness_lock(witness);
     const struct http_response response = judge_call(&call, request->expired, wait_ms);

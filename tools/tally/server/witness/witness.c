@@ -419,8 +419,8 @@ void witness_stop(struct witness *witness, json_t *alert, bool for_ever)
     char *text = for_ever ? json_dumps(alert, JSON_COMPACT) : NULL;
 
     ALLOCATED(text != NULL || !for_ever);
-    if (for_ever && file_write(WITNESS_PATH(witness, "stopped"), bytes_of(text, strlen(text)),
-                               0644, &diag) != TALLY_OK)
+    if (for_ever &&
+        file_write(WITNESS_PATH(witness, "stopped"), text_bytes(text), 0644, &diag) != TALLY_OK)
         output_note(witness->output,
                     "cannot store why the witness stopped; do not restart it: %s", diag.text);
     free(text);
