@@ -98,7 +98,8 @@ uint64_t context_number(const struct command_context *context, const char *name,
 enum tally_err context_fail(const struct command_context *context, enum tally_err err,
                             const struct tally_diag *diag)
 {
-    context->say(context->context, err, diag == NULL ? "" : diag->text);
+    if (context->say != NULL)
+        context->say(context->context, err, diag == NULL ? "" : diag->text);
     return err;
 }
 
@@ -111,7 +112,7 @@ enum tally_err context_failf(const struct command_context *context, enum tally_e
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
     va_end(arguments);
-    context->say(context->context, err, line);
+    if (context->say != NULL) context->say(context->context, err, line);
     return err;
 }
 
@@ -123,5 +124,5 @@ void context_note(const struct command_context *context, const char *format, ...
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
     va_end(arguments);
-    context->say(context->context, TALLY_OK, line);
+    if (context->say != NULL) context->say(context->context, TALLY_OK, line);
 }

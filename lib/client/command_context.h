@@ -21,7 +21,8 @@ struct command_context {
     const struct tally_option *options; /* a NULL value means that the option is absent */
     size_t options_count;
     const char *directory; /* the positional argument, or NULL */
-    /* Receives one line for the user: an error message, or a note if `err` is TALLY_OK. */
+    /* Receives one line for the user: an error message, or a note if `err` is TALLY_OK.
+     * NULL discards the lines. */
     void (*say)(void *context, enum tally_err err, const char *text);
     tally_manifest_progress *progress; /* of hashing, 0 of 0 at the end; or NULL */
     void *context;                     /* passed to both callbacks */

@@ -617,13 +617,6 @@ static enum tally_err take_metrics(struct report *report)
 
 /* ---- a report beside typed values -------------------------------------------------------- */
 
-static void say_nothing(void *context, enum tally_err err, const char *text)
-{
-    (void)context;
-    (void)err;
-    (void)text;
-}
-
 static void compare_typed(const struct report *report, const struct results_metric *metric)
 {
     const json_t *list = json_object_get(report->run->payload, "metrics");
@@ -644,7 +637,7 @@ static void compare_typed(const struct report *report, const struct results_metr
 /* Takes nothing from the report, but says where it contradicts what is recorded. */
 static void attach(struct report *report)
 {
-    const struct command_context quiet = {.say = say_nothing};
+    const struct command_context quiet = {.say = NULL};
     struct result_values *file = &report->file;
     char why[LIMIT_METRIC_NAME_SIZE + 1];
     json_t *list = NULL;

@@ -486,7 +486,7 @@ static bool permit_filled(struct work *work, uint32_t number)
     return false;
 }
 
-static bool asks_approvals(const struct policy_rule *rule)
+bool policy_asks_approvals(const struct policy_rule *rule)
 {
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS) return true;
@@ -499,7 +499,7 @@ static void look_at_permits(struct work *work)
         const struct policy_rule *rule = &work->policy->rules[i];
 
         if (!work->matched[i]) continue;
-        if (asks_approvals(rule) && !permit_filled(work, i)) work->failed[i] = true;
+        if (policy_asks_approvals(rule) && !permit_filled(work, i)) work->failed[i] = true;
         if (work->failed[i]) continue;
         if (work->decision->permitted_by == 0 || rule->id < work->decision->permitted_by)
             work->decision->permitted_by = rule->id;
@@ -585,7 +585,7 @@ bool policy_vote_counts(const struct policy *policy, const struct policy_view *v
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
-        if (!asks_approvals(rule) || !policy_matches(policy, rule, view)) continue;
+        if (!policy_asks_approvals(rule) || !policy_matches(policy, rule, view)) continue;
         asked = true;
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (rule->clauses[k].type == POLICY_CLAUSE_APPROVALS &&

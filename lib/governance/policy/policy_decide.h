@@ -231,6 +231,8 @@ void policy_decide(const struct policy *policy, const struct policy_view *view,
 /* Does the rule match the event? Its clauses are not looked at. */
 bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                     const struct policy_view *view);
+/* Does the rule have a clause that requires approvals? */
+bool policy_asks_approvals(const struct policy_rule *rule);
 
 /* The shortest VALID_FOR of the rules that match the event, in milliseconds; 0: no limit. */
 uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_view *view);

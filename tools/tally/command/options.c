@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "client/credentials.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"
 
@@ -34,12 +35,8 @@ enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust)
 static const char *trust_variable(void)
 {
     static _Thread_local char path[PATH_MAX];
-    const char *variable = getenv("TALLY_TRUST");
 
-    (void)snprintf(path, sizeof path, "%s", variable == NULL ? "" : variable);
-    text_cut_end(path);
-    text_unquote(path);
-    return path[0] == '\0' ? NULL : path;
+    return credentials_variable("TALLY_TRUST", path);
 }
 
 struct cluster_options options_cluster(struct cli *cli)

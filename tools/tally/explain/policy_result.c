@@ -213,18 +213,11 @@ static bool is_for_model(const struct policy_match *match, const char *model)
     return model[0] == '\0' || match->subjects_count == 0;
 }
 
-static void say_nothing(void *context, enum tally_err err, const char *text)
-{
-    (void)context;
-    (void)err;
-    (void)text;
-}
-
 /* Returns the suite of the file's task that is most like `wanted`. `own` is selected. */
 static const char *nearest_suite(const struct judge *judge, const char *wanted, const char *own,
                                  char to[LIMIT_NAME_SIZE + 1])
 {
-    const struct command_context quiet = {.say = say_nothing};
+    const struct command_context quiet = {.say = NULL};
     struct result_values file = judge->result.file;
 
     file.context = &quiet; /* the name of another task need not be usable */

@@ -13,11 +13,6 @@ struct cluster cluster_of(struct tally_client *client)
     return (struct cluster){.calls = cluster_calls, .client = client};
 }
 
-uint64_t cluster_now_ms(void)
-{
-    return clock_monotonic_ms();
-}
-
 const char *cluster_ca(const struct cluster_options *options)
 {
     const bool tls = options->urls != NULL && strstr(options->urls, "tls+") != NULL;

@@ -64,7 +64,5 @@ TALLY_NODISCARD enum tally_err cluster_check_ca(const struct cluster_options *op
 /* Prints why a call failed and the remedy. Returns `err`. */
 enum tally_err cluster_fail(struct output *output, enum tally_err err,
                             const struct tally_diag *diag);
-/* Returns the monotonic clock in milliseconds. */
-uint64_t cluster_now_ms(void);
 
 #endif

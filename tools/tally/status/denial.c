@@ -82,19 +82,12 @@ static const char *builtin_text(const struct event *event, uint16_t id,
     return text;
 }
 
-static bool needs_approvals(const struct policy_rule *rule)
-{
-    for (uint32_t i = 0; i < rule->clauses_count; i++)
-        if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS) return true;
-    return false;
-}
-
 /* Returns the remedy for a failed rule, or NULL if none is known. The policy rule is NULL for a
  * built-in rule. */
 static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
 {
     if (rule == NULL) return rule_info(id)->remedy;
-    if (needs_approvals(rule))
+    if (policy_asks_approvals(rule))
         return "other people must approve: with 'tally approve' if there is a request, and "
                "otherwise by co-signing the event (--with=FILE.pub)";
     return NULL;
@@ -180,7 +173,7 @@ static json_t *details_of(struct tally_client *client, const struct event *event
                           const struct tally_outcome *outcome, const struct policy_rule *rule,
                           uint16_t id)
 {
-    if (rule != NULL && needs_approvals(rule) && event->type == EVENT_STAGE_TRANSITIONED)
+    if (rule != NULL && policy_asks_approvals(rule) && event->type == EVENT_STAGE_TRANSITIONED)
         return lost_votes(cluster_of(client), event);
     if (id != RULE_RESPONSIBILITY) return NULL;
     return delegations_why_not(cluster_of(client), event, outcome->time_ms);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 
@@ -65,7 +66,7 @@ static void note_no_log_key(struct submit *submit)
 enum tally_err members_ask_stable(struct submit *submit, struct members *ret_members)
 {
     const uint64_t timeout_ms = submit->options.cluster.timeout_ms;
-    const uint64_t until = cluster_now_ms() + timeout_ms;
+    const uint64_t until = clock_monotonic_ms() + timeout_ms;
 
     do {
         const enum tally_err err = members_ask(submit, ret_members);
@@ -74,7 +75,7 @@ enum tally_err members_ask_stable(struct submit *submit, struct members *ret_mem
             return err;
         members_free(ret_members);
         members_pause();
-    } while (cluster_now_ms() < until);
+    } while (clock_monotonic_ms() < until);
     return output_failf(submit->output, TALLY_E_TIMEOUT,
                         "the membership change was not submitted, because the cluster has not "
                         "agreed on its log key after %llu s; check with 'tally cluster status' "
@@ -144,7 +145,7 @@ static bool ask_successor(void *context, struct tally_client *client)
 bool members_changed_elsewhere(struct submit *submit, const struct members *before)
 {
     const struct tally_status_result *status = before->status;
-    const uint64_t until = cluster_now_ms() + ELSEWHERE_MS;
+    const uint64_t until = clock_monotonic_ms() + ELSEWHERE_MS;
     struct successor successor = {.before = before, .arena = submit->arena};
 
     if (submit->options.no_wait) return false;
@@ -158,7 +159,7 @@ bool members_changed_elsewhere(struct submit *submit, const struct members *befo
                 (id == status->leader_id || status->leader_id == status->node_id))
                 ask_member(submit, &before->config, id, ask_successor, &successor);
         }
-    } while (!successor.complete && successor.responded && cluster_now_ms() < until);
+    } while (!successor.complete && successor.responded && clock_monotonic_ms() < until);
     if (successor.found && !successor.complete) note_no_log_key(submit);
     return successor.found;
 }
@@ -166,11 +167,11 @@ bool members_changed_elsewhere(struct submit *submit, const struct members *befo
 /* The removal itself has succeeded, so a log key that is late is not an error. */
 static void wait_log_key(struct submit *submit)
 {
-    const uint64_t until = cluster_now_ms() + submit->options.cluster.timeout_ms;
+    const uint64_t until = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
     bool awaited = true;
     struct members now;
 
-    while (awaited && cluster_now_ms() < until) {
+    while (awaited && clock_monotonic_ms() < until) {
         members_pause();
         if (members_ask(submit, &now) != TALLY_OK) break;
         awaited = awaits_log_key(now.status, &now.config);
@@ -181,10 +182,10 @@ static void wait_log_key(struct submit *submit)
 
 enum tally_err members_wait_config(struct submit *submit, uint64_t version)
 {
-    const uint64_t until = cluster_now_ms() + submit->options.change_timeout_ms;
+    const uint64_t until = clock_monotonic_ms() + submit->options.change_timeout_ms;
 
     if (submit->options.no_wait) return TALLY_OK;
-    while (cluster_now_ms() < until) {
+    while (clock_monotonic_ms() < until) {
         struct members now;
         const enum tally_err err = members_ask(submit, &now);
         const bool done = err == TALLY_OK && now.config.version >= version;
@@ -284,12 +285,13 @@ static enum tally_err measure_lag(struct submit *submit, uint32_t *skips, struct
 
 enum tally_err members_wait_learner(struct submit *submit, const struct ledger_member *member)
 {
-    const uint64_t begin = cluster_now_ms(), until = begin + submit->options.change_timeout_ms;
+    const uint64_t begin = clock_monotonic_ms(),
+                   until = begin + submit->options.change_timeout_ms;
     uint64_t told = UINT64_MAX;
     uint32_t skips = 0;
     bool wondered = false, known = false;
 
-    while (cluster_now_ms() < until) {
+    while (clock_monotonic_ms() < until) {
         struct lag lag = {.id = member->id, .blocks = UINT64_MAX};
         const enum tally_err err = measure_lag(submit, &skips, &lag);
         const uint64_t blocks = lag.blocks;
@@ -302,7 +304,7 @@ enum tally_err members_wait_learner(struct submit *submit, const struct ledger_m
             told = blocks;
         }
         if (lag.known && blocks == UINT64_MAX && !wondered &&
-            cluster_now_ms() >= begin + UNHEARD_MS) {
+            clock_monotonic_ms() >= begin + UNHEARD_MS) {
             fprintf(stderr, "the leader has had no contact with %s yet; %s\n", member->name,
                     WHY_UNHEARD);
             wondered = true;

@@ -590,7 +590,7 @@ enum tally_err submit_send(struct submit *submit)
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
-    const uint64_t deadline_ms = cluster_now_ms() + submit->options.cluster.timeout_ms;
+    const uint64_t deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
 
     print_effects(submit);
     if (pending_missing(&submit->pending, missing) > 0) {

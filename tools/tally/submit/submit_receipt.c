@@ -14,6 +14,7 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
@@ -180,7 +181,7 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
     err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
     for (uint32_t tries = 0;
          err == TALLY_E_QUORUM || (err == TALLY_E_SIGNATURE && try_another(client, &tries));) {
-        const uint64_t now_ms = cluster_now_ms();
+        const uint64_t now_ms = clock_monotonic_ms();
         const uint32_t cosigners = err == TALLY_E_QUORUM ? receipt_judge_cosigners(judge) : 0;
         struct tally_diag why = {""};
 
@@ -216,7 +217,7 @@ enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
     struct tally_diag diag = {""};
     struct bytes renewed = {0};
     enum tally_err err = receipt_renew_wait(trust, NULL, proof, 0, arena, &renewed, &diag);
-    const uint64_t now_ms = cluster_now_ms();
+    const uint64_t now_ms = clock_monotonic_ms();
 
     if (receipt_renew_retries(err) && now_ms < deadline_ms) {
         if (isatty(fileno(output->err)))

@@ -13,9 +13,9 @@
 #include "submit/submit.h"
 
 /* Processes the response to an append. With --trust, verifies the receipt first, and requests
- * it again until `deadline_ms` (see cluster_now_ms()) while it has too few cosignatures. Then
- * writes the receipt, waits for outside witnesses, and removes the pending file. Prints the
- * result and any error. TALLY_E_DENIED: the event was recorded as denied. */
+ * it again until `deadline_ms` (see clock_monotonic_ms()) while it has too few cosignatures.
+ * Then writes the receipt, waits for outside witnesses, and removes the pending file. Prints
+ * the result and any error. TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_receipt(struct submit *submit,
                                               const struct tally_append_result *result,
                                               uint64_t deadline_ms);

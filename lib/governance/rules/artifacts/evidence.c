@@ -153,6 +153,13 @@ uint8_t evidence_kind(const struct event *event)
     }
 }
 
+struct test evidence_test(const struct event *event)
+{
+    return (struct test){evidence_kind(event),
+                         event->judged.suite == NULL ? "" : event->judged.suite,
+                         event->judged.suite_digest};
+}
+
 /* Convert Result and AttestationVerdict of event.proto. Anything other than a pass or a failure
  * is inconclusive. A risk assessment counts as passed because it was made. */
 uint8_t evidence_verdict(const struct event *event, const struct facts *facts)

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "formats/event/event.h"
+#include "governance/state/content.h"
 #include "governance/state/entry.h"
 #include "governance/state/test_data.h"
 
@@ -19,6 +20,8 @@ enum { RESULTS_OF_ONE_MAX = 64 };
 
 /* Return the event's enum policy_evidence_kind, or 0 if it is not evidence. */
 uint8_t evidence_kind(const struct event *event);
+/* Return the test of an event that has a kind. It borrows from the event. */
+struct test evidence_test(const struct event *event);
 /* enum policy_verdict of an event that has a kind. Call it after evidence_gather(). */
 uint8_t evidence_verdict(const struct event *event, const struct facts *facts);
 /* Can the result clear an earlier failure of its test? */

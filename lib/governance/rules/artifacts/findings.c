@@ -306,13 +306,6 @@ static struct finding finding_of(const struct govern *govern, const struct event
     return finding;
 }
 
-static struct test test_of(const struct event *event)
-{
-    return (struct test){evidence_kind(event),
-                         event->judged.suite == NULL ? "" : event->judged.suite,
-                         event->judged.suite_digest};
-}
-
 /* Does the newer finding repeat or update the older one? */
 static bool same_series(const struct finding *older, const struct finding *newer)
 {
@@ -358,7 +351,7 @@ enum tally_err findings_gather(const struct govern *govern, const struct batch *
     if (finding.kind == FINDING_FAILURE && level >= LEVEL_ELIGIBILITY)
         err = check_limit(&govern->entries, event, &finding, facts);
     if (finding.kind == 0 && evidence_adds(event) && evidence_clears(event, facts)) {
-        const struct test test = test_of(event);
+        const struct test test = evidence_test(event);
 
         err = test_has_failed(&govern->entries, &test, &needed);
     }
@@ -416,7 +409,7 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
         err = in_force_grace(entries, govern->time_ms, &finding->grace_ms);
     }
     if (err == TALLY_OK && finding->kind == FINDING_FAILURE) {
-        const struct test test = test_of(event);
+        const struct test test = evidence_test(event);
 
         err = test_put_failed(entries, &test);
     }
@@ -431,7 +424,7 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
                                const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct test test = test_of(event);
+    const struct test test = evidence_test(event);
     struct pass pass = {.event = event->hash,
                         .index = govern->index,
                         .actor = event->actor,

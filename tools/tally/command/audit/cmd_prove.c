@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "client/receipt_renew.h"
@@ -130,7 +131,7 @@ static bool exists_elsewhere(struct cli *cli, struct tally_client *client, uint6
 static enum tally_err prove(struct cli *cli, struct tally_client *client)
 {
     const uint64_t timeout_ms = cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S);
-    const uint64_t deadline_ms = cluster_now_ms() + timeout_ms;
+    const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
     const uint64_t index = cli_number(cli, "index", 0);
     const char *out = cli_text(cli, "out");
     const struct tally_prove_result *result = NULL;

@@ -1,6 +1,7 @@
 /* `tally cluster transfer`: hands leadership to another member. */
 #include <jansson.h>
 
+#include "base/os/clock.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
@@ -56,12 +57,12 @@ static enum tally_err leads_now(struct cli *cli, const struct ledger_member *mem
 
 static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct members *now)
 {
-    const uint64_t until = cluster_now_ms() + (uint64_t)TRANSFER_S * 1000;
+    const uint64_t until = clock_monotonic_ms() + (uint64_t)TRANSFER_S * 1000;
     struct ledger_member *member = NULL;
     struct tally_diag diag = {""};
     enum tally_err err = members_find(submit, now, cli->arguments[0], &member);
 
-    while (err == TALLY_OK && cluster_now_ms() < until) {
+    while (err == TALLY_OK && clock_monotonic_ms() < until) {
         const struct tally_status_result *status = NULL;
         bool leads;
 

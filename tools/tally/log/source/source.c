@@ -786,7 +786,7 @@ void source_page_free(struct source_page *page)
 
 /* ---- recoveries, without reading the whole log ----------------------------------------- */
 
-static bool read_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
+bool source_link_is_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
 {
     struct tlogproof proof;
     struct proof_extra extra;
@@ -816,7 +816,8 @@ enum tally_err source_recoveries(struct source *source, struct json_t *list,
     }
     tally_client_close(client);
     for (uint32_t i = 0; err == TALLY_OK && i < links.count; i++)
-        if (read_recovery(links.list[i], source->arena, &event) && event.recovered.size < size)
+        if (source_link_is_recovery(links.list[i], source->arena, &event) &&
+            event.recovered.size < size)
             err = recoveries_add(list, event.recovered.size, event.recovered.time_ms);
     return err;
 }

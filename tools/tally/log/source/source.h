@@ -164,6 +164,8 @@ struct json_t;
  * recoveries_ask() and source_read_links(). */
 TALLY_NODISCARD enum tally_err source_recoveries(struct source *source, struct json_t *list,
                                                  struct tally_diag *diag);
+/* Decodes such a proof without verifying it. Is its event a recovery? */
+bool source_link_is_recovery(struct bytes link, struct arena *arena, struct event *ret_event);
 /* Opens another client for the nodes of a source. Errors: those of tally_client_open(). */
 TALLY_NODISCARD enum tally_err source_connect(const struct source *source,
                                               struct tally_client **ret_client,

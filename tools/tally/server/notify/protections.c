@@ -116,18 +116,11 @@ static bool is_result(const struct event *event)
            event->type == EVENT_ATTESTATION_ATTACHED;
 }
 
-static struct test test_of(const struct event *event)
-{
-    return (struct test){evidence_kind(event),
-                         event->judged.suite == NULL ? "" : event->judged.suite,
-                         event->judged.suite_digest};
-}
-
 static enum tally_err find_failure(const struct entries *entries,
                                    const struct replay_item *item, uint8_t *ret_level)
 {
     const char *subject = item->event.subject;
-    const struct test test = test_of(&item->event);
+    const struct test test = evidence_test(&item->event);
     struct concerns concerns = {.count = 0};
     struct registration registration = {.index = 0};
     struct inquiry inquiry;

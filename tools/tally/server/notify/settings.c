@@ -119,17 +119,6 @@ static bool is_event(const char *text)
     return event_type_named(text) != NULL;
 }
 
-/* Whole segments of a subject, starting with a known first segment. */
-bool notify_is_prefix(const char *text)
-{
-    char longer[LIMIT_SUBJECT_SIZE + sizeof "/x"];
-    const char *fault = NULL;
-
-    return event_subject_kind(text, &fault) != SUBJECT_NONE ||
-           (snprintf(longer, sizeof longer, "%s/x", text) < (int)sizeof longer &&
-            event_subject_kind(longer, &fault) != SUBJECT_NONE);
-}
-
 static bool is_principal(const char *text)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -166,7 +155,7 @@ static void check_target(struct config *config, const struct notify_settings *se
                "governance, reversal, eligible or record");
     check_each(config, &target->events, is_event,
                "is not an event type; run 'tally events' to list the types");
-    check_each(config, &target->subjects, notify_is_prefix,
+    check_each(config, &target->subjects, event_scope_valid,
                "is neither a subject, such as model/scorer, nor the first segments of one");
     check_each(config, &target->waiting_for, is_principal, "is not the id of a principal");
 }

@@ -69,9 +69,6 @@ notify_target_at(const struct notify_settings *settings, size_t n)
     return (const struct notify_target *)settings->targets.items + n;
 }
 
-/* Is this a subject, or the first segments of one? */
-bool notify_is_prefix(const char *text);
-
 /* The facts about a message that filters use. */
 struct notify_topic {
     enum notify_type type;

@@ -60,7 +60,7 @@ static enum tally_err parse_watch(const char *list, struct witness_watch *ret_wa
 
         if (size > 0 && text[size - 1] == '/') text[--size] = '\0';
         item->is_key = bytes_unhex(text, size, item->key_id.bytes, TALLY_HASH_BYTES);
-        if (size > LIMIT_SUBJECT_SIZE || (!item->is_key && !notify_is_prefix(text)))
+        if (size > LIMIT_SUBJECT_SIZE || (!item->is_key && !event_scope_valid(text)))
             return fail(diag, TALLY_E_INVALID,
                         "--watch: '%.64s' is not a subject prefix such as model/scorer, a "
                         "principal such as principal/alice, or a key id of 64 hex digits",

@@ -17,6 +17,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
+#include "log/source/source.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
@@ -138,21 +139,6 @@ static uint64_t recovered_before(struct witness *witness, const struct export_ch
     return err == TALLY_OK ? time_ms : 0;
 }
 
-/* Decodes a link that was verified when the witness followed it. */
-static bool is_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
-{
-    struct tlogproof proof;
-    struct proof_extra extra;
-    struct record record;
-
-    return tlogproof_parse(link.data, link.size, &proof, NULL) == TALLY_OK &&
-           receipt_read_extra(&proof, arena, &extra, NULL) == TALLY_OK &&
-           record_decode(extra.record, arena, &record, NULL) == TALLY_OK &&
-           record.kind == RECORD_EVENT &&
-           record_event(&record, arena, ret_event, NULL) == TALLY_OK &&
-           ret_event->type == EVENT_LEDGER_RECOVERED;
-}
-
 void witness_recovery_check(struct witness_follower *follower,
                             const struct export_checkpoint *audited,
                             const struct export_checkpoint *copy)
@@ -170,7 +156,8 @@ void witness_recovery_check(struct witness_follower *follower,
         after_ms < until_ms ? witness_links(witness, follower->arena) : (struct links){0};
 
     for (uint32_t i = 0; i < links.count && !witness->halted; i++) {
-        if (!is_recovery(links.list[i], follower->arena, &event)) continue;
+        /* The link was verified when the witness followed it. */
+        if (!source_link_is_recovery(links.list[i], follower->arena, &event)) continue;
         const struct stop stop = {.id = event.hash,
                                   .kept = event.recovered.size,
                                   .time_ms = event.recovered.time_ms,
