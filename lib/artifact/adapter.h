@@ -52,7 +52,7 @@ struct adapter_view {
 
     const char *version, *task;
     struct object_number scale; /* mlx-lm gives this instead of alpha */
-    struct object_set exclude_modules, modules_to_save, layers;
+    struct object_set exclude_modules, modules_to_save;
     const char *exclude_pattern;
     enum object_choice rslora, dora;
     uint32_t settings_count, calls_count;

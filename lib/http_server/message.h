@@ -34,7 +34,6 @@ struct http_request {
     bool proxied;       /* the request had the proxy's secret */
     const char *user;   /* X-Forwarded-User if `proxied`, otherwise NULL */
     bool cross_site;    /* a link on another site led to "/", so strict cookies are absent */
-    unsigned worker;    /* in `handle`: the number of the thread, from 0 */
     bool expired;       /* in `handle`: the request was parked and must be answered now */
     bool crowded;       /* `expired` is set because too many requests are parked */
     const void *caller; /* for `screen` to set and `handle` to read; the server ignores it */

@@ -78,8 +78,7 @@ struct http_server {
 
     pthread_t *workers;
     unsigned workers_count;
-    _Atomic unsigned started; /* numbers the workers */
-    pthread_mutex_t lock;     /* guards the rest */
+    pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
     struct job_list waiting; /* for a worker, the oldest first */
     bool closed;
@@ -133,11 +132,9 @@ static struct job *next_job(struct http_server *server)
 static void *worker_main(void *argument)
 {
     struct http_server *server = argument;
-    const unsigned number = server->started++;
     struct job *job;
 
     while ((job = next_job(server)) != NULL) {
-        job->request.worker = number;
         struct http_response response =
             server->options.handle(server->options.context, &job->request);
 

@@ -370,12 +370,10 @@ bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
     ASSERT(message.size <= PEER_NET_MESSAGE_MAX);
     pthread_mutex_lock(&net->lock);
     const bool sent = peer != NULL && seal_and_send(peer, channel, message);
-    if (sent) {
+    if (sent)
         net->counters.sent++;
-        net->counters.sent_size += message.size;
-    } else {
+    else
         net->counters.send_dropped++;
-    }
     pthread_mutex_unlock(&net->lock);
     return sent;
 }
@@ -403,10 +401,6 @@ static void receive_frame(struct peer_net *net, uint64_t now_ms, struct bytes fr
     if (received.message || received.established) peer->heard_ms = now_ms;
     if (received.reply_size > 0) send_handshake(net, peer, received.reply, received.reply_size);
     received.message = received.message && received.payload.size > 0; /* empty: a keepalive */
-    if (received.message) {
-        net->counters.received++;
-        net->counters.received_size += received.payload.size;
-    }
     pthread_mutex_unlock(&net->lock);
 
     if (received.established && net->config.on_session != NULL)

@@ -76,9 +76,8 @@ struct peer_net_config {
 
 /* Cumulative counters. */
 struct peer_net_counters {
-    uint64_t sent, sent_size;           /* on an established connection */
+    uint64_t sent;                      /* on an established connection */
     uint64_t send_dropped;              /* no session, not connected, or queue full */
-    uint64_t received, received_size;   /* passed to on_message */
     uint64_t receive_dropped;           /* receive queue full */
     uint64_t refused[PEER_DROPS_COUNT]; /* by the session, by reason */
 };

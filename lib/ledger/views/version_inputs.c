@@ -40,14 +40,6 @@ static enum tally_err read_concerns(struct inquiry *inquiry, const char *subject
     return err == TALLY_OK ? concerns_find(inquiry, subject, &registration, ret_concerns) : err;
 }
 
-enum tally_err version_tier(struct inquiry *inquiry, const char *version, uint8_t *ret_tier)
-{
-    struct concerns concerns;
-    const enum tally_err err = read_concerns(inquiry, version, &concerns);
-
-    return err == TALLY_OK ? ancestry_applied_tier(inquiry, &concerns, ret_tier) : err;
-}
-
 /* ---- the users of an input --------------------------------------------------------------- */
 
 enum tally_err input_reach_read(const struct entries *entries, const char *subject,

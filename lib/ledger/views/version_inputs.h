@@ -17,12 +17,6 @@ TALLY_NODISCARD enum tally_err version_provenance(const struct entries *entries,
 /* "declared", "by_maker" or "by_others". Static. */
 const char *version_link_word(enum provenance_link link);
 
-/* The RiskTier that selects the policy's rules for a registered version: the highest one of its
- * model, its assessments, its sources and the other models with its weights. A caller that has
- * the version's concerns calls ancestry_applied_tier(), as this function does. */
-TALLY_NODISCARD enum tally_err version_tier(struct inquiry *inquiry, const char *version,
-                                            uint8_t *ret_tier);
-
 /* What a finding, an incident or a correction against one input reaches. */
 struct input_reach {
     const char *subject;

@@ -73,7 +73,8 @@ static bool says_little(enum tally_err err, const char *text)
            err == TALLY_E_CONFLICT || err == TALLY_E_SIGNERS;
 }
 
-const char *output_describe(enum tally_err err, const char *text, char to[OUTPUT_MESSAGE_SIZE])
+/* Writes the message of output_fail(), without the command's name, and returns `to`. */
+static const char *describe(enum tally_err err, const char *text, char to[OUTPUT_MESSAGE_SIZE])
 {
     const bool general = text[0] != '\0' && says_little(err, text);
 
@@ -97,7 +98,7 @@ enum tally_err output_failf(struct output *output, enum tally_err err, const cha
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    output_note(output, "%s", output_describe(err, text, message));
+    output_note(output, "%s", describe(err, text, message));
     return err;
 }
 
