@@ -5,6 +5,7 @@
 
 #include "artifact/file_names.h"
 #include "base/count.h"
+#include "base/text/text.h"
 
 enum { LOCK_SIZE_MAX = 64 }; /* a lock holds at most a process id; a package list is longer */
 
@@ -137,12 +138,9 @@ bool leftover(const char *path, bool is_folder, uint64_t size)
 
 bool leftover_always(const char *path)
 {
-    static const char receipt[] = ".tlog-proof";
-    const size_t size = strlen(path), end = sizeof receipt - 1;
-
     return strchr(path, '/') == NULL &&
            (strcmp(path, ".git") == 0 || strcmp(path, ".gitattributes") == 0 ||
-            (size >= end && strcmp(path + size - end, receipt) == 0));
+            text_ends(path, ".tlog-proof"));
 }
 
 bool leftover_runs(const char *path)

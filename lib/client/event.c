@@ -106,11 +106,9 @@ static enum tally_err make_events(const char *const *json, size_t count,
 {
     struct bytes *events = NULL;
 
-    if (count == 0 || count > LIMIT_BLOCK_EVENTS) {
-        tally_diag_set(diag, "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS,
-                       count);
-        return count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE;
-    }
+    if (count == 0 || count > LIMIT_BLOCK_EVENTS)
+        return fail(diag, count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE,
+                    "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS, count);
     events = arena_zalloc(arena, count, sizeof *events);
     if (events == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {

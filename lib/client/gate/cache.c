@@ -309,11 +309,9 @@ enum tally_err cache_store(const struct cache *cache, struct gate_result *result
 
     if (!result->public.verified && !gate_is_yes(result))
         return cache_forget(cache, environment, diag);
-    if (!result->public.verified) {
-        tally_diag_set(diag, "a cache requires a complete proof: %.220s",
-                       result->unverified.text);
-        return result->defect;
-    }
+    if (!result->public.verified)
+        return fail(diag, result->defect, "a cache requires a complete proof: %.220s",
+                    result->unverified.text);
     slot_name(cache, environment, &slot);
     const enum tally_err err = store_in_slot(&slot, result, diag);
 

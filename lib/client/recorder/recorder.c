@@ -586,10 +586,8 @@ static enum tally_err check_process(const struct tally_service *service,
 static enum tally_err check_capacity(const struct tally_service *service, uint32_t count,
                                      struct tally_diag *diag)
 {
-    if (service->refused != TALLY_OK) {
-        tally_diag_set(diag, "%s", service->trouble);
-        return service->refused;
-    }
+    if (service->refused != TALLY_OK)
+        return fail(diag, service->refused, "%s", service->trouble);
     if (service->closing) return fail(diag, TALLY_E_INVALID, "the service is being closed");
     if (service->outbox != NULL || service->queued_events_count == 0 ||
         service->queued_events_count + count <= service->queued_events_max)

@@ -202,16 +202,12 @@ static enum tally_err check_inclusion(struct checked *checked, struct tally_diag
                               diag);
 }
 
-static bool is_genesis(const struct checked *checked)
-{
-    return checked->event.type == EVENT_LEDGER_GENESIS;
-}
-
 /* The genesis event cannot name its ledger, because the ledger id is derived from its leaf. */
 static enum tally_err check_ledger(struct checked *checked, struct tally_diag *diag)
 {
-    const struct tally_hash *found =
-        is_genesis(checked) ? &checked->leaf : &checked->event.ledger_id;
+    const struct tally_hash *found = checked->event.type == EVENT_LEDGER_GENESIS
+                                         ? &checked->leaf
+                                         : &checked->event.ledger_id;
 
     if (hash_equal(found, &receipt_judge_trust(checked->judge)->ledger_id)) return TALLY_OK;
     return fail(diag, TALLY_E_WRONG_LEDGER, "the event was made for the ledger %s",

@@ -312,10 +312,8 @@ static enum tally_err end_records(struct check *check, struct records *records)
             progress(check, "records", *done, all);
     if (*done == all) progress(check, "records", all, all);
     check->checked->records = *done;
-    if (records->err != TALLY_E_NOT_FOUND) {
-        tally_diag_set(check->diag, "%s", records->diag.text);
-        return records->err;
-    }
+    if (records->err != TALLY_E_NOT_FOUND)
+        return fail(check->diag, records->err, "%s", records->diag.text);
     if (*done != all)
         return fail(check->diag, TALLY_E_CORRUPT, "only %llu of %llu records are present",
                     (unsigned long long)*done, (unsigned long long)all);

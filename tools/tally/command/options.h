@@ -97,7 +97,13 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
     OPTION_FLAG("dry-run",                                                                     \
                 "print the decision and the effects on what is serving, and record nothing")
 
-/* The exit status entry for a denied event. */
+/* The exit status entries of the commands that submit an event. */
+#define SUBMIT_TIMED_OUT                                                                       \
+    {TALLY_E_TIMEOUT,                                                                          \
+     "the request timed out and its outcome is unknown; run the same command again"}
+#define SUBMIT_NOT_COSIGNED                                                                    \
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "       \
+                     "requires did not arrive in time"}
 #define SUBMIT_DENIED                                                                          \
     {TALLY_E_DENIED, "the rules denied the event, and the output names them; the denial "      \
                      "is recorded unless only a precondition failed"}

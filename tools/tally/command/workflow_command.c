@@ -427,11 +427,9 @@ static const struct cli_option as_root = SIGNERS_AS_ROOT, once = WORKFLOW_ONCE;
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
     {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
-    {TALLY_E_TIMEOUT,
-     "the request timed out and its outcome is unknown; run the same command again"},
+    SUBMIT_TIMED_OUT,
     {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event"},
-    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
-                     "requires did not arrive in time"},
+    SUBMIT_NOT_COSIGNED,
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},
     {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},

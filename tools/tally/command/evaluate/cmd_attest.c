@@ -570,11 +570,9 @@ static const struct cli_exit exits[] = {
      "FILE is not a complete bundle, envelope or statement, or a PEM file is invalid"},
     {TALLY_E_SIGNATURE, "the signature is invalid or absent; nothing was recorded"},
     {TALLY_E_NOT_FOUND, "a file does not exist, or the subject is not registered"},
-    {TALLY_E_TIMEOUT,
-     "the request timed out and its outcome is unknown; run the same command again"},
+    SUBMIT_TIMED_OUT,
     {TALLY_E_CONFLICT, "FILE.pending contains a different event"},
-    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
-                     "requires did not arrive in time"},
+    SUBMIT_NOT_COSIGNED,
     {TALLY_E_MISMATCH, "DIR does not match the statement or the subject's registered artifact"},
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},

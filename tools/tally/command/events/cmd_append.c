@@ -76,12 +76,10 @@ static const struct cli_exit exits[] = {
      "EVENT.json or another input file is malformed; the message names the field"},
     {TALLY_E_SIGNATURE, "the event was refused because a signature is invalid, or a signature "
                         "in the receipt does not verify"},
-    {TALLY_E_TIMEOUT,
-     "the request timed out and its outcome is unknown; run the same command again"},
+    SUBMIT_TIMED_OUT,
     {TALLY_E_CONFLICT,
      "a different event already has this event id, or FILE.pending contains a different event"},
-    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
-                     "requires did not arrive in time"},
+    SUBMIT_NOT_COSIGNED,
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_WRONG_LEDGER,

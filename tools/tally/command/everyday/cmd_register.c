@@ -72,11 +72,9 @@ static const struct cli_exit exits[] = {
      "adapter_config.json is not a JSON object, or a weights file is damaged"},
     {TALLY_E_NOT_FOUND,
      "the base model or another input is not registered, or DIR contains no files"},
-    {TALLY_E_TIMEOUT,
-     "the request timed out and its outcome is unknown; run the same command again"},
+    SUBMIT_TIMED_OUT,
     {TALLY_E_CONFLICT, "FILE.pending contains a different event"},
-    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
-                     "requires did not arrive in time"},
+    SUBMIT_NOT_COSIGNED,
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},

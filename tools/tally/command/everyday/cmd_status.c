@@ -40,16 +40,12 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
-static bool may_run(const json_t *row)
-{
-    return out_true_in(row, "may_run");
-}
-
 static void print(struct cli *cli, const json_t *rows)
 {
     JSON_EACH (rows, row) {
-        serving_print(cli->output, may_run(row) ? "yes" : "no", row);
-        if (!may_run(row)) out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
+        serving_print(cli->output, out_true_in(row, "may_run") ? "yes" : "no", row);
+        if (!out_true_in(row, "may_run"))
+            out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
         JSON_EACH (json_object_get(row, "warnings"), warning) {
             answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
                                  out_text_or_null(warning, "text"));
@@ -139,7 +135,8 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     enum tally_err err = TALLY_OK;
     size_t bad = 0;
 
-    while (bad < json_array_size(rows) && !may_run(json_array_get(rows, bad))) bad++;
+    while (bad < json_array_size(rows) && !out_true_in(json_array_get(rows, bad), "may_run"))
+        bad++;
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, json_incref(overview));
     else

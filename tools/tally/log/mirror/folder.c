@@ -339,10 +339,9 @@ enum tally_err tile_folder_file(struct tile_folder *folder, int level, uint64_t 
 
     if (width > stored)
         return fail(diag, TALLY_E_NOT_FOUND, "%s is beyond the newest note", path);
-    if (fd < 0) {
-        tally_diag_set(diag, "cannot open %s: %s", path, strerror(error));
-        return error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO;
-    }
+    if (fd < 0)
+        return fail(diag, error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO, "cannot open %s: %s",
+                    path, strerror(error));
     if (!measure_prefix(fd, level, width, ret_size)) {
         (void)close(fd);
         return fail(diag, TALLY_E_CORRUPT, "%s is truncated or cannot be read", path);

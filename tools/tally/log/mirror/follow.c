@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "log/cluster.h"
@@ -366,10 +367,8 @@ static enum tally_err await_round(struct follower *follower, const struct timesp
     const bool ended = force_round(follower, until);
 
     /* A round can outlast the wait while the nodes are unreachable. */
-    if (follower->nodes != TALLY_OK && follower->ended > 0 && !mirror->stop) {
-        tally_diag_set(diag, "%s", follower->nodes_diag.text);
-        return follower->nodes;
-    }
+    if (follower->nodes != TALLY_OK && follower->ended > 0 && !mirror->stop)
+        return fail(diag, follower->nodes, "%s", follower->nodes_diag.text);
     if (!ended) return mirror_busy(mirror, diag);
     const uint64_t size = tile_folder_size(mirror->folder, TILE_LATEST);
 

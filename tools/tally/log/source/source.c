@@ -372,10 +372,7 @@ enum tally_err source_check_members(struct source *source, struct tally_diag *di
         source->followed = true;
         err = check_signed(source, diag);
     }
-    if (err != TALLY_OK && unread != TALLY_OK) {
-        tally_diag_set(diag, "%s", why.text);
-        return unread;
-    }
+    if (err != TALLY_OK && unread != TALLY_OK) return fail(diag, unread, "%s", why.text);
     return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
 }
 
