@@ -29,7 +29,7 @@ bool classify_is_checkpoint(const char *path);
  * graph whose weights are in another file of the manifest? */
 bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *path);
 /* Is it a graph or an index whose format keeps the weights in files of known names, and does
- * the manifest have these? An ONNX graph names its files itself (formats/onnx.h). */
+ * the manifest have these? An ONNX graph names its files itself. */
 bool classify_is_graph(const struct tally_manifest *manifest, const char *path);
 
 /* Is it a numbered shard? If so, the number occupies `*ret_width` characters from `*ret_at`,

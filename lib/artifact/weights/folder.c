@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "artifact/file_names.h"
-#include "artifact/formats/onnx.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"
@@ -526,6 +525,28 @@ static bool may_name_data(const struct tally_manifest *manifest,
 {
     return faults_ends(file->path, ".onnx") && file->size > 0 && file->size <= GRAPH_SIZE_MAX &&
            file->size < manifest->size - file->size;
+}
+
+/* Returns the next location of external data in an ONNX graph, and advances *rest past it. The
+ * result is a path relative to the graph, borrows from it, and is empty at the end.
+ *
+ * Tensors occur at any depth: in subgraphs, attributes and functions. Each names its file in a
+ * protobuf message of the key "location" and a value, so this searches for that encoding. */
+static struct bytes onnx_next_location(struct bytes *rest)
+{
+    static const char key[] = "\x0a\x08location\x12";
+    const uint8_t *end = rest->data + rest->size;
+    const uint8_t *at = memmem(rest->data, rest->size, key, sizeof key - 1);
+
+    if (at == NULL || (size_t)(end - at) <= sizeof key) return bytes_of(NULL, 0);
+    at += sizeof key - 1;
+    size_t size = *at++;
+
+    if (size >= 0x80) size = size - 0x80 + ((size_t)*at++ << 7);
+    if (size > (size_t)(end - at)) return bytes_of(NULL, 0);
+    *rest = bytes_of(at + size, (size_t)(end - at) - size);
+    return size > 2 && memcmp(at, "./", 2) == 0 ? bytes_of(at + 2, size - 2)
+                                                : bytes_of(at, size);
 }
 
 /* Add the external data of an ONNX graph as one set. They replace the graph only if they are
