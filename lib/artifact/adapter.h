@@ -14,7 +14,6 @@
 
 #include "artifact/formats/pickle.h"
 #include "artifact/formats/safetensors.h"
-#include "artifact/formats/tensor.h"
 #include "artifact/object.h"
 #include "base/arena.h"
 

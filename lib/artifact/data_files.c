@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "artifact/file_names.h"
 #include "artifact/weights/classify.h"

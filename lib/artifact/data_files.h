@@ -6,7 +6,6 @@
 #ifndef ARTIFACT_DATA_FILES_H
 #define ARTIFACT_DATA_FILES_H
 
-#include <stdbool.h>
 #include <tally/err.h>
 #include <tally/manifest.h>
 

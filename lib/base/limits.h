@@ -6,8 +6,6 @@
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
-#include <stdint.h>
-
 enum {
     LIMIT_VOTERS = 7,    /* voting members of a ledger */
     LIMIT_LEARNERS = 16, /* non-voting members */

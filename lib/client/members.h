@@ -11,7 +11,6 @@
 #include <time.h>
 
 #include "base/arena.h"
-#include "base/limits.h"
 #include "base/os/watched_file.h"
 #include "client/reach.h"
 #include "formats/receipt/trust_chain.h"

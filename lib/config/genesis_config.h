@@ -19,7 +19,6 @@
 #ifndef CONFIG_GENESIS_CONFIG_H
 #define CONFIG_GENESIS_CONFIG_H
 
-#include <stdint.h>
 #include <tally/err.h>
 
 #include "config/config.h"

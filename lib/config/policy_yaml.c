@@ -8,7 +8,6 @@
 #include "config/policy_yaml.h"
 
 #include <stddef.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/count.h"

@@ -8,7 +8,6 @@
 #include <openssl/err.h>
 #include <openssl/obj_mac.h>
 #include <stdbool.h>
-#include <string.h>
 
 #include "crypto/hash.h"
 

@@ -6,9 +6,7 @@
 #include <stdatomic.h>
 
 #include "formats/merkle/merkle.h"
-#include "formats/record/batch.h"
 #include "formats/record/block.h"
-#include "formats/record/body.h"
 #include "formats/record/record.h"
 #include "governance/rules/govern.h"
 #include "ledger/apply/batch_cache.h"

@@ -10,8 +10,6 @@
 #ifndef STORE_STORE_SQLITE_H
 #define STORE_STORE_SQLITE_H
 
-#include <stdatomic.h>
-
 #include "store/store.h"
 
 /* Open the file at `path`, or create it, and lock it until store_close(). Errors:

@@ -1,6 +1,5 @@
 #include "wire/identity.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,7 +5,6 @@
 #ifndef NET_PEER_CODEC_H
 #define NET_PEER_CODEC_H
 
-#include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/verify.h>

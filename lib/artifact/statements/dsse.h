@@ -7,7 +7,6 @@
 #define ARTIFACT_DSSE_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 

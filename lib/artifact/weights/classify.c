@@ -1,6 +1,5 @@
 #include "artifact/weights/classify.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

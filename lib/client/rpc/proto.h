@@ -6,7 +6,6 @@
 #ifndef RPC_PROTO_H
 #define RPC_PROTO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <tally/err.h>
 

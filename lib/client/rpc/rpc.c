@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/text.h"

@@ -7,7 +7,6 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "crypto/sign.h"
 #include "crypto/vkey.h"
 #include <stddef.h>
 #include <stdint.h>

@@ -5,14 +5,12 @@
 #ifndef RECORD_BATCH_H
 #define RECORD_BATCH_H
 
-#include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/verify.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "crypto/keys/signer.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event.h"
 

@@ -3,8 +3,6 @@
 #ifndef POLICY_POLICY_TEXT_H
 #define POLICY_POLICY_TEXT_H
 
-#include <stddef.h>
-
 #include "governance/policy/policy_decide.h"
 
 enum { POLICY_TEXT_SIZE = 1024 };

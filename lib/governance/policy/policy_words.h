@@ -6,7 +6,6 @@
 #ifndef POLICY_POLICY_WORDS_H
 #define POLICY_POLICY_WORDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "formats/event/event_types.h"

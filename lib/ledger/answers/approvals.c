@@ -1,6 +1,5 @@
 /* Lists open approval requests and what they still need. */
 #include <stdio.h>
-#include <tally/client.h>
 
 #include "base/count.h"
 #include "base/fail.h"

@@ -15,7 +15,6 @@
 #include "governance/state/code.h"
 #include "governance/state/in_use.h"
 #include "governance/state/registration.h"
-#include "governance/state/serving.h"
 #include "ledger/apply/apply.h"
 #include "ledger/ledger_internal.h"
 

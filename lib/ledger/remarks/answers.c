@@ -10,7 +10,6 @@
 #include "governance/rules/artifacts/findings.h"
 #include "ledger/read/read.h"
 #include "ledger/remarks/remarks.h"
-#include "ledger/views/place.h"
 #include "ledger/views/version_inputs.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };

@@ -26,7 +26,6 @@
 #include <tally/verify.h>
 
 #include "base/bytes.h"
-#include "base/limits.h"
 #include "governance/rules/decide.h"
 #include "governance/state/subject.h"
 #include "ledger/ledger.h"

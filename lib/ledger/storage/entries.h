@@ -4,7 +4,6 @@
 #define STORAGE_ENTRIES_H
 
 #include "governance/state/entry.h"
-#include "ledger/storage/codec.h"
 #include "ledger/storage/state.h"
 #include "store/store.h"
 

@@ -13,8 +13,6 @@
 #define STORAGE_STATE_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <tally/err.h>
 
 #include "base/arena.h"

@@ -10,7 +10,6 @@
 #include "crypto/hash.h"
 #include "governance/authority/lapse.h"
 #include "governance/state/auth_chain.h"
-#include "governance/state/subject.h"
 
 /* ---- from the state ---- */
 

@@ -5,8 +5,6 @@
 #ifndef VIEWS_DUTIES_H
 #define VIEWS_DUTIES_H
 
-#include <tally/client.h>
-
 #include "ledger/answers/approval_check.h"
 
 struct store;

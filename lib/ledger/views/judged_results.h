@@ -8,8 +8,6 @@
 #ifndef VIEWS_JUDGED_RESULTS_H
 #define VIEWS_JUDGED_RESULTS_H
 
-#include <tally/client.h>
-
 #include "governance/eligibility/verdict.h"
 #include "governance/policy/policy_decide.h"
 #include "ledger/answers/approval_check.h"

@@ -3,13 +3,10 @@
  * It reads the key file, the safety file and the genesis; every block with its hash chain,
  * signature and body; every record with the Merkle nodes above it; and every key of the derived
  * families. The tree must have the roots that were signed. */
-#include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/fail.h"

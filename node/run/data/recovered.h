@@ -6,7 +6,6 @@
 #ifndef DATA_RECOVERED_H
 #define DATA_RECOVERED_H
 
-#include "formats/receipt/recovery_proof.h"
 #include "ledger/ledger.h"
 
 struct run;

@@ -6,7 +6,6 @@
  * newest published checkpoint is stored too, so that a node can serve proofs as soon as it
  * starts. */
 #include <string.h>
-#include <tally/client.h>
 
 #include "base/fail.h"
 #include "formats/note/checkpoint.h"

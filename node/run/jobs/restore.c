@@ -7,7 +7,6 @@
  * still missing is reported to Raft as lost, and comes from the leader. See
  * docs/internals/storage.md. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/alloc.h"
 #include "base/count.h"

@@ -6,7 +6,6 @@
  * I/O. If the endpoint fails, the node logs a warning and runs without it. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/fail.h"

@@ -8,8 +8,6 @@
 #ifndef SERVE_ACCESS_H
 #define SERVE_ACCESS_H
 
-#include <stdbool.h>
-#include <stdint.h>
 #include <tally/err.h>
 
 #include "client/rpc/rpc.h"

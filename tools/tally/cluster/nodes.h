@@ -5,8 +5,6 @@
 #ifndef CLUSTER_NODES_H
 #define CLUSTER_NODES_H
 
-#include <tally/client.h>
-
 #include "base/limits.h"
 #include "log/cluster.h"
 

@@ -1,10 +1,8 @@
 #include "command/options.h"
 
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/text/text.h"
 #include "client/credentials.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"

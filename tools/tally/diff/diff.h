@@ -61,7 +61,6 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "client/read/cluster.h"
 #include "compare/compare.h"
 
 struct documents;

@@ -4,7 +4,6 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
-#include "base/os/clock.h"
 
 const struct cluster_calls *cluster_calls = &cluster_client_calls;
 

@@ -9,7 +9,6 @@
 #include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
-#include "output/out.h"
 
 /* ---- the warning ----------------------------------------------------------------------- */
 

@@ -4,13 +4,10 @@
 #ifndef LOG_TILES_H
 #define LOG_TILES_H
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/verify.h>
 
-#include "base/bytes.h"
 #include "formats/merkle/tile_tree.h"
 
 /* Receives each tile when it is full, and the partial tiles at the end. An error stops the

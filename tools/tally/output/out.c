@@ -3,8 +3,6 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <string.h>
-#include <tally/client.h>
 
 #include "base/text/inert.h"
 #include "governance/rule_table/rules.h"

@@ -5,7 +5,6 @@
 #include "output/output.h"
 
 #include <stdarg.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/os/clock.h"

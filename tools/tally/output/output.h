@@ -6,7 +6,6 @@
 #define OUTPUT_OUTPUT_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <tally/err.h>

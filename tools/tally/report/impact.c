@@ -17,7 +17,6 @@
 #include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "ledger/views/version_inputs.h"
-#include "output/out.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 

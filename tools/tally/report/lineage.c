@@ -2,7 +2,6 @@
 
 #include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
-#include "output/out.h"
 
 const char *lineage_subject_of(const lineage_subjects *subjects, const struct event_ref *ref)
 {

@@ -7,7 +7,6 @@
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
 #include "ledger/views/delegations.h"
-#include "output/out.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };

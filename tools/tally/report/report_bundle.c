@@ -22,7 +22,6 @@
 #include "governance/state/results.h"
 #include "ledger/views/judged_results.h"
 #include "ledger/views/version_inputs.h"
-#include "output/out.h"
 #include "report/lineage.h"
 #include "report/needs.h"
 #include "report/report.h"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
-#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 

@@ -3,7 +3,6 @@
 
 #include "base/map.h"
 #include "base/text/out_values.h"
-#include "output/out.h"
 #include "report/report.h"
 
 enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */

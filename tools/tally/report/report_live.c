@@ -6,7 +6,6 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
-#include "output/out.h"
 #include "report/serving.h"
 
 /* What the state lacks. */

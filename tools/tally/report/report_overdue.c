@@ -19,7 +19,6 @@
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
-#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 #include "report/serving.h"

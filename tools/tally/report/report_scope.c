@@ -15,7 +15,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "ledger/views/place.h"
-#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 

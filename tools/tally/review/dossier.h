@@ -32,7 +32,6 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "client/read/cluster.h"
 
 struct documents;
 struct event;

@@ -11,7 +11,6 @@
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "governance/eligibility/provenance.h"
-#include "output/out.h"
 #include "review/dossier_work.h"
 
 enum { INPUTS_MAX = 512 };

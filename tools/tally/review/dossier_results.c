@@ -16,7 +16,6 @@
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
-#include "output/out.h"
 #include "review/dossier_work.h"
 
 /* ---- the results that the node has judged ------------------------------------------------ */

@@ -3,8 +3,6 @@
 #ifndef REVIEW_DOSSIER_WORK_H
 #define REVIEW_DOSSIER_WORK_H
 
-#include <tally/client.h>
-
 #include "client/read/history.h"
 #include "compare/compare.h"
 #include "diff/records.h"

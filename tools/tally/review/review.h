@@ -9,8 +9,6 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "client/read/cluster.h"
-
 struct json_t;
 
 struct review_query {

@@ -5,7 +5,6 @@
 #define SUBMIT_MEMBERS_H
 
 #include <stdbool.h>
-#include <tally/client.h>
 #include <tally/err.h>
 
 #include "formats/event/ledger_config.h"

@@ -14,7 +14,6 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
-#include "crypto/sign.h"
 #include "formats/event/event.h"
 #include "formats/record/batch.h"
 

@@ -10,7 +10,6 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
-#include <stdint.h>
 #include <tally/err.h>
 
 #include "base/arena.h"

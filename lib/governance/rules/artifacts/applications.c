@@ -5,7 +5,6 @@
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/application.h"
-#include "governance/state/content.h"
 
 /* Files are known by their manifest root, and by their contents without documentation if the
  * event states those. */

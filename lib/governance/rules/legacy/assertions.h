@@ -10,12 +10,8 @@
 #ifndef LEGACY_ASSERTIONS_H
 #define LEGACY_ASSERTIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
 #include <tally/err.h>
-#include <tally/verify.h>
 
-#include "governance/eligibility/legacy/inputs.h"
 #include "governance/rules/view.h"
 
 struct batch;

@@ -17,7 +17,6 @@
 struct batch;
 struct pubkey;
 struct event;
-struct facts;
 struct failures;
 struct govern;
 

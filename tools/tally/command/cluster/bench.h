@@ -5,7 +5,6 @@
 #ifndef CLUSTER_BENCH_H
 #define CLUSTER_BENCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
 

@@ -6,8 +6,6 @@
  * so that nobody signs for one snapshot and recovers another. The trust file is written only
  * when all have signed. */
 #include <jansson.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"

@@ -1,7 +1,6 @@
 /* `tally cluster upgrade`: moves the ledger to the next feature level once every voter supports
  * it. */
 #include <jansson.h>
-#include <string.h>
 
 #include "client/read/history.h"
 #include "command/options.h"

@@ -9,8 +9,6 @@
 #include <string.h>
 #include <tally/status.h>
 
-#include "base/limits.h"
-#include "base/os/disk.h"
 #include "base/pool.h"
 #include "base/text/out_values.h"
 #include "cli/cli.h"

@@ -10,7 +10,6 @@
 
 #include "artifact/adapter.h"
 #include "artifact/kind.h"
-#include "base/arena.h"
 #include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "client/build/register/adapter_text.h"

@@ -3,7 +3,6 @@
 
 #include "cli/cli.h"
 #include "crypto/secret.h"
-#include "crypto/sign.h"
 #include "output/out.h"
 #include "server/api/tokens.h"
 

@@ -1,5 +1,4 @@
 #include <jansson.h>
-#include <string.h>
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"

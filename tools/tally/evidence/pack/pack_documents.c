@@ -14,7 +14,6 @@
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
 #include "ledger/replay/replay.h"
-#include "output/out.h"
 
 enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE, DATA_CLASS_PERSONAL = 4 };
 

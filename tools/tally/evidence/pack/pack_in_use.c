@@ -7,7 +7,6 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack.h"
-#include "output/out.h"
 
 static bool is_of_model(const struct pack_in_use *uses, const char *subject)
 {

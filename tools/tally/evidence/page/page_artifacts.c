@@ -14,7 +14,6 @@
 #include "base/text/text.h"
 #include "compare/versions.h"
 #include "crypto/hash.h"
-#include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"

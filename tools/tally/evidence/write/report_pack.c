@@ -16,7 +16,6 @@
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
 #include "governance/state/subject.h"
-#include "output/out.h"
 #include "report/needs.h"
 #include "report/serving.h"
 

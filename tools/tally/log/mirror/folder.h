@@ -15,7 +15,6 @@
 #include <stdatomic.h>
 
 #include "log/source/source.h"
-#include "log/tiles.h"
 
 enum tile_note { TILE_LATEST, TILE_CHECKPOINT, TILE_NOTES };
 extern const char *const tile_note_names[TILE_NOTES]; /* of their files and paths */

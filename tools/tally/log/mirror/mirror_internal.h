@@ -9,7 +9,6 @@
 #include <pthread.h>
 
 #include "base/os/disk.h"
-#include "formats/merkle/tile_tree.h"
 #include "log/export/fork.h"
 #include "log/mirror/terms.h"
 

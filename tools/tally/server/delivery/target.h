@@ -10,7 +10,6 @@
 #include <stddef.h>
 #include <tally/err.h>
 
-#include "base/bytes.h"
 #include "config/config.h"
 
 struct json_t;

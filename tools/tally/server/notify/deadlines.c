@@ -9,7 +9,6 @@
 #include "base/text/duration.h"
 #include "base/text/out_values.h"
 #include "ledger/views/deadlines.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 
 static const uint64_t kept_ms = UINT64_C(1000) * 60 * 60 * 24 * DEADLINES_KEPT_DAYS;

@@ -8,7 +8,6 @@
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
-#include "output/out.h"
 #include "server/notify/deadlines.h"
 
 enum { DAY_MS = 24 * 60 * 60 * 1000, COMMIT_EVERY_MS = 5000 };

@@ -14,7 +14,6 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/views/place.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 
 /* The comparison of one endpoint after a batch. */

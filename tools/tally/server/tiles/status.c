@@ -7,7 +7,6 @@
  * answers every request, so no worker of the HTTP server waits for it. */
 #include "server/tiles/status.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -13,7 +13,6 @@
 #include "crypto/hash.h"
 #include "log/export/fork.h"
 #include "log/mirror/folder.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 

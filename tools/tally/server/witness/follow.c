@@ -21,7 +21,6 @@
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 

@@ -14,11 +14,9 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/out_values.h"
-#include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
 #include "log/source/source.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 

@@ -18,7 +18,6 @@
 #include "formats/note/add_checkpoint.h"
 #include "http_server/bearer.h"
 #include "http_server/message.h"
-#include "output/out.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/witness/witness_internal.h"

@@ -1,7 +1,6 @@
 #include "server/witness/witness.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
