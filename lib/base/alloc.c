@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/err.h>
 #include <unistd.h>
 
 #include "base/count.h"

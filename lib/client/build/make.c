@@ -14,6 +14,7 @@
 #include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
+#include "client/read/history.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "formats/event/roles.h"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "client/build/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"

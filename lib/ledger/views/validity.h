@@ -4,6 +4,7 @@
 #define VIEWS_VALIDITY_H
 
 #include "formats/record/validity.h"
+#include "ledger/ledger.h"
 
 /* Lists one page of the allowed events that match the query, as of `now_ms` or the time of the
  * newest record, whichever is later. The page lives in `arena`. Errors: TALLY_E_INVALID (no

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "artifact/object.h"
+#include "base/text/out_values.h"
 #include "compare/compare.h"
 #include "config/config.h"
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "compare/compare.h"
 
 enum { CONTEXT_LINES = 3 };

@@ -5,6 +5,7 @@
 #include "output/output.h"
 
 #include <stdarg.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/os/clock.h"
@@ -72,8 +73,7 @@ static bool says_little(enum tally_err err, const char *text)
            err == TALLY_E_CONFLICT || err == TALLY_E_SIGNERS;
 }
 
-/* Writes the message of output_fail(), without the command's name, and returns `to`. */
-static const char *describe(enum tally_err err, const char *text, char to[OUTPUT_MESSAGE_SIZE])
+const char *output_describe(enum tally_err err, const char *text, char to[OUTPUT_MESSAGE_SIZE])
 {
     const bool general = text[0] != '\0' && says_little(err, text);
 
@@ -97,7 +97,7 @@ enum tally_err output_failf(struct output *output, enum tally_err err, const cha
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    output_note(output, "%s", describe(err, text, message));
+    output_note(output, "%s", output_describe(err, text, message));
     return err;
 }
 
@@ -112,7 +112,7 @@ void output_note(struct output *output, const char *format, ...)
     redact(text, sizeof text);
     if (output->shorten != NULL) output->shorten(output->shorten_context, text);
     /* Replace control characters: the text may come from an untrusted file. */
-    (void)inert_copy(text_bytes(text), false, text);
+    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     /* One call writes the line, so that no other thread's note can divide it. */
     (void)fprintf(output->err, "tally%s%s: %s\n", output->command == NULL ? "" : " ",
                   output->command == NULL ? "" : output->command, text);

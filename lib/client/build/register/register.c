@@ -19,6 +19,7 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
 #include "client/build/register/adapter_text.h"

@@ -18,6 +18,8 @@
 #include "log/export_dir.h"
 #include "output/output.h"
 
+struct event;
+
 /* Which log to read. The strings are borrowed, and must outlive the source. */
 struct source_options {
     const char *location;   /* an export directory, the http(s) URL of a log, or nodes' URLs */

@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/text/address.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "formats/record/validity.h"
