@@ -106,18 +106,16 @@ static enum tally_err make_events(const char *const *json, size_t count,
 {
     struct bytes *events = NULL;
 
-    if (count == 0 || count > LIMIT_BLOCK_EVENTS) {
-        tally_diag_set(diag, "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS,
-                       count);
-        return count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE;
-    }
+    if (count == 0 || count > LIMIT_BLOCK_EVENTS)
+        return fail(diag, count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE,
+                    "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS, count);
     events = arena_zalloc(arena, count, sizeof *events);
     if (events == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
         struct tally_diag detail = {""};
         struct event event;
-        enum tally_err err = draft_text_encode(bytes_of(json[i], strlen(json[i])), fill, arena,
-                                               &events[i], &detail);
+        enum tally_err err =
+            draft_text_encode(text_bytes(json[i]), fill, arena, &events[i], &detail);
 
         if (err == TALLY_OK) err = event_decode(events[i], arena, &event, &detail);
         if (err != TALLY_OK) return fail(diag, err, "event %zu: %s", i, detail.text);

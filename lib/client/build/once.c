@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "client/build/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -48,13 +49,8 @@ static bool agree(const json_t *a, const json_t *b, const char *key)
 /* Does the list `all` have every item of the list `some`? An absent list is empty. */
 static bool includes(const json_t *all, const json_t *some)
 {
-    for (size_t i = 0; i < json_array_size(some); i++) {
-        bool found = false;
-
-        for (size_t k = 0; k < json_array_size(all); k++)
-            found = found || json_equal(json_array_get(all, k), json_array_get(some, i)) != 0;
-        if (!found) return false;
-    }
+    JSON_EACH (some, item)
+        if (!out_has(all, item)) return false;
     return true;
 }
 

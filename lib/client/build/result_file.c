@@ -27,6 +27,7 @@
 #include "client/build/workflow.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 
 /* ---- the test digest --------------------------------------------------------------------- */
@@ -58,16 +59,13 @@ struct search {
 
 static bool is_weak(const struct results_task *task, const struct tally_hash *digest)
 {
-    for (uint32_t i = 0; i < task->aliases_weak; i++)
-        if (hash_equal(digest, &task->aliases[i])) return true;
-    return false;
+    return hash_among(digest, task->aliases, task->aliases_weak);
 }
 
 static bool is_of_task(const struct results_task *task, const struct tally_hash *digest)
 {
-    for (uint32_t i = 0; i < task->aliases_count; i++)
-        if (hash_equal(digest, &task->aliases[i])) return true;
-    return hash_equal(digest, &task->digest);
+    return hash_among(digest, task->aliases, task->aliases_count) ||
+           hash_equal(digest, &task->digest);
 }
 
 /* `test` is an evaluation or a suite of a recipe. The records of one rank arrive in order. */
@@ -139,9 +137,8 @@ static enum tally_err search_recipes(struct search *search, struct tally_diag *d
         json_t *recipe = history_payload(event, search->arena);
         const json_t *suites = json_object_get(recipe, "suites");
 
-        for (size_t n = 0; n < json_array_size(suites); n++)
-            consider_use(search, json_array_get(suites, n), RANK_RECIPE,
-                         history.events[i].index);
+        JSON_EACH (suites, suite)
+            consider_use(search, suite, RANK_RECIPE, history.events[i].index);
         json_decref(recipe);
     }
     return err;
@@ -151,7 +148,6 @@ static void explain_digest(const struct search *search)
 {
     const struct command_context *context = search->run->context;
     const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
-    char hex[OUT_HEX_SIZE];
     const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
 
     if (is_alias && is_weak(search->task, &same->digest))
@@ -172,12 +168,12 @@ static void explain_digest(const struct search *search)
                      "record %llu has this suite with another test digest, and results of "
                      "different tests are not compared and do not clear each other's failures; "
                      "only if the test is the same, repeat the command with --tests=%s",
-                     (unsigned long long)other->index, out_hex(other->digest.bytes, hex));
+                     (unsigned long long)other->index, OUT_HEX(other->digest.bytes));
     } else if (alias->rank != RANK_NONE) {
         context_note(context,
                      "record %llu has this test under another digest; to be compared with that "
                      "record too, repeat the command with --tests=%s",
-                     (unsigned long long)alias->index, out_hex(alias->digest.bytes, hex));
+                     (unsigned long long)alias->index, OUT_HEX(alias->digest.bytes));
     }
 }
 
@@ -479,12 +475,11 @@ static enum tally_err take_measured_model(struct workflow_run *run,
     if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
     if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
     if (err != TALLY_OK) return err;
-    if (remark[0] != '\0') {
+    if (remark[0] != '\0')
         context_note(run->context,
                      "%s may be about another model: it names %s; if so, measure the version "
                      "itself, and retract this result",
                      file->path, measured);
-    }
     return file->level < LEVEL_EVIDENCE
                ? TALLY_OK
                : workflow_set(run, "measured_model", json_string(measured));
@@ -621,19 +616,11 @@ static enum tally_err take_metrics(struct report *report)
 
 /* ---- a report beside typed values -------------------------------------------------------- */
 
-static void say_nothing(void *context, enum tally_err err, const char *text)
-{
-    (void)context;
-    (void)err;
-    (void)text;
-}
-
 static void compare_typed(const struct report *report, const struct results_metric *metric)
 {
     const json_t *list = json_object_get(report->run->payload, "metrics");
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *typed = json_array_get(list, i);
+    JSON_EACH (list, typed) {
         const char *name = out_text_or_null(typed, "name");
 
         if (metric->group[0] == '\0' && metric->kind != RESULTS_MISSING &&
@@ -649,7 +636,7 @@ static void compare_typed(const struct report *report, const struct results_metr
 /* Takes nothing from the report, but says where it contradicts what is recorded. */
 static void attach(struct report *report)
 {
-    const struct command_context quiet = {.say = say_nothing};
+    const struct command_context quiet = {.say = NULL};
     struct result_values *file = &report->file;
     char why[LIMIT_METRIC_NAME_SIZE + 1];
     json_t *list = NULL;

@@ -137,7 +137,7 @@ static enum tally_err note_environment(const struct cache *cache, const char *en
 
     if (find_environment(cache, known) && strcmp(known, environment) == 0) return TALLY_OK;
     name_endpoint(cache, path);
-    return file_write(path, bytes_of(environment, strlen(environment)), 0644, diag);
+    return file_write(path, text_bytes(environment), 0644, diag);
 }
 
 static void slot_name(const struct cache *cache, const char *environment, struct slot *slot)
@@ -309,11 +309,9 @@ enum tally_err cache_store(const struct cache *cache, struct gate_result *result
 
     if (!result->public.verified && !gate_is_yes(result))
         return cache_forget(cache, environment, diag);
-    if (!result->public.verified) {
-        tally_diag_set(diag, "a cache requires a complete proof: %.220s",
-                       result->unverified.text);
-        return result->defect;
-    }
+    if (!result->public.verified)
+        return fail(diag, result->defect, "a cache requires a complete proof: %.220s",
+                    result->unverified.text);
     slot_name(cache, environment, &slot);
     const enum tally_err err = store_in_slot(&slot, result, diag);
 

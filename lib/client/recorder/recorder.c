@@ -586,10 +586,8 @@ static enum tally_err check_process(const struct tally_service *service,
 static enum tally_err check_capacity(const struct tally_service *service, uint32_t count,
                                      struct tally_diag *diag)
 {
-    if (service->refused != TALLY_OK) {
-        tally_diag_set(diag, "%s", service->trouble);
-        return service->refused;
-    }
+    if (service->refused != TALLY_OK)
+        return fail(diag, service->refused, "%s", service->trouble);
     if (service->closing) return fail(diag, TALLY_E_INVALID, "the service is being closed");
     if (service->outbox != NULL || service->queued_events_count == 0 ||
         service->queued_events_count + count <= service->queued_events_max)
@@ -697,8 +695,7 @@ enum tally_err tally_service_post(struct tally_service *service, const char *eve
     enum tally_err err = check_process(service, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK)
-        err = draft_text_encode(bytes_of(event, strlen(event)), &fill, arena, &bytes, diag);
+    if (err == TALLY_OK) err = draft_text_encode(text_bytes(event), &fill, arena, &bytes, diag);
     if (err == TALLY_OK) err = event_decode(bytes, arena, &decoded, diag);
     if (err == TALLY_OK && ret_event_hash != NULL)
         memcpy(ret_event_hash, decoded.hash.bytes, TALLY_HASH_BYTES);

@@ -7,7 +7,6 @@
  * still missing is reported to Raft as lost, and comes from the leader. See
  * docs/internals/storage.md. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/alloc.h"
 #include "base/count.h"
@@ -34,9 +33,8 @@ static enum tally_err find_lost(struct store *store, const struct safety_file_lo
         const enum tally_err err = job_header(store, recorded->last_index, &header, diag);
         if (err != TALLY_OK) return err;
         block_hash(&header, &hash);
-        if (header.term == recorded->last_term && hash_equal(&hash, &recorded->last_hash)) {
+        if (header.term == recorded->last_term && hash_equal(&hash, &recorded->last_hash))
             return TALLY_OK;
-        }
     }
     *ret_lost = (struct raft_lost){.index = recorded->last_index,
                                    .term = recorded->last_term,
@@ -69,11 +67,9 @@ static enum tally_err add_config(const struct store_block *block, struct arena *
     if (err != TALLY_OK || header.kind != BLOCK_CONFIG) return err;
     const struct bytes config = arena_copy(arena, block_body(block->data));
 
-    *configs = arena_grow(arena, *configs, *count, sizeof **configs);
-    if (config.data == NULL || *configs == NULL) return TALLY_E_NO_MEMORY;
-    (*configs)[(*count)++] =
-        (struct node_config_block){.index = block->index, .config = config};
-    return TALLY_OK;
+    if (config.data == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, *configs, *count,
+                        (struct node_config_block){.index = block->index, .config = config});
 }
 
 /* Find the Config blocks above the applied index, which are in force although the state does
@@ -89,9 +85,8 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
         size_t count = 0;
 
         err = store_read(store, from, SCAN_BLOCKS, SCAN_SIZE, &blocks, &count, diag);
-        for (size_t i = 0; i < count && err == TALLY_OK; i++) {
+        for (size_t i = 0; i < count && err == TALLY_OK; i++)
             err = add_config(&blocks[i], arena, &configs, &start->configs_count, diag);
-        }
         free(blocks);
         from += count;
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "compare/compare.h"
 
 enum { CONTEXT_LINES = 3 };
@@ -186,7 +187,7 @@ static bool apply_run(json_t *run, struct cursor *from, struct cursor *to)
     if (json_unpack(run, "{s:s, s:s !}", "op", &op, "text", &text) != 0 || strlen(op) != 1 ||
         strchr(" -+", op[0]) == NULL)
         return false;
-    const struct bytes lines = bytes_of(text, strlen(text));
+    const struct bytes lines = text_bytes(text);
 
     return (op[0] == '+' || advance(from, lines)) && (op[0] == '-' || advance(to, lines));
 }
@@ -215,7 +216,7 @@ bool compare_hunks_apply(const struct json_t *hunks, struct bytes from, struct b
 {
     struct cursor old = {from, 1}, new = {to, 1};
 
-    for (size_t i = 0; i < json_array_size(hunks); i++)
-        if (!apply_hunk(json_array_get(hunks, i), &old, &new)) return false;
+    JSON_EACH (hunks, hunk)
+        if (!apply_hunk(hunk, &old, &new)) return false;
     return json_is_array(hunks) && bytes_equal(old.rest, new.rest);
 }

@@ -213,18 +213,11 @@ static bool is_for_model(const struct policy_match *match, const char *model)
     return model[0] == '\0' || match->subjects_count == 0;
 }
 
-static void say_nothing(void *context, enum tally_err err, const char *text)
-{
-    (void)context;
-    (void)err;
-    (void)text;
-}
-
 /* Returns the suite of the file's task that is most like `wanted`. `own` is selected. */
 static const char *nearest_suite(const struct judge *judge, const char *wanted, const char *own,
                                  char to[LIMIT_NAME_SIZE + 1])
 {
-    const struct command_context quiet = {.say = say_nothing};
+    const struct command_context quiet = {.say = NULL};
     struct result_values file = judge->result.file;
 
     file.context = &quiet; /* the name of another task need not be usable */
@@ -364,28 +357,20 @@ static void print_threshold(struct output *output, const json_t *row)
                  out_text_in(row, "value"), hint);
 }
 
-static bool have_same(const json_t *a, const json_t *b, const char *key)
-{
-    return out_is(a, key, out_text_in(b, key));
-}
-
 void policy_result_print(struct output *output, const json_t *judgement)
 {
     const json_t *rows = json_object_get(judgement, "thresholds"), *last = NULL;
     const json_t *others = json_object_get(judgement, "other_suites");
 
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-
-        if (!have_same(row, last, "rule") || !have_same(row, last, "category"))
+    JSON_EACH (rows, row) {
+        if (!out_same(row, last, "rule") || !out_same(row, last, "category"))
             out_line(output, NULL,
                      "rule '%s', for the %s suite '%s':", out_text_in(row, "rule"),
                      out_text_in(row, "category"), out_text_in(row, "suite"));
         print_threshold(output, row);
         last = row;
     }
-    for (size_t i = 0; i < json_array_size(others); i++) {
-        const json_t *other = json_array_get(others, i);
+    JSON_EACH (others, other) {
         const char *suite = out_text_in(other, "suite"), *near = out_text_in(other, "nearest");
         const bool in_file = strcmp(suite, near) == 0;
 

@@ -4,18 +4,12 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
-#include "base/os/clock.h"
 
 const struct cluster_calls *cluster_calls = &cluster_client_calls;
 
 struct cluster cluster_of(struct tally_client *client)
 {
     return (struct cluster){.calls = cluster_calls, .client = client};
-}
-
-uint64_t cluster_now_ms(void)
-{
-    return clock_monotonic_ms();
 }
 
 const char *cluster_ca(const struct cluster_options *options)

@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
@@ -16,7 +17,6 @@
 #include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "ledger/views/version_inputs.h"
-#include "output/out.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 
@@ -67,9 +67,7 @@ static enum tally_err read_places(struct impact *impact)
 
 static json_t *observed_at(const struct impact *impact, const struct tally_hash *root)
 {
-    char hex[OUT_HEX_SIZE];
-
-    return json_object_get(impact->places, out_hex(root->bytes, hex));
+    return json_object_get(impact->places, OUT_HEX(root->bytes));
 }
 
 static bool is_serving(const struct impact *impact, const char *version,
@@ -84,8 +82,7 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
 {
     struct eligibility eligibility;
 
-    for (size_t i = 0; i < json_array_size(answers); i++)
-        if (out_is(json_array_get(answers, i), "environment", environment)) return TALLY_OK;
+    if (out_find(answers, "environment", environment) != NULL) return TALLY_OK;
     question.environment = text_bytes(environment);
     const enum tally_err err =
         replay_eligibility(impact->query.replay, &question, &eligibility, impact->query.diag);
@@ -323,9 +320,8 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
-    impact->users = arena_grow(impact->arena, impact->users, impact->count, sizeof user);
-    if (impact->users == NULL) return TALLY_E_NO_MEMORY;
-    impact->users[impact->count++] = user;
+    if (ARENA_APPEND(impact->arena, impact->users, impact->count, user) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
     impact->serving_count += user.serving;
     return TALLY_OK;
 }
@@ -612,8 +608,7 @@ static void add_user(struct graph *graph, const json_t *item)
             json_object_get(graph->nodes, out_text_in(json_array_get(path, i), "from")) == NULL;
     if (!has_space(graph, missing, IMPACT_NODES_MAX)) return;
     add_node(graph, out_text_in(item, "version"), "user");
-    for (size_t i = 0; i < json_array_size(path); i++)
-        add_edge(graph, json_incref(json_array_get(path, i)), "between");
+    JSON_EACH (path, each) add_edge(graph, json_incref(each), "between");
 }
 
 /* Releases the object. */
@@ -638,8 +633,7 @@ enum tally_err impact_view_graph(struct impact *impact, const json_t *items, jso
     graph.err = impact_provenance(impact, impact->query.subject, &provenance);
     add_node(&graph, impact->query.subject, "subject");
     if (graph.err == TALLY_OK) add_inputs(&graph, &provenance);
-    for (size_t i = 0; i < json_array_size(items); i++)
-        add_user(&graph, json_array_get(items, i));
+    JSON_EACH (items, item) add_user(&graph, item);
     *ret_graph = json_pack("{s:o, s:o, s:b}", "nodes", values_of(&graph, graph.nodes), "edges",
                            values_of(&graph, graph.edges), "cut", graph.cut);
     note_status(&graph, *ret_graph == NULL);

@@ -14,6 +14,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/x509/authority.h"
@@ -224,14 +225,13 @@ static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf
     if (err != TALLY_OK || !loader->wanted(loader->report, &item)) return err;
     const struct bytes copy = arena_copy(loader->arena, leaf);
 
-    history->events =
-        arena_grow(loader->arena, history->events, history->count, sizeof *history->events);
-    if (copy.data == NULL || history->events == NULL) return TALLY_E_NO_MEMORY;
+    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
     err = replay_decode(copy, index, loader->arena, &item, &diag);
     if (err != TALLY_OK) return err;
-    history->events[history->count++] = (struct history_event){
-        .index = index, .time_ms = item.record.time_ms, .event = item.event};
-    return TALLY_OK;
+    return ARENA_APPEND(loader->arena, history->events, history->count,
+                        (struct history_event){.index = index,
+                                               .time_ms = item.record.time_ms,
+                                               .event = item.event});
 }
 
 enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
@@ -370,12 +370,10 @@ struct report_policy {
 /* Stores the owner of a key. A key never has a second owner. */
 static enum tally_err learn_key(struct report *report, const char *whose, struct bytes key)
 {
-    char hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
 
     pubkey_id(key, &key_id);
-    return json_object_set_new(report->keys, out_hex(key_id.bytes, hex), json_string(whose)) ==
-                   0
+    return json_object_set_new(report->keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -528,8 +526,7 @@ enum tally_err report_add(struct report *report, json_t *row)
 
     json_decref(row);
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err =
-        spool_add(&report->rows, 0, bytes_of(text, strlen(text)), &report->refusal);
+    const enum tally_err err = spool_add(&report->rows, 0, text_bytes(text), &report->refusal);
     free(text);
     return err;
 }

@@ -1,7 +1,7 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <jansson.h>
 
-#include "output/out.h"
+#include "base/text/out_values.h"
 #include "report/impact.h"
 #include "report/lineage.h"
 
@@ -97,7 +97,6 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     struct derived *derived = report->state;
     struct entries entries = *replay_entries(report->replay, &report->refusal);
     lineage_subjects subjects = {0};
-    char hex[OUT_HEX_SIZE];
     enum tally_err err = TALLY_OK;
 
     arena_reset(derived->of_row, 0);
@@ -105,7 +104,7 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     derived->origins = (struct names){.count = 0};
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
         const struct tally_hash *hash = &item->event.refs[i].event_hash;
-        const char **subject = MAP_PUT(entries.arena, &subjects, out_hex(hash->bytes, hex));
+        const char **subject = MAP_PUT(entries.arena, &subjects, OUT_HEX(hash->bytes));
 
         err =
             subject == NULL ? TALLY_E_NO_MEMORY : registered_path_get(&entries, hash, subject);
@@ -129,15 +128,13 @@ static int add_cells(json_t *row, const json_t *view)
                        json_object_get(view, "manifest_root"), "derived_from", "use",
                        json_object_get(view, "use"), "link", json_object_get(view, "link"),
                        "serving", "answers"));
-    const json_t *each;
-    size_t i;
 
-    json_array_foreach(json_object_get(view, "serving"), i, each) status |=
-        json_array_append_new(
+    JSON_EACH (json_object_get(view, "serving"), each)
+        status |= json_array_append_new(
             json_object_get(row, "serving"),
             json_sprintf("%s:%s", out_text_in(each, "environment"), out_text_in(each, "name")));
-    json_array_foreach(json_object_get(view, "answers"), i, each) status |=
-        json_array_append_new(
+    JSON_EACH (json_object_get(view, "answers"), each)
+        status |= json_array_append_new(
             json_object_get(row, "answers"),
             json_sprintf("%s:%s", out_text_in(each, "environment"),
                          out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason")));

@@ -11,6 +11,7 @@
 
 #include "base/limits.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -18,7 +19,6 @@
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
-#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 #include "report/serving.h"
@@ -48,15 +48,11 @@ static enum tally_err append_suite(struct arena *arena, struct suites *suites,
                                    struct suite suite)
 {
     const bool has_fault = suite.fault != NULL;
-    struct suite *items = arena_grow(arena, suites->items, suites->count, sizeof suite);
 
     suite.name = arena_strdup(arena, suite.name);
     if (has_fault) suite.fault = arena_strdup(arena, suite.fault);
-    if (items == NULL || suite.name == NULL || (has_fault && suite.fault == NULL))
-        return TALLY_E_NO_MEMORY;
-    items[suites->count++] = suite;
-    suites->items = items;
-    return TALLY_OK;
+    if (suite.name == NULL || (has_fault && suite.fault == NULL)) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, suites->items, suites->count, suite);
 }
 
 /* ---- suites by their records ---- */
@@ -243,14 +239,13 @@ static bool series_of(const struct report *report, const struct event *event,
     const bool evaluates = event->type == EVENT_EVALUATION_RECORDED;
     const struct tally_hash *root =
         evaluates ? &event->judged.manifest_root : &event->monitoring.manifest_root;
-    char hex[OUT_HEX_SIZE];
 
     if ((!evaluates && event->type != EVENT_MONITORING_REPORTED) ||
         !has_mark(report, SERVING, root) ||
         (evaluates && has_mark(report, RETRACTED, &event->hash)))
         return false;
     (void)snprintf(to, SERIES_SIZE, "%d %d %s %u %s", evaluates,
-                   has_mark(report, BREACH, &event->hash), out_hex(root->bytes, hex),
+                   has_mark(report, BREACH, &event->hash), OUT_HEX(root->bytes),
                    evaluates ? (unsigned)event->judged.kind : (unsigned)event->monitoring.kind,
                    evaluates ? event->judged.suite : event->subject);
     return true;
@@ -438,7 +433,6 @@ static void describe_delegation(const struct replay_item *item, const struct dea
 {
     const uint64_t expires_ms = deadline->latest_ms,
                    due_ms = expires_ms - DELEGATIONS_NOTICE_MS;
-    char time[OUT_TIME_SIZE];
 
     duty->due_ms = due_ms > item->record.time_ms ? due_ms : item->record.time_ms;
     if (deadline->kind == DEADLINE_LAPSE) {
@@ -447,8 +441,7 @@ static void describe_delegation(const struct replay_item *item, const struct dea
         if (duty->due_ms > moment_ms) duty->due_ms = moment_ms;
     } else {
         (void)snprintf(note, NOTE_SIZE, "the delegation %s on %s and has not been renewed",
-                       moment_ms < expires_ms ? "expires" : "expired",
-                       out_time_ms(expires_ms, time));
+                       moment_ms < expires_ms ? "expires" : "expired", OUT_TIME_MS(expires_ms));
     }
 }
 

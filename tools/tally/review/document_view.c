@@ -80,7 +80,7 @@ static struct bytes take_line(struct bytes *rest)
 
 static void print_text(FILE *out, const char *label, const json_t *view, size_t lines_max)
 {
-    struct bytes rest = bytes_of(out_text_in(view, "text"), strlen(out_text_in(view, "text")));
+    struct bytes rest = text_bytes(out_text_in(view, "text"));
     const int width = (int)strlen(label);
 
     while (rest.size > 0 && strchr(" \n", rest.data[rest.size - 1]) != NULL) rest.size--;
@@ -147,8 +147,7 @@ static void each_string(json_t *value, string_visit *visit, json_t *context)
     json_t *member;
 
     if (json_is_string(value)) visit(value, context);
-    for (size_t i = 0; i < json_array_size(value); i++)
-        each_string(json_array_get(value, i), visit, context);
+    JSON_EACH (value, item) each_string(item, visit, context);
     json_object_foreach(value, key, member)
     {
         const bool is_text = strcmp(key, "text") == 0 && json_object_get(value, "role") != NULL;

@@ -11,11 +11,11 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "client/older/results.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
-#include "output/out.h"
 #include "review/dossier_work.h"
 
 /* ---- the results that the node has judged ------------------------------------------------ */
@@ -47,16 +47,14 @@ void dossier_decimal(const json_t *decimal, char to[DOSSIER_DECIMAL_SIZE])
 
 static json_t *metrics_of(const json_t *payload)
 {
-    const json_t *list = json_object_get(payload, "metrics"), *metric = NULL;
+    const json_t *list = json_object_get(payload, "metrics");
     json_t *metrics = json_object();
     char text[DOSSIER_DECIMAL_SIZE];
-    size_t i = 0;
 
-    json_array_foreach(list, i, metric)
-    {
+    JSON_EACH (list, metric) {
         if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
         dossier_decimal(json_object_get(metric, "value"), text);
-        dossier_set(metrics, out_text_or_null(metric, "name"), text);
+        out_set_text(metrics, out_text_or_null(metric, "name"), text);
     }
     return metrics;
 }
@@ -73,23 +71,23 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     json_t *payload = history_payload(event, work->arena);
     json_t *result = dossier_act(item);
 
-    dossier_set(
+    out_set_text(
         result, "kind",
         assesses ? "risk"
                  : event_value_text(event->bytes, attests ? "kind" : "category", work->arena));
-    dossier_set(result, "suite", event->judged.suite);
+    out_set_text(result, "suite", event->judged.suite);
     DOSSIER_RESULT_DETAILS(COPY_DETAIL);
     if (event->type == EVENT_EVALUATION_RECORDED)
         (void)json_object_set_new(
             result, "suite_digest",
             out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
-    dossier_set(result, "result",
-                event_value_text(event->bytes,
-                                 assesses  ? "tier"
-                                 : attests ? "verdict"
-                                           : "result",
-                                 work->arena));
-    if (attests && !event_is_compared(event)) dossier_set(result, "result", "not-compared");
+    out_set_text(result, "result",
+                 event_value_text(event->bytes,
+                                  assesses  ? "tier"
+                                  : attests ? "verdict"
+                                            : "result",
+                                  work->arena));
+    if (attests && !event_is_compared(event)) out_set_text(result, "result", "not-compared");
     (void)json_object_set_new(result, "metrics", metrics_of(payload));
     json_decref(payload);
     return result;
@@ -102,12 +100,12 @@ static json_t *judged_result_of(struct dossier_work *work, const struct history_
     json_t *result = result_of(work, item);
 
     if (strcmp(item->event.subject, out_text_in(work->dossier, "version")) != 0)
-        dossier_set(result, "version", item->event.subject);
+        out_set_text(result, "version", item->event.subject);
     if (judged == NULL) return result;
-    dossier_set(result, "artifact", judged->artifact);
-    dossier_set(result, "note", judged->note);
+    out_set_text(result, "artifact", judged->artifact);
+    out_set_text(result, "note", judged->note);
     if (item->event.type == EVENT_EVALUATION_RECORDED)
-        dossier_set(result, "outcome", judged->outcome);
+        out_set_text(result, "outcome", judged->outcome);
     if (judged->counts) (void)json_object_set_new(result, "counts", json_true());
     if (judged->blocks) (void)json_object_set_new(result, "blocks", json_true());
     return result;
@@ -259,8 +257,8 @@ static enum tally_err read_recipes(struct runs *runs)
     }
     json_decref(runs->proposed);
     if (cut)
-        dossier_append(runs->work->dossier, "limits",
-                       json_string("the runs were not compared with every recipe"));
+        out_append(runs->work->dossier, "limits",
+                   json_string("the runs were not compared with every recipe"));
     return err;
 }
 
@@ -405,13 +403,13 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
     json_t *row = judged_result_of(runs->work, run->item, judged);
 
     if (judged == NULL && !hash_equal(root_of(run->name), root_of(runs->own)))
-        dossier_set(row, "artifact", "relative");
+        out_set_text(row, "artifact", "relative");
     if (miss != NULL) (void)json_object_set(row, "missed", miss);
     if (retraction == NULL) return row;
     json_t *retracted = dossier_act(retraction);
 
-    dossier_set(retracted, "cause",
-                event_value_text(retraction->event.bytes, "cause", runs->work->arena));
+    out_set_text(retracted, "cause",
+                 event_value_text(retraction->event.bytes, "cause", runs->work->arena));
     (void)json_object_set_new(row, "retracted", retracted);
     return row;
 }
@@ -422,9 +420,7 @@ static void find_compared(struct runs *runs, const char *suite)
     const json_t *results = json_object_get(runs->work->dossier, "results");
 
     runs->compared = (struct tally_hash){{0}};
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        const json_t *result = json_array_get(results, i);
-
+    JSON_EACH (results, result) {
         if (out_is(result, "kind", runs->kind) && out_is(result, "suite", suite))
             (void)out_hash_in(result, "suite_digest", &runs->compared);
     }
@@ -504,15 +500,15 @@ static void add_suites(struct runs *runs, const struct run *list, uint32_t count
             json_object_get(suite, "last_miss") == NULL ? SUITES_MAX : 2 * SUITES_MAX;
 
         if (json_array_size(json_object_get(dossier, "runs")) < most)
-            dossier_append(dossier, "runs", json_incref(suite));
+            out_append(dossier, "runs", json_incref(suite));
         else
             omitted++;
         json_decref(suite);
     }
     if (omitted > 0)
-        dossier_append(dossier, "limits",
-                       json_sprintf("the history omits %u suite%s; see 'tally log'", omitted,
-                                    omitted == 1 ? "" : "s"));
+        out_append(dossier, "limits",
+                   json_sprintf("the history omits %u suite%s; see 'tally log'", omitted,
+                                omitted == 1 ? "" : "s"));
 }
 
 /* The first name is the version's own. */
@@ -548,8 +544,7 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
 {
     const json_t *suites = json_object_get(dossier, "runs");
 
-    for (size_t i = 0; i < json_array_size(suites); i++) {
-        const json_t *suite = json_array_get(suites, i);
+    JSON_EACH (suites, suite) {
         const long long misses = out_number_in(suite, "misses");
 
         if (!out_true_in(suite, "passed_after_misses")) continue;
@@ -589,8 +584,8 @@ static enum tally_err take_same(void *context, const struct history_event *item)
 /* The node's results can name versions that a bounded search does not reach. */
 static void take_judged(const struct search *search, const json_t *results)
 {
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        const char *version = out_text_in(json_array_get(results, i), "version");
+    JSON_EACH (results, result) {
+        const char *version = out_text_in(result, "version");
 
         if (version[0] != '\0' && json_object_get(search->found, version) == NULL)
             (void)json_object_set_new(search->found, version, json_integer(0));
@@ -613,10 +608,10 @@ static enum tally_err find_names(struct dossier_work *work, struct search *searc
                        search, &model_cut);
     take_judged(search, json_object_get(work->dossier, "results"));
     take_judged(search, json_object_get(work->dossier, "other_results"));
-    dossier_append(work->dossier, "limits",
-                   json_sprintf("only %d recent versions of %s were searched for the same "
-                                "weights, so the history may be incomplete",
-                                RECORDS_SCAN_MAX, model_cut ? "this model" : "other models"));
+    out_append(work->dossier, "limits",
+               json_sprintf("only %d recent versions of %s were searched for the same "
+                            "weights, so the history may be incomplete",
+                            RECORDS_SCAN_MAX, model_cut ? "this model" : "other models"));
     return err;
 }
 
@@ -635,7 +630,7 @@ static const char *newest_of(json_t *found)
 
 static void add_name(struct dossier_work *work, const struct dossier_name *name)
 {
-    dossier_append(
+    out_append(
         work->dossier, "same_weights",
         json_pack("{s:s, s:o}", "version", name->registered->subject, "manifest_root",
                   out_json_hex(event_artifact(name->registered, "adapter")->manifest_root.bytes,
@@ -663,11 +658,10 @@ static enum tally_err read_names(struct dossier_work *work, struct dossier_name 
         ++*count;
     }
     if (json_object_size(search.found) > 0)
-        dossier_append(
-            work->dossier, "limits",
-            json_sprintf("the history omits %zu older version%s with the same weights",
-                         json_object_size(search.found),
-                         json_object_size(search.found) == 1 ? "" : "s"));
+        out_append(work->dossier, "limits",
+                   json_sprintf("the history omits %zu older version%s with the same weights",
+                                json_object_size(search.found),
+                                json_object_size(search.found) == 1 ? "" : "s"));
     json_decref(search.found);
     return err;
 }
@@ -694,16 +688,16 @@ static json_t *setback_of(struct dossier_work *work, const struct setback *setba
     const bool of_request = ended != NULL && ended->event.type == EVENT_APPROVAL_REQUESTED;
     json_t *row = dossier_act(setback->item);
 
-    dossier_set(row, "type",
-                event->type == EVENT_APPROVAL_REJECTED     ? "rejected"
-                : event->type == EVENT_VERSION_QUARANTINED ? "quarantined"
-                : event->type == EVENT_VERSION_REVOKED     ? "revoked"
-                : of_request                               ? "request_withdrawn"
-                                                           : "approval_withdrawn");
-    dossier_set(row, "cause", event_value_text(event->bytes, "cause", work->arena));
-    if (ended != NULL) dossier_set(row, "environment", ended->event.environment);
+    out_set_text(row, "type",
+                 event->type == EVENT_APPROVAL_REJECTED     ? "rejected"
+                 : event->type == EVENT_VERSION_QUARANTINED ? "quarantined"
+                 : event->type == EVENT_VERSION_REVOKED     ? "revoked"
+                 : of_request                               ? "request_withdrawn"
+                                                            : "approval_withdrawn");
+    out_set_text(row, "cause", event_value_text(event->bytes, "cause", work->arena));
+    if (ended != NULL) out_set_text(row, "environment", ended->event.environment);
     if (strcmp(event->subject, out_text_in(work->dossier, "version")) != 0)
-        dossier_set(row, "version", event->subject);
+        out_set_text(row, "version", event->subject);
     return row;
 }
 
@@ -734,12 +728,12 @@ static enum tally_err add_setbacks(struct dossier_work *work, const struct dossi
     if (count > 1) qsort(list, count, sizeof *list, oldest_first);
     (void)json_object_set_new(work->dossier, "setbacks", json_array());
     for (uint32_t i = omitted; i < count; i++)
-        dossier_append(work->dossier, "setbacks", setback_of(work, &list[i]));
+        out_append(work->dossier, "setbacks", setback_of(work, &list[i]));
     if (omitted > 0)
-        dossier_append(work->dossier, "limits",
-                       json_sprintf("only the newest %d of %u rejections, withdrawals and "
-                                    "quarantines are listed",
-                                    SETBACKS_MAX, count));
+        out_append(work->dossier, "limits",
+                   json_sprintf("only the newest %d of %u rejections, withdrawals and "
+                                "quarantines are listed",
+                                SETBACKS_MAX, count));
     return TALLY_OK;
 }
 

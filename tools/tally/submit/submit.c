@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
@@ -516,12 +517,9 @@ void submit_print_missing(struct output *output, const struct pending *pending)
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const uint32_t count = pending_missing(pending, missing);
 
-    for (uint32_t i = 0; i < count; i++) {
-        char hex[OUT_HEX_SIZE];
-
+    for (uint32_t i = 0; i < count; i++)
         out_line(output, "missing", "'%s' signature by the key with id %s",
-                 event_meaning_name(missing[i].meaning), out_hex(missing[i].key_id.bytes, hex));
-    }
+                 event_meaning_name(missing[i].meaning), OUT_HEX(missing[i].key_id.bytes));
 }
 
 struct json_t *submit_json_missing(const struct pending *pending)
@@ -596,7 +594,7 @@ enum tally_err submit_send(struct submit *submit)
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
-    const uint64_t deadline_ms = cluster_now_ms() + submit->options.cluster.timeout_ms;
+    const uint64_t deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
 
     print_effects(submit);
     if (pending_missing(&submit->pending, missing) > 0) {

@@ -14,9 +14,11 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "base/text/redact.h"
 #include "client/build/erase.h"
 #include "client/receipt_renew.h"
@@ -179,7 +181,7 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
     err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
     for (uint32_t tries = 0;
          err == TALLY_E_QUORUM || (err == TALLY_E_SIGNATURE && try_another(client, &tries));) {
-        const uint64_t now_ms = cluster_now_ms();
+        const uint64_t now_ms = clock_monotonic_ms();
         const uint32_t cosigners = err == TALLY_E_QUORUM ? receipt_judge_cosigners(judge) : 0;
         struct tally_diag why = {""};
 
@@ -215,7 +217,7 @@ enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
     struct tally_diag diag = {""};
     struct bytes renewed = {0};
     enum tally_err err = receipt_renew_wait(trust, NULL, proof, 0, arena, &renewed, &diag);
-    const uint64_t now_ms = cluster_now_ms();
+    const uint64_t now_ms = clock_monotonic_ms();
 
     if (receipt_renew_retries(err) && now_ms < deadline_ms) {
         if (isatty(fileno(output->err)))
@@ -300,7 +302,7 @@ static enum tally_err settle_effects(struct submit *submit, const struct tally_o
 static enum tally_err print_outcome(struct submit *submit, const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
-    char time[OUT_TIME_SIZE], decision[TEXT_SIZE];
+    char decision[TEXT_SIZE];
     enum tally_err err = settle_effects(submit, outcome);
 
     if (err != TALLY_OK) return err;
@@ -312,7 +314,7 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
         err = print_json(submit, outcome);
     } else {
         (void)fprintf(output->out, "record %llu at %s: %s%s\n",
-                      (unsigned long long)outcome->index, out_time_ms(outcome->time_ms, time),
+                      (unsigned long long)outcome->index, OUT_TIME_MS(outcome->time_ms),
                       decision, outcome->repeated ? " (already recorded earlier)" : "");
         if (submit->out != NULL)
             (void)fprintf(output->out, "receipt in %s%s\n", submit->out,

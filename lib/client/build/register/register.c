@@ -19,6 +19,7 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
 #include "client/build/register/adapter_text.h"
@@ -390,11 +391,7 @@ struct inputs {
 
 static void add_once(json_t *refs, json_t *ref)
 {
-    bool known = false;
-
-    for (size_t i = 0; i < json_array_size(refs); i++)
-        known = known || json_equal(json_array_get(refs, i), ref) != 0;
-    if (!known) (void)json_array_append(refs, ref);
+    if (!out_has(refs, ref)) (void)json_array_append(refs, ref);
     json_decref(ref);
 }
 

@@ -94,10 +94,9 @@ static enum tally_err run_events(struct cli *cli)
 {
     char who[WHO_SIZE];
 
-    if (cli_flag(cli, "json") && cli_flag(cli, "markdown")) {
+    if (cli_flag(cli, "json") && cli_flag(cli, "markdown"))
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either --json or --markdown, but not both");
-    }
     if (cli_flag(cli, "json")) return list_json(cli);
     if (cli_flag(cli, "markdown")) {
         list_markdown(cli);
@@ -149,11 +148,8 @@ static const char *joined(const json_t *list, const char *between, char *to, siz
 static void print_fields(struct cli *cli, const json_t *fields)
 {
     char values[1024];
-    size_t i;
-    const json_t *field;
 
-    json_array_foreach(fields, i, field)
-    {
+    JSON_EACH (fields, field) {
         const json_t *names = json_object_get(field, "values");
         const bool list = out_true_in(field, "list");
 
@@ -171,11 +167,8 @@ static void print_fields(struct cli *cli, const json_t *fields)
 static void print_refs(struct cli *cli, const json_t *refs)
 {
     char names[256];
-    size_t i;
-    const json_t *ref;
 
-    json_array_foreach(refs, i, ref)
-    {
+    JSON_EACH (refs, ref) {
         const json_t *types = json_object_get(ref, "names");
 
         out_line(cli->output, "refs", "%s%s: %s%s%s%s", out_text_or_null(ref, "rel"),

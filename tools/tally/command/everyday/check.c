@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "client/build/register/differences.h"
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
@@ -38,10 +39,7 @@ static const char last_line[] = "end\n";
 
 static void put_line(FILE *file, const char *name, const uint8_t *hash)
 {
-    char hex[HEX_SIZE + 1];
-
-    bytes_hex(hash, TALLY_HASH_BYTES, hex);
-    (void)fprintf(file, "%s %s\n", name, hex);
+    (void)fprintf(file, "%s %s\n", name, OUT_HEX(hash));
 }
 
 static bool put_lines(FILE *file, const struct tally_question *asked, bool complete)
@@ -114,7 +112,7 @@ static enum tally_err roots_file_read(struct cli *cli, const char *path,
            take_line(&text, "weights", &weights[asked->weights_count]))
         asked->weights_count++;
     if (asked->weights_count > 0) asked->weights = weights;
-    if (has_root && bytes_equal(text, bytes_of(last_line, strlen(last_line)))) return TALLY_OK;
+    if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
     return cli_failf(cli, TALLY_E_MALFORMED,
                      "'%s' is not a complete file of roots; write it again with 'tally check "
                      "--save-roots'",

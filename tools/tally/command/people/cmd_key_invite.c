@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/build/workflow.h"
@@ -35,7 +36,7 @@ static const char *obstacle(const struct http_url *url)
                "put it behind an HTTPS proxy";
     (void)snprintf(origin, sizeof origin, "%s://%s", url->tls ? "https" : "http",
                    url->authority);
-    if (!webauthn_origin_valid(bytes_of(origin, strlen(origin))))
+    if (!webauthn_origin_valid(text_bytes(origin)))
         return "the ledger accepts only https://HOST[:PORT] and http://localhost:PORT, with at "
                "most 128 characters and an ASCII host name";
     return NULL;
@@ -129,7 +130,7 @@ static json_t *json_of(const struct public_file *file, const struct tally_hash *
 
 static enum tally_err run_show(struct cli *cli)
 {
-    char hex[OUT_HEX_SIZE], code[PUBLIC_FILE_CODE_SIZE];
+    char code[PUBLIC_FILE_CODE_SIZE];
     struct tally_diag diag = {""};
     struct public_file file;
     struct tally_hash id;
@@ -141,12 +142,12 @@ static enum tally_err run_show(struct cli *cli)
     if (cli_flag(cli, "json")) return out_json(cli->output, json_of(&file, &id));
     out_line(cli->output, "name", "%s", file.name);
     out_line(cli->output, "type", "%s", pubkey_type_name(pubkey_type(key)));
-    out_line(cli->output, "key id", "%s", out_hex(id.bytes, hex));
+    out_line(cli->output, "key id", "%s", OUT_HEX(id.bytes));
     out_line(cli->output, "code", "%s", public_file_code(&file, code));
     if (origin.size > 0)
         out_line(cli->output, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
     if (file.credential_size == 0) return TALLY_OK;
-    out_line(cli->output, "ledger", "%s", out_hex(file.ledger_id.bytes, hex));
+    out_line(cli->output, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
     out_line(cli->output, "trial", "valid; the device verified its user, and the passkey %s",
              file.synced ? "may be synced to other devices" : "is bound to that device");
     return TALLY_OK;

@@ -4,7 +4,6 @@
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "crypto/secret.h"
-#include "crypto/sign.h"
 #include "output/out.h"
 #include "server/api/tokens.h"
 

@@ -2,7 +2,6 @@
 
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
@@ -46,14 +45,14 @@ static json_t *propose(struct pack_hunks *hunks, struct bytes from, struct bytes
 static json_t *hunks_of(void *context, struct bytes from, struct bytes to)
 {
     struct pack_hunks *hunks = context;
-    char key[KEY_SIZE], old[OUT_HEX_SIZE], new[OUT_HEX_SIZE];
+    char key[KEY_SIZE];
     struct tally_hash digests[2];
 
     if (from.size == 0 || to.size == 0) return compare_lines(from, to, NULL);
     hash_sha256(from.data, from.size, &digests[0]);
     hash_sha256(to.data, to.size, &digests[1]);
-    (void)snprintf(key, sizeof key, "%s %s", out_hex(digests[0].bytes, old),
-                   out_hex(digests[1].bytes, new));
+    (void)snprintf(key, sizeof key, "%s %s", OUT_HEX(digests[0].bytes),
+                   OUT_HEX(digests[1].bytes));
     json_t *list = json_incref(json_object_get(hunks->used, key));
 
     if (list != NULL) return list;
@@ -78,7 +77,7 @@ enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct arena *arena,
     if (hunks->proposer == NULL || json_object_size(hunks->used) == 0) return TALLY_OK;
     char *text = json_dumps(hunks->used, JSON_COMPACT);
 
-    if (text != NULL) *ret_file = arena_copy(arena, bytes_of(text, strlen(text)));
+    if (text != NULL) *ret_file = arena_copy(arena, text_bytes(text));
     free(text);
     return ret_file->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

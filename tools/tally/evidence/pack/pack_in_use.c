@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack.h"
-#include "output/out.h"
 
 static bool is_of_model(const struct pack_in_use *uses, const char *subject)
 {
@@ -23,15 +23,9 @@ static enum tally_err add_use(struct pack_in_use *uses, struct pack_use_record i
     item.version = arena_strdup(uses->arena, item.version);
     item.environment = arena_strdup(uses->arena, item.environment);
     if (serves) item.place = arena_strdup(uses->arena, item.place);
-    struct pack_use_record *items =
-        arena_grow(uses->arena, uses->items, uses->count, sizeof *items);
-
-    if (items == NULL || item.version == NULL || item.environment == NULL ||
-        (serves && item.place == NULL))
+    if (item.version == NULL || item.environment == NULL || (serves && item.place == NULL))
         return TALLY_E_NO_MEMORY;
-    uses->items = items;
-    items[uses->count++] = item;
-    return TALLY_OK;
+    return ARENA_APPEND(uses->arena, uses->items, uses->count, item);
 }
 
 /* Ends the serving of this artifact at a place, or of every one if `root` is NULL. */
@@ -59,11 +53,10 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
                                    .place = event->subject,
                                    .root = activates ? deployment->manifest_root
                                                      : deployment->to_root};
-    char hex[OUT_HEX_SIZE];
 
     end_serving(uses, item,
                 activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
-    item.version = out_text_in(uses->known, out_hex(item.root.bytes, hex));
+    item.version = out_text_in(uses->known, OUT_HEX(item.root.bytes));
     return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
@@ -93,8 +86,6 @@ static enum tally_err learn_name(struct pack_in_use *uses, const char *key, cons
 enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
                                  const struct event *event)
 {
-    char hex[OUT_HEX_SIZE];
-
     if (event->type == EVENT_ENDPOINT_REGISTERED)
         return learn_name(uses, event->subject, event->environment);
     if (event->type == EVENT_DEPLOYMENT_ACTIVATED ||
@@ -104,8 +95,7 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
         is_of_model(uses, event->subject))
         return learn_alias(uses, index, event);
     if (event->type == EVENT_VERSION_REGISTERED && is_of_model(uses, event->subject))
-        return learn_name(uses,
-                          out_hex(event_artifact(event, "adapter")->manifest_root.bytes, hex),
+        return learn_name(uses, OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes),
                           event->subject);
     if (event->type != EVENT_STAGE_TRANSITIONED || !is_of_model(uses, event->subject))
         return TALLY_OK;

@@ -1,6 +1,7 @@
 /* Lists the decisions that changed eligibility, each with the records that it refers to. */
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 
@@ -25,13 +26,6 @@ static bool decides(enum event_type type)
     }
 }
 
-static int compare_positions(const void *a, const void *b)
-{
-    const uint32_t one = *(const uint32_t *)a, other = *(const uint32_t *)b;
-
-    return one < other ? -1 : one > other;
-}
-
 /* Writes the label `word`, followed by those of the events that the pack contains, in record
  * order. */
 static void put_events(struct page *page, const char *word, const struct tally_hash *events,
@@ -43,7 +37,7 @@ static void put_events(struct page *page, const char *word, const struct tally_h
         positions[count] = page_find(page, &events[i]);
         if (positions[count] != UINT32_MAX) count++;
     }
-    qsort(positions, count, sizeof *positions, compare_positions);
+    qsort(positions, count, sizeof *positions, compare_u32);
     if (count > 0) (void)fprintf(page->to, "<dt>%s</dt>\n", word);
     for (uint32_t i = 0; i < count; i++) {
         (void)fputs("<dd>", page->to);
@@ -83,10 +77,9 @@ static void put_ended(struct page *page, const struct event *event)
 static void put_decision(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
-    char time[OUT_TIME_SIZE];
 
     arena_reset(page->scratch, 0);
-    (void)fprintf(page->to, "<li><time>%s</time>\n<p>", page_time(event->time_ms, time));
+    (void)fprintf(page->to, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
     page_sentence(page, &event->item);
     page_mark(page, event->index);
     (void)fputs("</p>\n", page->to);

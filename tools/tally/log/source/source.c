@@ -372,10 +372,7 @@ enum tally_err source_check_members(struct source *source, struct tally_diag *di
         source->followed = true;
         err = check_signed(source, diag);
     }
-    if (err != TALLY_OK && unread != TALLY_OK) {
-        tally_diag_set(diag, "%s", why.text);
-        return unread;
-    }
+    if (err != TALLY_OK && unread != TALLY_OK) return fail(diag, unread, "%s", why.text);
     return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
 }
 
@@ -387,8 +384,7 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
     enum tally_err err;
 
     if (trust == NULL) return TALLY_OK;
-    if (!bytes_equal(checkpoint->origin,
-                     bytes_of(trust_origin(trust), strlen(trust_origin(trust)))))
+    if (!bytes_equal(checkpoint->origin, text_bytes(trust_origin(trust))))
         return fail(diag, TALLY_E_WRONG_LEDGER,
                     "the checkpoint belongs to ledger %.*s, but the trust file is for %s",
                     (int)checkpoint->origin.size, (const char *)checkpoint->origin.data,
@@ -787,7 +783,7 @@ void source_page_free(struct source_page *page)
 
 /* ---- recoveries, without reading the whole log ----------------------------------------- */
 
-static bool read_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
+bool source_link_is_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
 {
     struct tlogproof proof;
     struct proof_extra extra;
@@ -817,7 +813,8 @@ enum tally_err source_recoveries(struct source *source, struct json_t *list,
     }
     tally_client_close(client);
     for (uint32_t i = 0; err == TALLY_OK && i < links.count; i++)
-        if (read_recovery(links.list[i], source->arena, &event) && event.recovered.size < size)
+        if (source_link_is_recovery(links.list[i], source->arena, &event) &&
+            event.recovered.size < size)
             err = recoveries_add(list, event.recovered.size, event.recovered.time_ms);
     return err;
 }

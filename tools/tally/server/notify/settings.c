@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/text/address.h"
 #include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "formats/record/validity.h"
@@ -97,8 +98,8 @@ bool notify_wants_any(const struct notify_target *target, struct notify_topic to
 
 bool notify_wants_request(const struct notify_target *target, const json_t *principals)
 {
-    for (size_t i = 0; i < json_array_size(principals); i++) {
-        const char *subject = json_string_value(json_array_get(principals, i));
+    JSON_EACH (principals, item) {
+        const char *subject = json_string_value(item);
 
         if (lists(&target->waiting_for, subject) ||
             lists(&target->waiting_for, subject + PRINCIPAL_PREFIX_SIZE))
@@ -111,25 +112,12 @@ bool notify_wants_request(const struct notify_target *target, const json_t *prin
 
 static bool is_type(const char *text)
 {
-    for (size_t i = 0; i < NOTIFY_TYPES; i++)
-        if (strcmp(notify_type_names[i], text) == 0) return true;
-    return false;
+    return text_among(text, notify_type_names, NOTIFY_TYPES);
 }
 
 static bool is_event(const char *text)
 {
     return event_type_named(text) != NULL;
-}
-
-/* Whole segments of a subject, starting with a known first segment. */
-bool notify_is_prefix(const char *text)
-{
-    char longer[LIMIT_SUBJECT_SIZE + sizeof "/x"];
-    const char *fault = NULL;
-
-    return event_subject_kind(text, &fault) != SUBJECT_NONE ||
-           (snprintf(longer, sizeof longer, "%s/x", text) < (int)sizeof longer &&
-            event_subject_kind(longer, &fault) != SUBJECT_NONE);
 }
 
 static bool is_principal(const char *text)
@@ -168,7 +156,7 @@ static void check_target(struct config *config, const struct notify_settings *se
                "governance, reversal, eligible or record");
     check_each(config, &target->events, is_event,
                "is not an event type; run 'tally events' to list the types");
-    check_each(config, &target->subjects, notify_is_prefix,
+    check_each(config, &target->subjects, event_scope_valid,
                "is neither a subject, such as model/scorer, nor the first segments of one");
     check_each(config, &target->waiting_for, is_principal, "is not the id of a principal");
 }

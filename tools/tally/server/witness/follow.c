@@ -17,10 +17,10 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 
@@ -101,8 +101,7 @@ static int is_note(const struct dirent *entry)
 static int list_notes(const struct witness *witness, const char *folder,
                       struct dirent ***ret_entries)
 {
-    char path[DISK_PATH_MAX];
-    const int count = scandir(witness_path(witness, folder, path), ret_entries, is_note, NULL);
+    const int count = scandir(WITNESS_PATH(witness, folder), ret_entries, is_note, NULL);
 
     if (count < 0) *ret_entries = NULL;
     return count < 0 ? 0 : count;
@@ -161,11 +160,11 @@ static enum tally_err keep_unproven(struct witness_follower *follower,
                                     struct tally_diag *diag)
 {
     const struct witness *witness = follower->witness;
-    char id[48], pending[64], unproven[64], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
+    char id[48], pending[64], unproven[64], path[DISK_PATH_MAX];
     struct stat status;
 
     (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", note->checkpoint.size,
-                   out_hex(note->checkpoint.root.bytes, root));
+                   OUT_HEX(note->checkpoint.root.bytes));
     (void)snprintf(pending, sizeof pending, "pending/%s", id);
     (void)snprintf(unproven, sizeof unproven, "unproven/%s", id);
     const bool alerted = disk_exists(witness_path(witness, unproven, path));
@@ -359,7 +358,7 @@ static void stop_at_fault(struct witness_follower *follower)
     if (result->has_index) text_put(&text, ", at record %" PRIu64, result->index);
     text_put(&text, ": ");
     /* The diagnosis may quote the record. */
-    (void)inert_copy(bytes_of(result->diag.text, strlen(result->diag.text)), false, cause);
+    (void)inert_copy(text_bytes(result->diag.text), false, cause);
     delivery_put_quoted(&text, "", cause);
     (void)snprintf(id, sizeof id, "%" PRIu64, result->index);
     json_t *data = json_pack("{s:o*, s:s, s:s, s:s%}", "index",

@@ -13,10 +13,10 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
-#include "formats/receipt/receipt.h"
+#include "base/text/out_values.h"
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
-#include "output/out.h"
+#include "log/source/source.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 
@@ -113,10 +113,10 @@ enum tally_err witness_recovery_dropped(struct witness_follower *follower, struc
                               .dropped = tile_folder_size(witness->copy, TILE_LATEST) -
                                          verdict->divergence,
                               .recovered = recovered};
-    char id[OUT_HEX_SIZE], name[NAME_SIZE];
+    char name[NAME_SIZE];
     const enum tally_err err = export_file_write_synced(
-        witness->folder, archived(out_hex(stop.id.bytes, id), "recovery.tally-fork", name),
-        proof, diag);
+        witness->folder, archived(OUT_HEX(stop.id.bytes), "recovery.tally-fork", name), proof,
+        diag);
 
     if (err == TALLY_OK) stop_at_recovery(follower, &stop, name);
     return err;
@@ -137,21 +137,6 @@ static uint64_t recovered_before(struct witness *witness, const struct export_ch
     return err == TALLY_OK ? time_ms : 0;
 }
 
-/* Decodes a link that was verified when the witness followed it. */
-static bool is_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
-{
-    struct tlogproof proof;
-    struct proof_extra extra;
-    struct record record;
-
-    return tlogproof_parse(link.data, link.size, &proof, NULL) == TALLY_OK &&
-           receipt_read_extra(&proof, arena, &extra, NULL) == TALLY_OK &&
-           record_decode(extra.record, arena, &record, NULL) == TALLY_OK &&
-           record.kind == RECORD_EVENT &&
-           record_event(&record, arena, ret_event, NULL) == TALLY_OK &&
-           ret_event->type == EVENT_LEDGER_RECOVERED;
-}
-
 void witness_recovery_check(struct witness_follower *follower,
                             const struct export_checkpoint *audited,
                             const struct export_checkpoint *copy)
@@ -169,7 +154,8 @@ void witness_recovery_check(struct witness_follower *follower,
         after_ms < until_ms ? witness_links(witness, follower->arena) : (struct links){0};
 
     for (uint32_t i = 0; i < links.count && !witness->halted; i++) {
-        if (!is_recovery(links.list[i], follower->arena, &event)) continue;
+        /* The link was verified when the witness followed it. */
+        if (!source_link_is_recovery(links.list[i], follower->arena, &event)) continue;
         const struct stop stop = {.id = event.hash,
                                   .kept = event.recovered.size,
                                   .time_ms = event.recovered.time_ms,
@@ -194,8 +180,6 @@ static const char *stopped_at(const struct witness *witness)
 enum tally_err witness_recovery_accept(const struct witness *witness, const char *id,
                                        struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-
     if (witness->stopped == NULL)
         return fail(
             diag, TALLY_E_INVALID,
@@ -210,10 +194,9 @@ enum tally_err witness_recovery_accept(const struct witness *witness, const char
                     "with the holders of the root keys",
                     stopped_at(witness));
     char *text = json_dumps(json_object_get(witness->stopped, "data"), JSON_COMPACT);
-    const enum tally_err err = text == NULL
-                                   ? TALLY_E_NO_MEMORY
-                                   : file_write(witness_path(witness, "accepted", path),
-                                                bytes_of(text, strlen(text)), 0644, diag);
+    const enum tally_err err = text == NULL ? TALLY_E_NO_MEMORY
+                                            : file_write(WITNESS_PATH(witness, "accepted"),
+                                                         text_bytes(text), 0644, diag);
 
     free(text);
     return err;
@@ -240,10 +223,9 @@ static enum tally_err archive(const struct witness *witness, const char *id, con
 static enum tally_err copy_note(const struct witness *witness, const char *from, const char *to,
                                 struct arena *arena, struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
     struct bytes note = {0};
     const enum tally_err err =
-        disk_read(witness_path(witness, from, path), LIMIT_NOTE_SIZE, arena, &note, diag);
+        disk_read(WITNESS_PATH(witness, from), LIMIT_NOTE_SIZE, arena, &note, diag);
 
     if (err != TALLY_OK || note.size == 0) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     return export_file_write_synced(witness->folder, to, note, diag);
@@ -254,12 +236,12 @@ static enum tally_err archive_history(const struct witness *witness, const char 
                                       struct arena *arena, struct tally_diag *diag)
 {
     static const char *const names[] = {"audited", "conflict", "log"};
-    char path[DISK_PATH_MAX], name[NAME_SIZE];
+    char name[NAME_SIZE];
     enum tally_err err =
         copy_note(witness, "cosigned", archived(id, "cosigned", name), arena, diag);
 
     if (err == TALLY_OK)
-        err = file_write(witness_path(witness, "cosigned", path), bytes_of("", 0), 0644, diag);
+        err = file_write(WITNESS_PATH(witness, "cosigned"), bytes_of("", 0), 0644, diag);
     /* The old copy becomes an export of all its records, whether or not they were cosigned. */
     if (err == TALLY_OK) err = copy_note(witness, "log/latest", "log/checkpoint", arena, diag);
     for (size_t i = 0; i < COUNT(names) && err == TALLY_OK; i++)
@@ -273,13 +255,12 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
     const char *id = out_text_in(accepted, "id"), *note = out_text_in(accepted, "note");
     const json_t *dropped = json_object_get(accepted, "dropped");
     struct export_checkpoint recovered;
-    char path[DISK_PATH_MAX];
 
     if (id[0] == '\0' ||
-        export_checkpoint_parse(bytes_of(note, strlen(note)), &recovered, NULL) != TALLY_OK)
+        export_checkpoint_parse(text_bytes(note), &recovered, NULL) != TALLY_OK)
         return fail(diag, TALLY_E_CORRUPT,
                     "'%s' is damaged; create a new witness with a new key",
-                    witness_path(witness, "accepted", path));
+                    WITNESS_PATH(witness, "accepted"));
     witness_note_set(&witness->accepted, &recovered);
     witness->accepted_ms = (uint64_t)out_number_in(accepted, "time_ms");
     witness->accepted_size = (uint64_t)out_number_in(dropped, "first");
@@ -288,7 +269,7 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
                              ? archive_history(witness, id, arena, diag)
                              : TALLY_OK;
 
-    if (err == TALLY_OK) err = disk_remove(witness_path(witness, "stopped", path), diag);
+    if (err == TALLY_OK) err = disk_remove(WITNESS_PATH(witness, "stopped"), diag);
     if (err != TALLY_OK) return err;
     output_note(witness->output, "continuing after the accepted recovery %s", id);
     json_decref(witness->stopped);

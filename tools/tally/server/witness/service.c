@@ -13,11 +13,11 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
 #include "http_server/bearer.h"
 #include "http_server/message.h"
-#include "output/out.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/witness/witness_internal.h"
@@ -111,7 +111,7 @@ static bool is_vouched(const struct witness *witness, const struct trust *trust,
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
         if (note_line_by(line, &trust->witnesses[i].key)) return true;
     /* Other readers may know a log key that the witness's trust file lacks. */
-    return bytes_equal(line->name, bytes_of(witness->origin, strlen(witness->origin)));
+    return bytes_equal(line->name, text_bytes(witness->origin));
 }
 
 /* Chooses the lines to store and serve. Anyone may submit a note, and one false line by a key
@@ -206,8 +206,7 @@ static struct http_response handle_submission(struct witness *witness,
     if (add_checkpoint_parse(request->body, &call.request, &call.diag) != TALLY_OK ||
         export_checkpoint_parse(call.request.note, &call.note, &call.diag) != TALLY_OK)
         return refuse_call(400, call.diag.text);
-    if (!bytes_equal(call.note.checkpoint.origin,
-                     bytes_of(witness->origin, strlen(witness->origin))))
+    if (!bytes_equal(call.note.checkpoint.origin, text_bytes(witness->origin)))
         return refuse_call(404, "the witness does not follow the log with this origin");
     witness_lock(witness);
     const struct http_response response = judge_call(&call, request->expired, wait_ms);
@@ -353,10 +352,9 @@ static enum tally_err listen_on(struct service *service, const struct http_liste
         .context = service,
     };
     struct tally_hash digest;
-    char hex[OUT_HEX_SIZE];
 
     hash_sha256(witness->origin, strlen(witness->origin), &digest);
-    (void)snprintf(service->prefix, sizeof service->prefix, "/%s/", out_hex(digest.bytes, hex));
+    (void)snprintf(service->prefix, sizeof service->prefix, "/%s/", OUT_HEX(digest.bytes));
     service->site =
         (struct tiles_site){witness->copy, service->prefix, service->tokens != NULL};
     return runtime_listen(&options, &witness->server, diag);
