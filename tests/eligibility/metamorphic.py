@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from history import PEOPLE, REASONS, Answer, History, Question, Step, in_scope
-from identities import contents_of, is_movable
+from identities import contents_of, is_movable, is_tuned
 from state import Roles, finding_of
 
 FINDING_REASONS = REASONS[REASONS.index("revoked") : REASONS.index("retired")]
@@ -45,6 +45,10 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     copy, first = artifacts[step.subject], artifacts[original]
     if copy.hosted and (is_movable(copy.hosted) or contents_of(copy.prompts) != contents_of(first.prompts)):
         return None  # it can be another application, or state another base
+    bases = (each.artifact for each in history.steps if each.command == "base register")
+    is_application = not is_tuned(first.hosted) or any(each.primary == first.primary for each in bases)
+    if first.hosted and is_application and not copy.hosted:
+        return None  # it only lists the digest of the identifier, which an application does not own
     repackaged = copy.primary and copy.primary == first.primary and copy.secondary >= first.secondary
     # If registrations of the original disagree about its digests, one of them makes a false claim.
     claims = {each.artifact for each in history.steps if each.artifact and each.artifact.root == first.root}
