@@ -34,11 +34,10 @@ class Applications(Model):
         if self.level < 6 or not is_movable(version.hosted) or not approval or approval.withdrawn or lineage.relocated:
             yield
             return
-        lineage.relocated = {version: self.newest_bases(version, environment)}
-        lineage.forget_inputs()
+        memory, lineage.relocated = lineage.memory, {version: self.newest_bases(version, environment)}
+        lineage.forget()
         yield
-        lineage.relocated = {}
-        lineage.forget_inputs()
+        lineage.memory, lineage.relocated = memory, {}
 
     def judge(self, version: Subject, environment: str) -> tuple[set[str], set[str], int]:
         with self.located(version, environment):

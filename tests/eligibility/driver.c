@@ -153,6 +153,7 @@ static void open_ledger(struct driver *driver, char *request)
     run->result.boundary = false;
     seal_genesis(driver, request);
     fixture_chain_begin(&run->fixture, &run->chain);
+    run->chain.is_unsigned = true;
     driver_must(driver, store_mem_open(&run->store));
     driver_must(driver, ledger_create(run->store, run->fixture.genesis_file, &driver->diag));
     driver_must(driver, ledger_open(run->store, &run->ledger, &driver->diag));

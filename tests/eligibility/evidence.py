@@ -137,8 +137,8 @@ class Evidence(State):
         tested = {digest}.union(*(each.contains for each in named))
         if digest in lineage.first and lineage.first[digest].index < result.step.id:
             tested |= lineage.first[digest].own
-        sources = self.test_sources(result)
         training = [each for each in lineage.attested_inputs(version) if each.kind == "dataset"]
+        sources = self.test_sources(result) if training else frozenset()
         for data in training:
             overlaps = data.index < result.step.id and any(overlap(data, each) for each in named)
             shares = overlaps or bool(self.contents(data) & tested)

@@ -5,12 +5,16 @@ This follows "Which findings concern a version" in docs/reference/eligibility.md
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Set
+from collections import defaultdict
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from history import Artifact, model_of
 from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned, tuned_from
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
 
 
 @dataclass(eq=False)
@@ -87,6 +91,18 @@ class Input(NamedTuple):
     by_maker: bool  # an attributed input that a maker named before the version was registered
 
 
+def remembered(method: Callable[[Lineage, Key], Value]) -> Callable[[Lineage, Key], Value]:
+    """Keep the results of a method until the lineage changes. Callers must not modify them."""
+
+    def look_up(lineage: Lineage, key: Key) -> Value:
+        known: dict[Key, Value] = lineage.memory[method]
+        if key not in known:
+            known[key] = method(lineage, key)
+        return known[key]
+
+    return look_up
+
+
 class Lineage:
     """All registered subjects, and what each one is built from."""
 
@@ -95,7 +111,10 @@ class Lineage:
         self.first: dict[str, Subject] = {}  # the first subject with each manifest root
         self.level = 0  # in force
         self.relocated: dict[Subject, list[Subject]] = {}  # the further bases of an application during its answer
-        self._inputs: dict[Subject, list[Input]] = {}
+        self.forget()
+
+    def forget(self) -> None:
+        self.memory: dict[object, dict[Any, Any]] = defaultdict(dict)
 
     def weigh(self, subject: Subject, artifact: Artifact) -> None:
         """Work out the weights of a subject that is about to be registered."""
@@ -164,7 +183,8 @@ class Lineage:
         if first and not self.differ_in_kind(application, first, True):
             application.contains |= first.contains
         if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
-            application.contains |= {each for each in artifact.primary | artifact.secondary if any(self.claims({each}))}
+            digests = artifact.primary | artifact.secondary
+            application.contains |= {each for each in digests if self.claims(frozenset([each]))}
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
@@ -194,12 +214,12 @@ class Lineage:
             self.first.setdefault(subject.root, subject)
         if subject.kind == "dataset" and not subject.is_old:
             self.connect(subject)
-        self._inputs.clear()
+        self.forget()
 
     def complete(self, run: Subject, root: str, index: int) -> None:
         run.root, run.index = root, index
         run.output = self.weights_of(root) if root in self.first else frozenset()
-        self._inputs.clear()
+        self.forget()
 
     def weights_of(self, root: str) -> frozenset[str]:
         """Return the own weights of an artifact that is named only by its manifest root."""
@@ -214,16 +234,17 @@ class Lineage:
             return claim.own
         return claim.output or (self.first[claim.root].own if claim.root in self.first else frozenset([claim.root]))
 
-    def claims(self, weights: Set[str]) -> Iterator[Subject]:
-        """Yield the versions and completed runs that name inputs for some of these weights."""
-        for each in self.subjects.values():
-            if each.named and each.root and each.kind != "dataset" and self.produced(each) & weights:
-                yield each
+    @remembered
+    def claims(self, weights: frozenset[str]) -> list[Subject]:
+        """Return the versions and completed runs that name inputs for some of these weights."""
+        naming = (each for each in self.subjects.values() if each.named and each.root and each.kind != "dataset")
+        return [each for each in naming if self.produced(each) & weights]
 
     def origin(self, digest: str) -> Subject:
         """Return the first subject that was registered with these weights as its own."""
         return next(each for each in self.subjects.values() if digest in each.own)
 
+    @remembered
     def making(self, digest: str) -> list[Subject]:
         """Return the first registration of these weights, and the runs that produced them."""
         origin = self.origin(digest)
@@ -240,6 +261,7 @@ class Lineage:
             return True
         return any(claim.parties & self.makers(each) for each in self.produced(claim) & weights)
 
+    @remembered
     def parents(self, subject: Subject) -> list[Subject]:
         """Return the declared inputs of a subject, without their own inputs."""
         if subject.kind == "base":
@@ -273,6 +295,7 @@ class Lineage:
         bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
         return [*filter(None, bases), *self.relocated.get(version, [])]
 
+    @remembered
     def carriers(self, version: Subject) -> list[Subject]:
         """Return what an application runs on."""
         if not version.is_application:
@@ -282,9 +305,6 @@ class Lineage:
         weights = frozenset().union(*(each.own for each in direct))
         return [each for each in self.built_from(self.parents(version)) if each.own & weights and each is not version]
 
-    def forget_inputs(self) -> None:
-        self._inputs = {}
-
     def built_from(self, inputs: Iterable[Subject], without: Container[str] = ()) -> list[Subject]:
         """Return these inputs and all their declared inputs, except through the subjects `without`."""
         found = [each for each in dict.fromkeys(inputs) if each.name not in without]
@@ -293,16 +313,21 @@ class Lineage:
             found += [parent for parent in parents if parent not in found and parent.name not in without]
         return found
 
+    @remembered
     def inputs(self, version: Subject) -> list[Input]:
         """Return the declared and the attributed inputs of a version or a run."""
-        if version not in self._inputs:
-            self._inputs[version] = self.inputs_without(version, ())
-        return self._inputs[version]
+        return self.inputs_without(version, ())
 
+    @remembered
+    def declared(self, version: Subject) -> list[Subject]:
+        return [each.subject for each in self.inputs(version) if each.declared]
+
+    @remembered
     def attested_inputs(self, version: Subject) -> list[Subject]:
         """Return the declared inputs, and those that a maker named before the version was registered."""
         return [each.subject for each in self.inputs(version) if each.declared or each.by_maker]
 
+    @remembered
     def trained_on(self, version: Subject) -> set[Subject]:
         """Return the attested inputs that something other than a data set names."""
         named: set[Subject] = set()
@@ -311,6 +336,7 @@ class Lineage:
             named.update(self.parents(user), *(each.named for each in claims if each.index < version.index))
         return named
 
+    @remembered
     def ancestors(self, version: Subject) -> list[Subject]:
         return [version, *(each for each in self.attested_inputs(version) if each.is_version)]
 

@@ -59,7 +59,7 @@ class Model(Evidence, Monitoring):
                 yield subject, by_maker and record.covers(version)
 
     def declared(self, version: Subject) -> list[Subject]:
-        return [each.subject for each in self.lineage.inputs(version) if each.declared]
+        return self.lineage.declared(version)
 
     def newest(self, records: Iterable[Record]) -> Iterable[Record]:
         """Drop the statuses, deprecations or rejections that a newer one has replaced."""

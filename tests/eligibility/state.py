@@ -118,7 +118,7 @@ class State:
 
     def set_level(self, level: int) -> None:
         self.level = self.lineage.level = level
-        self.lineage.forget_inputs()
+        self.lineage.forget()
 
     def reach(self, condition: str, outcome: bool) -> bool:
         """Count an outcome of a condition for the run's coverage, and return it."""
@@ -200,6 +200,8 @@ class State:
 
     def is_production(self, environment: str, before: int = 0) -> bool:
         """Is the environment of the kind production, by all corrections or by those before a step?"""
+        if not self.all("correct"):
+            return ENVIRONMENTS[environment] == "production"
         corrections = (each for each in self.corrections("environment/" + environment) if not 0 < before < each.step.id)
         return "production" in self.corrected(
             ENVIRONMENTS[environment], [(each, each.step.word) for each in corrections]

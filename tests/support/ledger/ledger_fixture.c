@@ -228,7 +228,7 @@ struct bytes fixture_block(struct fixture *fixture, struct fixture_chain *chain,
     uint8_t *block = must_alloc(fixture, 1, BLOCK_HEADER_SIZE + body.size);
 
     hash_sha256(body.data, body.size, &header.body_hash);
-    block_sign(&header, &fixture->members[chain->leader - 1].peer);
+    if (!chain->is_unsigned) block_sign(&header, &fixture->members[chain->leader - 1].peer);
     block_header_encode(&header, block);
     if (body.size > 0) memcpy(block + BLOCK_HEADER_SIZE, body.data, body.size);
     chain->index = header.index;

@@ -83,6 +83,7 @@ struct fixture_chain {
     uint64_t index, term, time_ms; /* of the last block */
     struct tally_hash hash;        /* of the last block */
     uint32_t leader;               /* who signs the next ones; member id */
+    bool is_unsigned;              /* nobody signs them, which suffices for ledger_apply */
 };
 /* The chain that is the genesis block; the leader is member 1, the term 1 for the next block.
  */
