@@ -115,8 +115,9 @@ static int keygen(const struct options *options)
     struct tally_diag diag = {{0}};
     enum tally_err err = sign_init();
 
-    if (options->name == NULL || options->out == NULL)
+    if (options->name == NULL || options->out == NULL) {
         return wrong_usage("keygen requires --name and --out", NULL);
+    }
     if (err == TALLY_OK) err = keyfile_node_create(options->out, options->name, &diag);
     if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("%s: secret key of node %s; keep it on this machine until `tallyd init` moves it "
@@ -166,9 +167,10 @@ static int init(const struct options *options)
 
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     if (options->config != NULL) return init_as_configured(options);
-    if (options->genesis == NULL || options->key == NULL || options->data == NULL)
+    if (options->genesis == NULL || options->key == NULL || options->data == NULL) {
         return wrong_usage("init requires either --genesis, --key and --data, or --config",
                            NULL);
+    }
     err = run_init(options->data, options->genesis, options->key, (uint32_t)options->member,
                    &diag);
     if (err != TALLY_OK) return exit_status_of(err, &diag);
@@ -233,12 +235,13 @@ static int run_node(const struct node_config *node)
     enum tally_err err;
 
     if (peers == NULL) return exit_status_of(TALLY_E_NO_MEMORY, &diag);
-    for (uint32_t i = 0; i < node->peers_count; i++)
+    for (uint32_t i = 0; i < node->peers_count; i++) {
         peers[i] = (struct run_peer){.name = node->peers[i].name.text,
                                      .peer_url = node->peers[i].peer_url.text,
                                      .client_url = node->peers[i].client_url.text,
                                      .id = (uint32_t)node->peers[i].id.value,
                                      .key_file = node->peers[i].key.text};
+    }
     sign_use_verifier(known_keys_verify);
     if (hash_lanes_faster()) hash_use_leaves_hasher(hash_lanes_hasher());
     sigemptyset(&signals);
@@ -351,17 +354,20 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
         printf("signed up to %llu records, published up to %llu\n",
                (unsigned long long)checked->signed_size,
                (unsigned long long)checked->published);
-        if (checked->safety_file_copies > 0)
+        if (checked->safety_file_copies > 0) {
             printf("%u copies in the safety file (`witness`) are damaged; the next start "
                    "repairs them\n",
                    checked->safety_file_copies);
-        if (!checked->ballast)
+        }
+        if (!checked->ballast) {
             puts("the reserved disk space (`ballast`) is missing; `tallyd run` recreates it "
                  "when there is enough free space");
-        if (checked->lost_to > 0)
+        }
+        if (checked->lost_to > 0) {
             printf("the log should reach block %llu but ends earlier; the node restores the "
                    "missing blocks from its journal or from the other members\n",
                    (unsigned long long)checked->lost_to);
+        }
         if (checked->recovered > 0)
             printf("the root keys recovered the ledger from a snapshot of %llu records\n",
                    (unsigned long long)checked->recovered);
@@ -398,9 +404,10 @@ static int check(const struct options *options)
     if (checking.what != NULL) fputc('\n', stderr);
     print_checked(&checked, err, diag.text, options->json != 0);
     if (err == TALLY_OK) return 0;
-    if (err == TALLY_E_CORRUPT)
+    if (err == TALLY_E_CORRUPT) {
         fprintf(stderr, "tallyd: `tallyd run` repairs a damaged database with data from the "
                         "other members\n");
+    }
     return exit_status_of(err, &diag);
 }
 

@@ -158,9 +158,10 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
     struct stat status;
 
     if (path == NULL) return TALLY_E_NO_MEMORY;
-    if (!bytes_utf8(path, strlen(path)))
+    if (!bytes_utf8(path, strlen(path))) {
         return refuse_entry(walk, TALLY_E_INVALID, path,
                             "the file name is not valid UTF-8; rename the file");
+    }
     if (strlen(path) > MANIFEST_PATH_MAX)
         return refuse_entry(walk, TALLY_E_INVALID, name, "the path is too long");
     if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0)
@@ -176,20 +177,23 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
                      : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size)))
         return list_add(&walk->ignored, path);
     if (S_ISDIR(status.st_mode)) return list_add(&walk->directories, path);
-    if (dangles)
+    if (dangles) {
         return refuse_entry(
             walk, TALLY_E_INVALID, path,
             "the target of this symbolic link does not exist; fetch the target or "
             "remove the link");
-    if (!S_ISREG(target.st_mode))
+    }
+    if (!S_ISREG(target.st_mode)) {
         return refuse_entry(
             walk, TALLY_E_INVALID, path,
             S_ISLNK(status.st_mode)
                 ? "the target of this symbolic link is not a regular file; remove the link"
                 : "this is not a regular file; remove it");
-    if (walk->files_count == FILES_MAX)
+    }
+    if (walk->files_count == FILES_MAX) {
         return refuse_entry(walk, TALLY_E_INVALID, path,
                             "the folder contains more than ten million files");
+    }
     if (!ARRAY_RESERVE(walk->files, walk->files_capacity, walk->files_count + 1))
         return TALLY_E_NO_MEMORY;
     walk->files[walk->files_count++] =
@@ -263,10 +267,11 @@ static enum tally_err check_collisions(const struct walk *walk)
     for (size_t i = 0; i < count; i++) folded[i] = walk->files[i].path;
     qsort(folded, count, sizeof *folded, compare_folded_paths);
     for (size_t i = 1; i < count && err == TALLY_OK; i++) {
-        if (compare_folded_paths(&folded[i - 1], &folded[i]) == 0)
+        if (compare_folded_paths(&folded[i - 1], &folded[i]) == 0) {
             err = refuse_entry(
                 walk, TALLY_E_INVALID, folded[i],
                 "another path differs from this one only in letter case; rename one of them");
+        }
     }
     free(folded);
     return err;
@@ -375,9 +380,10 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
                         ? ""
                         : " other than ignored ones, such as caches and version control data");
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
-    if (walk->ignored.count > 0)
+    if (walk->ignored.count > 0) {
         qsort(walk->ignored.items, walk->ignored.count, sizeof *walk->ignored.items,
               text_compare);
+    }
     err = check_collisions(walk);
     if (err != TALLY_OK) return err;
     const char **ignored = arena_zalloc(walk->arena, walk->ignored.count, sizeof *ignored);

@@ -79,8 +79,9 @@ enum tally_err pool_open(uint32_t threads, struct pool **ret_pool)
     (void)pthread_cond_init(&pool->work, NULL);
     (void)pthread_cond_init(&pool->done, NULL);
     while (pool->threads_count < threads &&
-           pthread_create(&pool->threads[pool->threads_count], NULL, work, pool) == 0)
+           pthread_create(&pool->threads[pool->threads_count], NULL, work, pool) == 0) {
         pool->threads_count++;
+    }
     if (pool->threads_count == 0) {
         pool_close(pool);
         return TALLY_E_NO_MEMORY;

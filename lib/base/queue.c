@@ -61,10 +61,11 @@ void *queue_pop(struct queue *queue, uint64_t wait_ms)
     int waited = wait_ms == 0 ? ETIMEDOUT : 0; /* even a wait for no time is a system call */
 
     pthread_mutex_lock(&queue->lock);
-    while (queue->count == 0 && !queue->closed && waited != ETIMEDOUT)
+    while (queue->count == 0 && !queue->closed && waited != ETIMEDOUT) {
         waited = wait_ms == UINT64_MAX
                      ? pthread_cond_wait(&queue->filled, &queue->lock)
                      : pthread_cond_timedwait(&queue->filled, &queue->lock, &deadline);
+    }
     if (queue->count > 0) {
         item = queue->items[queue->first];
         queue->first = (queue->first + 1) % queue->capacity;

@@ -248,8 +248,9 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
     block_hash(&apply.header, &apply.hash);
     apply.body = block_body(block);
     /* The records of a snapshot have their own times. */
-    if (apply.header.time_ms > ledger->applied.time_ms && !is_history(&apply.header))
+    if (apply.header.time_ms > ledger->applied.time_ms && !is_history(&apply.header)) {
         ledger->applied.time_ms = apply.header.time_ms;
+    }
     err = apply_body(&apply);
     batch_cache_sweep(ledger->batch_cache);
     if (err == TALLY_OK && apply.header.boundary) err = apply_boundary(&apply);
@@ -511,8 +512,9 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
     struct block_header header;
     struct tally_hash hash = {0};
 
-    if (block_header_decode(block, &header, diag) == TALLY_OK)
+    if (block_header_decode(block, &header, diag) == TALLY_OK) {
         hash_leaf(block_body(block).data, block_body(block).size, &hash);
+    }
     if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1)
         return fail(diag, TALLY_E_CORRUPT, "the block is not the genesis block of this ledger");
     return create_block(store, block, diag);

@@ -129,8 +129,9 @@ static struct position split(struct mem_table *table, struct position position)
     struct mem_leaf *left = table->leaves[position.leaf];
     struct mem_leaf *right = add_leaf(table, position.leaf + 1);
 
-    if (position.leaf + 2 == table->count && position.at == left->count)
+    if (position.leaf + 2 == table->count && position.at == left->count) {
         return (struct position){position.leaf + 1, 0};
+    }
     memcpy(right->items, &left->items[half], half * sizeof(void *));
     left->count = right->count = half;
     if (position.at <= half) return position;

@@ -178,9 +178,10 @@ static void verify_block(struct run *run, const struct node_action *action)
     inbox->event.verified.term = action->verify.term;
     inbox->event.verified.ok =
         job_verify(&run->publish.ledger_id, action, ledger_batch_cache(run->ledger), &diag);
-    if (!inbox->event.verified.ok)
+    if (!inbox->event.verified.ok) {
         run_log(run, RUN_LOG_ERROR, "block_refused", "block=%llu why=\"%s\"",
                 (unsigned long long)action->verify.index, diag.text);
+    }
     run_bring(run, inbox);
 }
 
@@ -428,8 +429,9 @@ static bool rest(struct run *run, uint64_t ms, bool asked)
     bool goes_on;
 
     pthread_mutex_lock(&run->rest.lock);
-    for (int err = 0; !run->rest.stop && !(asked && run->rest.asked) && err != ETIMEDOUT;)
+    for (int err = 0; !run->rest.stop && !(asked && run->rest.asked) && err != ETIMEDOUT;) {
         err = pthread_cond_timedwait(&run->rest.wake, &run->rest.lock, &until);
+    }
     if (asked) run->rest.asked = false;
     goes_on = !run->rest.stop;
     pthread_mutex_unlock(&run->rest.lock);
@@ -508,10 +510,11 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
                                    &blocks, &checkpoint, diag);
 
     if (err != TALLY_OK) return err;
-    if (start.lost.index > 0)
+    if (start.lost.index > 0) {
         run_log(run, RUN_LOG_WARNING, "log_cut_short", "ends=%llu said=%llu term=%llu",
                 (unsigned long long)store_last(run->store),
                 (unsigned long long)start.lost.index, (unsigned long long)start.lost.term);
+    }
     run->random = secret_random_u64();
     err = node_open(&setup, &start, clock_monotonic_ms(), run->random, &run->node, diag);
     free(blocks);
@@ -725,8 +728,10 @@ static void drain_queues(struct run *run)
 
     while (run->inbox != NULL && (inbox = queue_pop(run->inbox, 0)) != NULL) {
         if ((void *)inbox == &run->woken) continue;
-        if (inbox->status || inbox->event.type == NODE_APPEND || inbox->event.type == NODE_WAIT)
+        if (inbox->status || inbox->event.type == NODE_APPEND ||
+            inbox->event.type == NODE_WAIT) {
             run_request_drop(inbox->request);
+        }
         run_inbox_free(inbox);
     }
     if (run->bell != NULL) (void)queue_pop(run->bell, 0);

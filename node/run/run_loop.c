@@ -40,8 +40,9 @@ void run_send(struct run *run, uint32_t to, const struct node_message *from)
         message.kind = PEER_MESSAGE_RAFT;
         message.raft = from->raft;
         if (from->raft.type == RAFT_APPEND) {
-            for (uint32_t i = 0; i < from->raft.entries_count; i++)
+            for (uint32_t i = 0; i < from->raft.entries_count; i++) {
                 message.blocks[i] = buffer_bytes(from->blocks[i]);
+            }
         }
     } else {
         message.kind = PEER_MESSAGE_COSIGNATURE;
@@ -104,10 +105,12 @@ static void log_line(struct run *run, const struct node_action *action)
         log_limit_repeats(&run->log_limit, action->log.name, action->log.actor,
                           clock_monotonic_ms()))
         return;
-    if (!log_limit_pass(&run->log_limit, action->log.name, clock_monotonic_ms(), &left_out))
+    if (!log_limit_pass(&run->log_limit, action->log.name, clock_monotonic_ms(), &left_out)) {
         return;
-    if (left_out > 0)
+    }
+    if (left_out > 0) {
         run_log(run, level, action->log.name, "left_out=%llu", (unsigned long long)left_out);
+    }
     if (action->log.actor[0] != '\0')
         run_log(run, level, action->log.name, "actor=%s", action->log.actor);
     else if (strcmp(action->log.name, "log_lost") == 0)
@@ -200,9 +203,10 @@ void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel
     (void)channel;
     if (arena_open(0, &arena) != TALLY_OK) return;
     message = arena_zalloc(arena, 1, sizeof *message);
-    if (message == NULL ||
-        peer_message_decode(bytes, from, run->publish.self, arena, &decoded, NULL) != TALLY_OK)
+    if (message == NULL || peer_message_decode(bytes, from, run->publish.self, arena, &decoded,
+                                               NULL) != TALLY_OK) {
         goto out;
+    }
     switch (decoded.kind) {
     case PEER_MESSAGE_RAFT:
         message->kind = NODE_MESSAGE_RAFT;

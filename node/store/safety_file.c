@@ -335,8 +335,9 @@ static enum tally_err repair_copies(struct safety_file *safety_file,
 
         if (!content->differs[i]) continue;
         if (pwrite(safety_file->fd, good, SAFETY_FILE_SLOT_SIZE,
-                   (off_t)i * SAFETY_FILE_SLOT_SIZE) != SAFETY_FILE_SLOT_SIZE)
+                   (off_t)i * SAFETY_FILE_SLOT_SIZE) != SAFETY_FILE_SLOT_SIZE) {
             return io_error("repair", diag);
+        }
         safety_file->repaired++;
     }
     if (safety_file->repaired > 0 && fdatasync(safety_file->fd) != 0)
@@ -420,8 +421,9 @@ static enum tally_err write_next(struct safety_file *safety_file,
     encode_pair(next, sequence, slot);
     if (pwrite(safety_file->fd, slot, sizeof slot,
                (off_t)(sequence % 2 * SAFETY_FILE_PAIR_SIZE)) != SAFETY_FILE_PAIR_SIZE ||
-        fdatasync(safety_file->fd) != 0)
+        fdatasync(safety_file->fd) != 0) {
         return io_error("write", diag);
+    }
     safety_file->data = *next;
     safety_file->sequence = sequence;
     return TALLY_OK;

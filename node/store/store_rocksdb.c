@@ -127,11 +127,13 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
                                          (char *)key, sizeof key);
         }
     }
-    for (size_t i = 0; i < append->blocks_count; i++)
+    for (size_t i = 0; i < append->blocks_count; i++) {
         add_block(self, batch, &append->blocks[i]);
-    if (append->blocks_count > 0 || left < last)
+    }
+    if (append->blocks_count > 0 || left < last) {
         add_number(self, batch, bytes_of(last_key, sizeof last_key - 1),
                    left + append->blocks_count);
+    }
     if (append->hard_state != NULL) add_hard_state(self, batch, append->hard_state);
     return write_batch(self, batch, append->unsynced ? self->unsynced : self->synced,
                        "cannot append blocks", diag);
@@ -210,8 +212,9 @@ static size_t next_count(const struct store_collect *collect)
     size_t count = 2 * collect->count;
 
     if (count > BATCH_MAX) count = BATCH_MAX;
-    if (count > collect->count_max - collect->count)
+    if (count > collect->count_max - collect->count) {
         count = collect->count_max - collect->count;
+    }
     if (count > fitting) count = fitting;
     return count == 0 ? 1 : count; /* the caller can accept one */
 }
@@ -226,8 +229,9 @@ static enum tally_err read_rocksdb(struct store *store, struct store_collect *co
         struct got got;
 
         get_blocks(rocks(store), collect->from + collect->count, next_count(collect), &got);
-        for (size_t i = 0; i < got.count && more && err == TALLY_OK; i++)
+        for (size_t i = 0; i < got.count && more && err == TALLY_OK; i++) {
             err = take_block(&got, i, collect, &more, diag);
+        }
         got_free(&got);
     }
     return err;
@@ -704,8 +708,9 @@ static struct store_rocksdb *new_store(void)
     self->store.index_buffer = index_buffer_open();
     self->read_cache = read_cache_open();
     self->cache = rocksdb_cache_create_lru(budget_get().block_cache);
-    for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++)
+    for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++) {
         self->options[i] = family_options(i, self->cache);
+    }
     self->synced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(self->synced, 1);
     self->unsynced = rocksdb_writeoptions_create();

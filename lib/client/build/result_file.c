@@ -475,11 +475,12 @@ static enum tally_err take_measured_model(struct workflow_run *run,
     if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
     if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
     if (err != TALLY_OK) return err;
-    if (remark[0] != '\0')
+    if (remark[0] != '\0') {
         context_note(run->context,
                      "%s may be about another model: it names %s; if so, measure the version "
                      "itself, and retract this result",
                      file->path, measured);
+    }
     return file->level < LEVEL_EVIDENCE
                ? TALLY_OK
                : workflow_set(run, "measured_model", json_string(measured));

@@ -77,8 +77,9 @@ static size_t segment_span(const char *text)
 
     for (char c = text[0];
          (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
-         c = text[size])
+         c = text[size]) {
         size++;
+    }
     return size;
 }
 
@@ -110,9 +111,10 @@ static const char *split(const char *subject, struct path *path)
     for (const char *at = subject;; at++) {
         const size_t size = segment_span(at);
 
-        if (!segment_valid(at, size) || (at[size] != '/' && at[size] != '\0'))
+        if (!segment_valid(at, size) || (at[size] != '/' && at[size] != '\0')) {
             return "each segment must be 1 to 64 characters from a-z 0-9 . _ - (and not . or "
                    "..)";
+        }
         if (path->count == SEGMENTS_MAX) return "it has too many segments";
         path->segments[path->count] = at;
         path->sizes[path->count++] = size;
@@ -140,8 +142,9 @@ enum event_subject_kind event_subject_kind(const char *subject, const char **ret
         for (size_t i = 0; i < FORMS_COUNT; i++) {
             if (!is_word(&path, 0, forms[i].words[0])) continue;
             if (path.count == forms[i].count &&
-                (path.count < 4 || is_word(&path, 2, forms[i].words[2])))
+                (path.count < 4 || is_word(&path, 2, forms[i].words[2]))) {
                 return forms[i].kind;
+            }
             fault = path.count == 1
                         ? "it needs a name after its kind, as in model/credit-scorer"
                         : "its segments do not match the form of its kind, such as "
@@ -393,8 +396,9 @@ struct bytes event_cut(struct bytes event, struct arena *arena)
     ProtobufCMessage *message = NULL;
     Tally__Event *cut;
 
-    if (canon_unpack(&tally__event__descriptor, event, arena, &message, NULL) != TALLY_OK)
+    if (canon_unpack(&tally__event__descriptor, event, arena, &message, NULL) != TALLY_OK) {
         return (struct bytes){0};
+    }
     cut = (Tally__Event *)message;
     cut->n_artifacts = cut->n_refs = cut->n_commitments = 0;
     cut->payload_case = TALLY__EVENT__PAYLOAD__NOT_SET;

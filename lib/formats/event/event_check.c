@@ -52,11 +52,13 @@ static struct fault check_signers(const Tally__Event *event, bool genesis)
 
         if (signer->key_id.len != 32)
             return fault("required_signers.key_id", "must have 32 bytes");
-        if (signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED)
+        if (signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
             return fault("required_signers.meaning", "is missing");
+        }
         if (i > 0 &&
-            memcmp(event->required_signers[i - 1]->key_id.data, signer->key_id.data, 32) >= 0)
+            memcmp(event->required_signers[i - 1]->key_id.data, signer->key_id.data, 32) >= 0) {
             return fault("required_signers", "must be sorted by key id, without duplicates");
+        }
     }
     return none;
 }
@@ -71,11 +73,13 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
     if (event->schema != 1) return fault("schema", "must be 1");
     if (event->ledger_id.len != 32) return fault("ledger_id", "must have 32 bytes");
     if (event->event_id.len != EVENT_ID_BYTES) return fault("event_id", "must have 16 bytes");
-    if ((id[6] >> 4) != 7 || (id[8] >> 6) != 2)
+    if ((id[6] >> 4) != 7 || (id[8] >> 6) != 2) {
         return fault("event_id", "must be a version 7 UUID");
+    }
     if (event->n_required_signers > LIMIT_REPEATED || event->n_artifacts > LIMIT_REPEATED ||
-        event->n_refs > LIMIT_REPEATED || event->n_commitments > LIMIT_REPEATED)
+        event->n_refs > LIMIT_REPEATED || event->n_commitments > LIMIT_REPEATED) {
         return fault("a list", "has more than 256 elements");
+    }
     *ret_subject = event_subject_kind(event->subject, &why);
     if (*ret_subject == SUBJECT_NONE) return fault("subject is invalid:", why);
     found = check_principal("actor", event->actor); /* "" means the root keys */
@@ -85,13 +89,15 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
     if (found.field != NULL) return found;
     if (event->expected_head.len > 0) {
         if (event->expected_head.len != 32) return fault("expected_head", "must have 32 bytes");
-        if (!event_hash_plausible(canon_bytes(event->expected_head)))
+        if (!event_hash_plausible(canon_bytes(event->expected_head))) {
             return fault("expected_head",
                          "is a placeholder; give the hash of the subject's latest change");
+        }
     }
-    if (event->reason[0] != '\0' && !event_segment_valid(event->reason))
+    if (event->reason[0] != '\0' && !event_segment_valid(event->reason)) {
         return fault("reason",
                      "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
+    }
     return check_signers(event, genesis);
 }
 
@@ -110,11 +116,13 @@ static enum tally_err check_lists(const Tally__Event *event, struct tally_diag *
                        "artifacts.role has a duplicate value; give each artifact its own role");
         }
     }
-    for (size_t i = 0; i < event->n_refs && err == TALLY_OK; i++)
+    for (size_t i = 0; i < event->n_refs && err == TALLY_OK; i++) {
         err = event_check_fields(&event->refs[i]->base, &event_part_ref, "refs", diag);
-    for (size_t i = 0; i < event->n_commitments && err == TALLY_OK; i++)
+    }
+    for (size_t i = 0; i < event->n_commitments && err == TALLY_OK; i++) {
         err = event_check_fields(&event->commitments[i]->base, &event_part_commitment,
                                  "commitments", diag);
+    }
     return err;
 }
 
@@ -194,8 +202,9 @@ enum tally_err event_check(const struct Tally__Event *event, bool cut, struct ta
 
     if (cut && found.field == NULL &&
         (event->payload_case != 0 || event->n_artifacts > 0 || event->n_refs > 0 ||
-         event->n_commitments > 0))
+         event->n_commitments > 0)) {
         found = fault("payload", "must be absent from a truncated event");
+    }
     if (found.field != NULL)
         return fail(diag, TALLY_E_MALFORMED, "%s %s", found.field, found.text);
     if (cut) return TALLY_OK;

@@ -18,8 +18,9 @@ static const char *word_of(const ProtobufCEnumDescriptor *values, int value,
     const char *word = found->name + prefix;
     char *lower = arena_zalloc(arena, 1, strlen(word) + 1);
 
-    for (size_t i = 0; lower != NULL && word[i] != '\0'; i++)
+    for (size_t i = 0; lower != NULL && word[i] != '\0'; i++) {
         lower[i] = (char)tolower((unsigned char)word[i]);
+    }
     return lower;
 }
 

@@ -40,19 +40,23 @@ static bool url_valid(const char *url)
 enum tally_err ledger_member_take(const struct Tally__Member *from, struct ledger_member *to,
                                   struct tally_diag *diag)
 {
-    if (!event_segment_valid(from->name) || !event_segment_valid(from->site))
+    if (!event_segment_valid(from->name) || !event_segment_valid(from->site)) {
         return malformed(diag,
                          "each member needs a name and a site that consist of a-z 0-9 . _ -");
+    }
     if (from->log_key.len != SIGN_PUBLIC_BYTES || from->cosign_key.len != SIGN_PUBLIC_BYTES ||
         from->peer_key.len != SIGN_PUBLIC_BYTES || from->incarnation == 0 || from->id == 0 ||
         (from->tls_key.len != 0 &&
-         (from->tls_key.len != SIGN_PUBLIC_BYTES || !sign_key_given(from->tls_key.data))))
+         (from->tls_key.len != SIGN_PUBLIC_BYTES || !sign_key_given(from->tls_key.data)))) {
         return malformed(diag,
                          "each member needs an id, three 32-byte keys and an incarnation");
-    if (from->role == TALLY__MEMBER_ROLE__MEMBER_ROLE_UNSPECIFIED)
+    }
+    if (from->role == TALLY__MEMBER_ROLE__MEMBER_ROLE_UNSPECIFIED) {
         return malformed(diag, "each member needs a role");
-    if (!url_valid(from->peer_url) || !url_valid(from->client_url))
+    }
+    if (!url_valid(from->peer_url) || !url_valid(from->client_url)) {
         return malformed(diag, "a member's URL may have at most 256 characters, all printable");
+    }
     strcpy(to->peer_url, from->peer_url);
     strcpy(to->client_url, from->client_url);
     to->id = from->id;
@@ -77,12 +81,14 @@ static enum tally_err take_members(const Tally__Config *from, struct ledger_conf
         const enum tally_err err = ledger_member_take(from->members[i], member, diag);
 
         if (err != TALLY_OK) return err;
-        if (i > 0 && member->id <= config->members[i - 1].id)
+        if (i > 0 && member->id <= config->members[i - 1].id) {
             return malformed(diag, "the members are not sorted by id");
+        }
         for (uint32_t k = 0; k < i; k++) {
             if (strcmp(config->members[k].name, member->name) == 0 ||
-                !keys_differ(&config->members[k], member))
+                !keys_differ(&config->members[k], member)) {
                 return malformed(diag, "two members share a name or a key");
+            }
         }
         config->members_count = i + 1;
     }
@@ -100,14 +106,17 @@ enum tally_err ledger_config_decode(struct bytes bytes, struct arena *arena,
     if (err != TALLY_OK) return err;
     from = (const Tally__Config *)message;
     if (from->version == 0) return malformed(diag, "the version is missing");
-    if (from->previous_digest.len != (from->version == 1 ? 0 : 32))
+    if (from->previous_digest.len != (from->version == 1 ? 0 : 32)) {
         return malformed(
             diag,
             "the previous digest must be absent in version 1 and have 32 bytes otherwise");
-    if (from->n_members == 0 || from->n_members > LIMIT_MEMBERS)
+    }
+    if (from->n_members == 0 || from->n_members > LIMIT_MEMBERS) {
         return malformed(diag, "it has no members, or too many");
-    if (strlen(from->publication_policy) >= sizeof config.publication)
+    }
+    if (strlen(from->publication_policy) >= sizeof config.publication) {
         return malformed(diag, "the publication policy is too long");
+    }
     config.version = from->version;
     config.has_previous = from->previous_digest.len == 32;
     if (config.has_previous)
@@ -273,8 +282,9 @@ static enum tally_err change_members(const struct member_change *change, uint32_
     }
     if (at < config->members_count && change->action == MEMBER_MOVE)
         return move_member(&config->members[at], &change->member, diag);
-    if (at == config->members_count || !same_member(&config->members[at], &change->member))
+    if (at == config->members_count || !same_member(&config->members[at], &change->member)) {
         return invalid(diag, "the change does not match any current member");
+    }
     if (change->action == MEMBER_PROMOTE) {
         if (config->members[at].voter) return invalid(diag, "the member is already a voter");
         if (!change->member.voter)
@@ -282,8 +292,9 @@ static enum tally_err change_members(const struct member_change *change, uint32_
         config->members[at].voter = true;
         return TALLY_OK;
     }
-    if (config->members[at].voter != change->member.voter)
+    if (config->members[at].voter != change->member.voter) {
         return invalid(diag, "the role in the change differs from the member's current role");
+    }
     config->members_count--;
     memmove(&config->members[at], &config->members[at + 1],
             (config->members_count - at) * sizeof config->members[0]);
@@ -299,10 +310,11 @@ enum tally_err ledger_config_change(const struct ledger_config *now, struct byte
     struct bytes encoded;
     enum tally_err err;
 
-    if (change->config_version != now->version + 1)
+    if (change->config_version != now->version + 1) {
         return invalid(
             diag,
             "the change was prepared for a different version of the membership configuration");
+    }
     if (strlen(change->publication) >= sizeof next.publication)
         return invalid(diag, "the publication policy is too long");
     err = change_members(change, next_id, &next, diag);

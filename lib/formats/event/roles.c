@@ -17,8 +17,9 @@ static const char *const role_names[ROLES_END] = {
 enum role role_named(const char *name, size_t size)
 {
     for (int role = ROLE_NONE + 1; role < ROLES_END; role++) {
-        if (strlen(role_names[role]) == size && memcmp(role_names[role], name, size) == 0)
+        if (strlen(role_names[role]) == size && memcmp(role_names[role], name, size) == 0) {
             return (enum role)role;
+        }
     }
     return ROLE_NONE;
 }

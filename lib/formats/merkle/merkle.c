@@ -70,8 +70,9 @@ enum tally_err tally_verify_consistency(uint64_t old_size, const struct tally_ha
     if (old_size == 0 || old_size > new_size || new_size >= MERKLE_SIZE_MAX ||
         proof_count > TALLY_PROOF_HASHES_MAX)
         return TALLY_E_INVALID;
-    if (old_size == new_size)
+    if (old_size == new_size) {
         return proof_count == 0 && hash_equal(old_root, new_root) ? TALLY_OK : TALLY_E_PROOF;
+    }
     if (proof_count == 0) return TALLY_E_PROOF;
 
     /* Step 2 puts the old root in front of the path of a perfect old tree; here `seed` is

@@ -254,10 +254,11 @@ enum tally_err batch_verify(const struct batch *batch, const struct tally_hash *
         batch_message(ledger_id, signer->meaning, batch->events_count, &root, message);
         const enum tally_err err = batch_signer_verify(signer, message, &reason);
         if (err == TALLY_E_NO_MEMORY) return err;
-        if (err != TALLY_OK)
+        if (err != TALLY_OK) {
             return fail(diag, TALLY_E_SIGNATURE, "the signature by key %s does not verify%s%s",
                         OUT_HEX(signer->key_id.bytes), reason.text[0] == '\0' ? "" : ": ",
                         reason.text);
+        }
     }
     return TALLY_OK;
 }

@@ -69,11 +69,13 @@ enum tally_err block_header_decode(struct bytes block, struct block_header *ret_
     bytes_get_copy(&reader, header.signature, SIGN_SIGNATURE_BYTES);
     ASSERT(!reader.bad);
     if (header.body_size > LIMIT_BLOCK_SIZE ||
-        header.body_size != block.size - BLOCK_HEADER_SIZE)
+        header.body_size != block.size - BLOCK_HEADER_SIZE) {
         return malformed(diag, "body size is too large or does not match its header");
+    }
     if (header.index == 0 || header.index > INT64_MAX || header.term > INT64_MAX ||
-        header.time_ms > INT64_MAX)
+        header.time_ms > INT64_MAX) {
         return malformed(diag, "index, term or time is out of range");
+    }
     *ret_header = header;
     return TALLY_OK;
 }
@@ -188,8 +190,9 @@ enum tally_err block_body_split(struct bytes body, struct arena *arena,
     /* Make two passes: one to count, and one to fill. */
     while (!bytes_reader_done(&reader)) {
         if (bytes_get_u8(&reader) != BATCHES_TAG || !get_length(&reader, &length) ||
-            length == 0 || bytes_get(&reader, length) == NULL || ++count > LIMIT_BLOCK_EVENTS)
+            length == 0 || bytes_get(&reader, length) == NULL || ++count > LIMIT_BLOCK_EVENTS) {
             return malformed(diag, "body is not a list of batches");
+        }
     }
     batches = arena_zalloc(arena, count, sizeof *batches);
     if (batches == NULL) return TALLY_E_NO_MEMORY;

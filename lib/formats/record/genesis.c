@@ -133,8 +133,9 @@ static Tally__GenesisPrincipal **encode_principals(const struct genesis_spec *sp
         if (to->n_roles > 0) qsort(to->roles, to->n_roles, sizeof(char *), text_compare);
         sorted[i] = to;
     }
-    if (spec->principals_count > 0)
+    if (spec->principals_count > 0) {
         qsort(sorted, spec->principals_count, sizeof(void *), compare_principals);
+    }
     return sorted;
 }
 
@@ -271,9 +272,10 @@ static enum tally_err check_required(const struct event *event, struct tally_dia
         bool required = false;
 
         sign_key_id(event->genesis.root_keys[i], &key_id);
-        for (uint32_t k = 0; k < event->signers_count && !required; k++)
+        for (uint32_t k = 0; k < event->signers_count && !required; k++) {
             required = event->signers[k].meaning == MEANING_AUTHOR &&
                        hash_equal(&event->signers[k].key_id, &key_id);
+        }
         if (!required)
             return fail(diag, TALLY_E_MALFORMED,
                         "root key %u is not a required signer of the event", (unsigned)i);
@@ -378,9 +380,10 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     err = check_envelope(genesis, diag);
     if (err == TALLY_OK) err = check_keys(&genesis->event.genesis, diag);
     if (err == TALLY_OK) err = check_policy(&genesis->event.genesis, arena, diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err =
             ledger_config_decode(genesis->event.genesis.config, arena, &genesis->config, diag);
+    }
     if (err == TALLY_OK &&
         (genesis->config.version != 1 || genesis->config.authorising_index != 0))
         err = fail(
@@ -432,8 +435,9 @@ uint32_t genesis_missing(const struct genesis *genesis,
 
         for (uint32_t i = 0; i < genesis->signers_count; i++) {
             if (memcmp(genesis->signers[i].public_key.data, genesis->event.genesis.root_keys[k],
-                       SIGN_PUBLIC_BYTES) == 0)
+                       SIGN_PUBLIC_BYTES) == 0) {
                 signed_it = true;
+            }
         }
         if (!signed_it) ret_missing[missing++] = k;
     }

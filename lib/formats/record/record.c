@@ -215,8 +215,9 @@ static struct bytes encode_event_record(const struct record *record, struct aren
     struct record cut;
 
     if (bytes.data == NULL || record->event.decision.allowed || record->event.cut ||
-        record_fits_denied(record, bytes.size))
+        record_fits_denied(record, bytes.size)) {
         return bytes;
+    }
     cut = *record;
     cut.event.cut = true;
     event_hash(record->event.event, &cut.event.event_hash);
@@ -251,8 +252,9 @@ struct bytes record_encode(const struct record *record, struct arena *arena)
         break;
     case RECORD_CONFIG:
         if (canon_unpack(&tally__config__descriptor, record->config, arena, &config, NULL) !=
-            TALLY_OK)
+            TALLY_OK) {
             return (struct bytes){0};
+        }
         encoded.config = (Tally__Config *)config;
         break;
     case RECORD_TERM:
@@ -286,29 +288,33 @@ static enum tally_err decode_decision(const Tally__Decision *from, struct arena 
 {
     uint16_t *rules;
 
-    if (from == NULL || from->verdict == TALLY__VERDICT__VERDICT_UNSPECIFIED)
+    if (from == NULL || from->verdict == TALLY__VERDICT__VERDICT_UNSPECIFIED) {
         return malformed(diag, "decision is missing");
+    }
     to->allowed = from->verdict == TALLY__VERDICT__VERDICT_ALLOW;
     if (from->n_failed_rules > LIMIT_FAILED_RULES)
         return malformed(diag, "list of failed rules is too long");
-    if (to->allowed != (from->n_failed_rules == 0))
+    if (to->allowed != (from->n_failed_rules == 0)) {
         return malformed(diag, "verdict and failed rules contradict each other");
+    }
     rules = arena_zalloc(arena, from->n_failed_rules, sizeof *rules);
     if (rules == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < from->n_failed_rules; i++) {
         if (from->failed_rules[i] == 0 || from->failed_rules[i] > UINT16_MAX ||
-            (i > 0 && from->failed_rules[i] <= from->failed_rules[i - 1]))
+            (i > 0 && from->failed_rules[i] <= from->failed_rules[i - 1])) {
             return malformed(diag, "failed rules are not valid ids in ascending order");
+        }
         rules[i] = (uint16_t)from->failed_rules[i];
     }
     to->failed_rules = rules;
     to->failed_rules_count = (uint16_t)from->n_failed_rules;
     to->policy_version = from->policy_version;
     to->has_policy_digest = from->policy_digest.len > 0;
-    if (from->policy_digest.len != (from->policy_version == 0 ? 0 : 32))
+    if (from->policy_digest.len != (from->policy_version == 0 ? 0 : 32)) {
         return malformed(
             diag,
             "policy digest must be absent for policy version 0 and have 32 bytes otherwise");
+    }
     if (to->has_policy_digest) memcpy(to->policy_digest.bytes, from->policy_digest.data, 32);
     return TALLY_OK;
 }
@@ -316,8 +322,9 @@ static enum tally_err decode_decision(const Tally__Decision *from, struct arena 
 static enum tally_err decode_event(const Tally__SequencedEvent *from, struct arena *arena,
                                    struct record *to, struct tally_diag *diag)
 {
-    if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS)
+    if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS) {
         return malformed(diag, "list of signers is empty or too long");
+    }
     for (size_t i = 0; i < from->n_signers; i++) {
         const Tally__Signer *signer = from->signers[i];
         struct record_signer *view = &to->event.signers[i];
@@ -326,8 +333,9 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
             (signer->signature.len != SIGN_SIGNATURE_BYTES && signer->client_data.len == 0) ||
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED || signer->batch_size == 0 ||
             signer->batch_size > LIMIT_BLOCK_EVENTS ||
-            signer->batch_index >= signer->batch_size)
+            signer->batch_index >= signer->batch_size) {
             return malformed(diag, "signer is malformed");
+        }
         const enum tally_err err = record_signature_of(
             canon_bytes(signer->signature), canon_bytes(signer->authenticator_data),
             canon_bytes(signer->client_data), arena, view->signature, &view->assertion);
@@ -353,8 +361,9 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
     const enum tally_err err =
         decode_decision(from->decision, arena, &to->event.decision, diag);
 
-    if (err == TALLY_OK && to->event.cut && to->event.decision.allowed)
+    if (err == TALLY_OK && to->event.cut && to->event.decision.allowed) {
         return malformed(diag, "event is truncated although it was allowed");
+    }
     return err;
 }
 
@@ -401,8 +410,9 @@ enum tally_err record_decode(struct bytes bytes, struct arena *arena, struct rec
         break;
     case TALLY__RECORD__BODY_VOID:
         if (from->void_->block_hash.len != 32 || from->void_->head.len > 64 ||
-            from->void_->reason == TALLY__VOID_REASON__VOID_REASON_UNSPECIFIED)
+            from->void_->reason == TALLY__VOID_REASON__VOID_REASON_UNSPECIFIED) {
             return malformed(diag, "void entry is malformed");
+        }
         memcpy(record.void_.block_hash.bytes, from->void_->block_hash.data, 32);
         record.void_.reason = (uint8_t)from->void_->reason;
         record.void_.leader = from->void_->leader;

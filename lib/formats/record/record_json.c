@@ -36,9 +36,10 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
     struct event event;
     enum tally_err err = record_event(record, arena, &event, diag);
 
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err =
             canon_unpack(&tally__event__descriptor, record->event.event, arena, &message, diag);
+    }
     if (err != TALLY_OK) {
         json_decref(names);
         return err;
@@ -46,11 +47,13 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
     json_object_set_new(body, "event", message_json(message));
     add_passkeys(json_object_get(body, "signers"), record);
     json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
-    if (event_type_info(event.type) != NULL)
+    if (event_type_info(event.type) != NULL) {
         json_object_set_new(body, "type", json_string(event_type_info(event.type)->name));
-    for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++)
+    }
+    for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++) {
         json_array_append_new(names,
                               json_string(rule_name(record->event.decision.failed_rules[i])));
+    }
     if (json_array_size(names) > 0) {
         json_object_set(body, "failed_rule_names", names);
     }
@@ -69,8 +72,9 @@ enum tally_err record_json_encode(struct bytes record, bool pretty,
     json_t *json, *index;
     enum tally_err err = record_decode(record, arena, &view, diag);
 
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = canon_unpack(&tally__record__descriptor, record, arena, &message, diag);
+    }
     if (err != TALLY_OK) return err;
     json = json_object();
     index = message_json(message);

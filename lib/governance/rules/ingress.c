@@ -24,8 +24,9 @@ static enum tally_err event_authentic(const struct entries *entries, const struc
 
     for (uint32_t i = 0; i < batch->signers_count; i++) {
         if (strcmp(keys[i].principal, event->actor) == 0 &&
-            batch->signers[i].meaning == meaning)
+            batch->signers[i].meaning == meaning) {
             by_actor++;
+        }
         if (strcmp(keys[i].principal, event->on_behalf_of) == 0) by_other++;
     }
     if (by_actor != 1)
@@ -241,13 +242,15 @@ enum tally_err ingress_authentic(const struct entries *entries, const struct bat
 
         err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[i]);
         if (err != TALLY_OK) return err;
-        if (!found)
+        if (!found) {
             return fail(entries->diag, TALLY_E_UNKNOWN_KEY,
                         "key %s is not enrolled in this ledger",
                         OUT_HEX(batch->signers[i].key_id.bytes));
+        }
     }
-    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
         err = event_authentic(entries, &batch->events[i], batch, keys);
+    }
     return err;
 }
 
@@ -269,8 +272,9 @@ static enum tally_err has_twins(const struct batch *batch, struct arena *arena, 
     uint32_t rising = 1;
 
     while (rising < batch->events_count &&
-           memcmp(batch->events[rising - 1].id, batch->events[rising].id, EVENT_ID_BYTES) < 0)
+           memcmp(batch->events[rising - 1].id, batch->events[rising].id, EVENT_ID_BYTES) < 0) {
         rising++;
+    }
     *ret_twins = false;
     if (rising == batch->events_count) return TALLY_OK; /* the usual case */
     sorted = arena_alloc(arena, batch->events_count * sizeof *sorted);
@@ -307,11 +311,12 @@ enum tally_err ingress_known(const struct entries *entries, const struct batch *
     *ret_known = INGRESS_CONFLICT;
     if (used == 0 && !twins) *ret_known = INGRESS_NEW;
     if (same == batch->events_count && !twins) *ret_known = INGRESS_KNOWN;
-    if (*ret_known == INGRESS_CONFLICT)
+    if (*ret_known == INGRESS_CONFLICT) {
         tally_diag_set(entries->diag,
                        "%u of the batch's %u event ids are already in use, %u of them by "
                        "identical events%s",
                        (unsigned)used, (unsigned)batch->events_count, (unsigned)same,
                        twins ? "; the batch also contains an id twice" : "");
+    }
     return TALLY_OK;
 }

@@ -106,12 +106,13 @@ static void check_bytes(const struct decide_facts *facts, const struct event *ev
     if (root == NULL || !subject->registered) return; /* see check_subject() */
     fail_if(failures, !hash_equal(root, &subject->manifest_root), RULE_MANIFEST_MISMATCH);
     for (uint32_t i = 0; i < event->refs_count; i++) {
-        for (size_t k = 0; k < rules_count; k++)
+        for (size_t k = 0; k < rules_count; k++) {
             fail_if(failures,
                     (rules[k].flags & REF_PINNED) != 0 &&
                         rules[k].rel == (uint8_t)event->refs[i].rel &&
                         !hash_equal(&event->refs[i].event_hash, &subject->registration),
                     RULE_VERSION_REF);
+        }
     }
 }
 

@@ -797,9 +797,10 @@ static enum tally_err gather_fields(struct view_maker *maker)
     enum tally_err err = event_values(maker->event->bytes, maker->entries->arena, values,
                                       POLICY_FIELDS_MAX, &to->view.fields_count);
 
-    for (uint32_t i = 0; i < to->view.fields_count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < to->view.fields_count && err == TALLY_OK; i++) {
         to->fields[i] = (struct policy_field){
             .name = values[i].name, .text = values[i].text, .number = values[i].number};
+    }
     return err == TALLY_OK || err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;
 }
 

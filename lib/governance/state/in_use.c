@@ -101,10 +101,11 @@ enum tally_err approved_artifacts_add(const struct entries *entries, const char 
     enum tally_err err = approved_add_at(entries, RESULTS_KEY(registration),
                                          &registration->root, environment, UINT32_MAX);
 
-    for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
         err = approved_add_at(entries,
                               key_of_weights(version, &registration->keys.items[i], NEW_KEY),
                               &registration->root, environment, APPROVED_OF_WEIGHTS_MAX);
+    }
     return err;
 }
 

@@ -45,9 +45,10 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     if (principal == NULL) return TALLY_E_NO_MEMORY;
     strncat(subject, from->id, LIMIT_NAME_SIZE);
     principal->kind = (uint8_t)from->kind;
-    for (uint32_t i = 0; i < from->roles_count && i < PRINCIPAL_ROLES_MAX; i++)
+    for (uint32_t i = 0; i < from->roles_count && i < PRINCIPAL_ROLES_MAX; i++) {
         principal->roles[principal->roles_count++] =
             (struct held_role){.name = text_bytes(from->roles[i])};
+    }
     err = enroll(ledger, subject, from, principal, governance);
     if (err == TALLY_OK) err = principal_put(&ledger->govern.entries, subject, principal);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++)
@@ -71,8 +72,9 @@ static enum tally_err add_principals(struct ledger *ledger, const struct event *
     enum tally_err err = TALLY_OK;
 
     if (genesis->principals_count == 0) return TALLY_OK;
-    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
         err = add_principal(ledger, event, &genesis->principals[i], governance);
+    }
     if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
     subject_state_key("principal", strlen("principal"), &key);
     return err != TALLY_OK ? err : effects_subject_state_put(ledger, &key, &subject_state);

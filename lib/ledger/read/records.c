@@ -371,8 +371,9 @@ enum tally_err ledger_read_list(struct store *store, const char *subject, uint32
         bool found = false;
 
         err = find_subject_state(store, subject, type, &found, &subject_state, diag);
-        if (err == TALLY_OK && found)
+        if (err == TALLY_OK && found) {
             err = collect_indexes(&list, type, from, to, limit, ret_indexes, &count, diag);
+        }
         if (err != TALLY_OK) return err;
     }
     *ret_count = count;

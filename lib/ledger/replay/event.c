@@ -25,8 +25,9 @@ static bool same_batch(const struct record *first, const struct record *record,
         if (!hash_equal(&a->key_id, &b->key_id) || a->meaning != b->meaning ||
             memcmp(a->signature, b->signature, sizeof a->signature) != 0 ||
             (a->assertion == NULL) != (b->assertion == NULL) ||
-            b->batch_size != first->event.signers[0].batch_size || b->batch_index != position)
+            b->batch_size != first->event.signers[0].batch_size || b->batch_index != position) {
             return false;
+        }
     }
     return true;
 }
@@ -67,8 +68,9 @@ static enum tally_err check_signers(const struct ledger_replay *replay,
     for (uint32_t i = 0; i < event->signers_count; i++) {
         if (record->event.signers_count == event->signers_count &&
             hash_equal(&event->signers[i].key_id, &record->event.signers[i].key_id) &&
-            event->signers[i].meaning == record->event.signers[i].meaning)
+            event->signers[i].meaning == record->event.signers[i].meaning) {
             continue;
+        }
         return fail(diag, TALLY_E_SIGNERS,
                     "the signers differ from those that the event requires, so the "
                     "record should be void");
@@ -91,10 +93,11 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
             apply_find_key(entries, &first->event, &from->key_id, &found, &keys[i]);
 
         if (err != TALLY_OK) return err;
-        if (!found)
+        if (!found) {
             return fail(diag, TALLY_E_UNKNOWN_KEY,
                         "key %s was not enrolled, so the record should be void",
                         OUT_HEX(from->key_id.bytes));
+        }
         signers[i] = batch_signer_of(from, pubkey_bytes(&keys[i].public_key));
     }
     return TALLY_OK;

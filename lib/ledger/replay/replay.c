@@ -60,11 +60,12 @@ static enum tally_err check_void(struct ledger_replay *replay, const struct repl
     const bool event = head_ledger(item->record.void_.head, &ledger_id);
     const bool ours = event && memcmp(ledger_id, own->bytes, sizeof own->bytes) == 0;
 
-    if (!replay->voids.open)
+    if (!replay->voids.open) {
         replay->voids = (struct replay_void_run){.open = true,
                                                  .reason = reason,
                                                  .block_hash = item->record.void_.block_hash,
                                                  .first = item->record.index};
+    }
     if (reason == REASON_SIGNERS && ours) replay->voids.shown = true;
     if (reason == REASON_LEDGER && event && !ours) replay->voids.shown = true;
     /* Signatures and keys are checked only if every event of the batch is well-formed and for
@@ -87,8 +88,9 @@ static enum tally_err end_void_run(struct ledger_replay *replay, const struct re
     if (!run->open) return TALLY_OK;
     if (item != NULL && item->record.kind == RECORD_VOID &&
         item->record.void_.reason == run->reason &&
-        hash_equal(&item->record.void_.block_hash, &run->block_hash))
+        hash_equal(&item->record.void_.block_hash, &run->block_hash)) {
         return TALLY_OK;
+    }
     run->open = false;
     if (!needs || run->shown) return TALLY_OK;
     replay->fault = run->first;

@@ -55,8 +55,9 @@ struct check {
 
 static void progress(const struct check *check, const char *what, uint64_t done, uint64_t all)
 {
-    if (check->config->progress != NULL)
+    if (check->config->progress != NULL) {
         check->config->progress(check->config->context, what, done, all);
+    }
 }
 
 /* ---- files ---- */
@@ -71,8 +72,9 @@ static enum tally_err check_marker(const struct check *check)
 
     if (!run_rebuild_wanted(check->data)) return TALLY_OK;
     if (run_path(check->data, "damaged", path, NULL) == TALLY_OK &&
-        file_read(path, sizeof why - 1, &text, &size, NULL) == TALLY_OK)
+        file_read(path, sizeof why - 1, &text, &size, NULL) == TALLY_OK) {
         memcpy(why, text, size);
+    }
     free(text);
     return fail(check->diag, TALLY_E_CORRUPT, "the node found damage while it was running: %s",
                 why);
@@ -118,8 +120,9 @@ static enum tally_err check_open(struct check *check)
     if (err == TALLY_E_CORRUPT && open_if_torn(check, path)) err = TALLY_OK;
     if (err == TALLY_OK) err = ledger_open(check->store, &check->ledger, check->diag);
     if (err == TALLY_OK) err = ledger_wait(check->ledger, check->diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = ledger_read_identity(check->store, check->kept, &check->identity, check->diag);
+    }
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key implies a database */
     if (err != TALLY_OK) return err;
     if (hash_equal(&check->identity.ledger_id, &check->safety_file.ledger_id)) return TALLY_OK;
@@ -236,8 +239,9 @@ static enum tally_err check_block(struct check *check, const struct store_block 
     if (header.kind == BLOCK_HISTORY && header.term == 0)
         return check_history(check, block->data);
     err = verify_block(check, block->data, &header);
-    if (err == TALLY_OK && header.kind == BLOCK_CONFIG)
+    if (err == TALLY_OK && header.kind == BLOCK_CONFIG) {
         err = add_signers(check, block_body(block->data));
+    }
     return err;
 }
 
@@ -261,8 +265,9 @@ static enum tally_err check_blocks(struct check *check)
         free(blocks);
         if (err != TALLY_OK) return err;
         from += count;
-        if (from / PROGRESS_BLOCKS != (from - count) / PROGRESS_BLOCKS || from > last)
+        if (from / PROGRESS_BLOCKS != (from - count) / PROGRESS_BLOCKS || from > last) {
             progress(check, "blocks", from - 1, last);
+        }
     }
     check->checked->blocks = last;
     return TALLY_OK;
@@ -354,8 +359,9 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
     if (note.size == 0) return TALLY_OK;
     err = publish_config_load(&check->identity, &check->keys, check->safety_file.node_id,
                               members, check->diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = trust_parse(members->trust_text, strlen(members->trust_text), trust, check->diag);
+    }
     if (err == TALLY_OK) {
         err = trust_check_checkpoint(trust, note.data, note.size, found, check->diag);
         /* A checkpoint older than the current Config was cosigned by earlier members. */

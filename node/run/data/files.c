@@ -132,13 +132,15 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK) err = ledger_open(run->store, &run->ledger, diag);
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
     if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = job_start(run->store, run->ledger, &safety_file, arena, &start, &blocks,
                         &checkpoint, diag);
+    }
     free(blocks);
     store_value_free(&checkpoint);
-    if (err == TALLY_OK && !run->read_only)
+    if (err == TALLY_OK && !run->read_only) {
         err = run_genesis_keep(run->config->data, run->store, diag);
+    }
     if (err == TALLY_OK) err = run_recovered_open(run, diag);
     return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
 }
@@ -180,9 +182,10 @@ static enum tally_err open_safety_file(struct run *run, struct tally_diag *diag)
                     "votes and cosignatures are unknown; replace it with a new member, or "
                     "see `tallyd recover` in docs/reference/recovery.md",
                     path);
-    if (err == TALLY_OK && safety_file_repaired(run->safety_file) > 0)
+    if (err == TALLY_OK && safety_file_repaired(run->safety_file) > 0) {
         run_log(run, RUN_LOG_WARNING, "witness_repaired", "copies=%u",
                 safety_file_repaired(run->safety_file));
+    }
     return err;
 }
 
@@ -194,9 +197,10 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     enum tally_err err = run_path(run->config->data, "node.key", path, diag);
 
     if (err == TALLY_OK) err = keyfile_node_load(path, &run->keys, diag);
-    if (err == TALLY_E_NOT_FOUND)
+    if (err == TALLY_E_NOT_FOUND) {
         tally_diag_set(diag, "%s is not a data directory; create one with `tallyd init`",
                        run->config->data);
+    }
     if (err == TALLY_OK) err = run_halt_check(run->config->data, diag);
     if (err == TALLY_OK) err = open_safety_file(run, diag);
     if (err == TALLY_OK) err = run_space_begin(run, diag);

@@ -106,8 +106,9 @@ enum tally_err run_genesis_keep(const char *data, struct store *store, struct ta
     if (err == TALLY_OK) err = store_read(store, 1, 1, 1, &block, &count, diag);
     if (err != TALLY_OK) return err;
     if (file_read(path, GENESIS_SIZE_MAX, &kept, &size, NULL) != TALLY_OK ||
-        !bytes_equal(bytes_of(kept, size), block[0].data))
+        !bytes_equal(bytes_of(kept, size), block[0].data)) {
         err = file_write(path, block[0].data, 0644, diag);
+    }
     free(kept);
     free(block);
     return err;
@@ -125,11 +126,13 @@ static enum tally_err create_first_block(const char *data, const struct tally_ha
     enum tally_err err = run_path(data, "genesis", path, diag);
 
     if (err == TALLY_OK) err = file_read(path, GENESIS_SIZE_MAX, &kept, &size, diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = ledger_create_block(store, ledger_id, bytes_of(kept, size), diag);
+    }
     if (err != TALLY_OK && store_last(store) == 0 && damaged != NULL &&
-        store_read(damaged, 1, 1, 1, &block, &count, NULL) == TALLY_OK)
+        store_read(damaged, 1, 1, 1, &block, &count, NULL) == TALLY_OK) {
         err = ledger_create_block(store, ledger_id, block[0].data, diag);
+    }
     free(block);
     free(kept);
     return err;
@@ -147,8 +150,9 @@ static enum tally_err build_database(const char *data, const struct tally_hash *
     if (err == TALLY_OK) err = remove_unfinished(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_create(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_open(unfinished, &store, diag);
-    if (renamed[0] != '\0' && store_rocksdb_open_remains(renamed, &damaged, NULL) != TALLY_OK)
+    if (renamed[0] != '\0' && store_rocksdb_open_remains(renamed, &damaged, NULL) != TALLY_OK) {
         damaged = NULL;
+    }
     if (err == TALLY_OK) err = create_first_block(data, ledger_id, damaged, store, diag);
     if (err == TALLY_OK) err = run_recovered_restore(data, store, diag);
     if (err == TALLY_OK && damaged != NULL) err = job_salvage(damaged, store, diag);

@@ -21,8 +21,9 @@ enum {
 
 static void check(struct run *run, enum tally_err err, const struct tally_diag *diag)
 {
-    if (err == TALLY_E_CORRUPT || err == TALLY_E_IO)
+    if (err == TALLY_E_CORRUPT || err == TALLY_E_IO) {
         run_fatal(run, "scrub_found_damage", err, diag);
+    }
 }
 
 /* Throttle after reading `size` bytes since the last pause. Returns false if the node is
@@ -153,8 +154,9 @@ static enum outcome scrub_records(struct run *run, struct arena *arena, uint64_t
     while (err == TALLY_OK) {
         const uint64_t size = scrub.size;
 
-        for (int i = 0; i < RECORDS_A_TURN && err == TALLY_OK; i++)
+        for (int i = 0; i < RECORDS_A_TURN && err == TALLY_OK; i++) {
             err = ledger_scrub_next(run->store, &scrub, arena, &diag);
+        }
         if (!rest_after(run, scrub.size - size)) return STOPPED;
     }
     *ret_records = scrub.frontier.size;

@@ -61,8 +61,9 @@ static bool fill(int fd)
     uint64_t *chunk = malloc(CHUNK_SIZE);
     bool good = chunk != NULL;
 
-    for (size_t i = 0; good && i < CHUNK_SIZE / sizeof *chunk; i++)
+    for (size_t i = 0; good && i < CHUNK_SIZE / sizeof *chunk; i++) {
         chunk[i] = secret_random_u64();
+    }
     for (uint64_t done = 0; good && done < SPACE_BALLAST_SIZE;) {
         const ssize_t wrote = pwrite(fd, chunk, CHUNK_SIZE, (off_t)done);
 
@@ -105,8 +106,9 @@ enum tally_err run_ballast_init(const char *data, struct tally_diag *diag)
     uint64_t available = 0;
     enum tally_err err = disk_available(data, &available, diag);
 
-    if (err == TALLY_OK && available < SPACE_WHOLE_SIZE)
+    if (err == TALLY_OK && available < SPACE_WHOLE_SIZE) {
         err = too_little(data, available, SPACE_WHOLE_SIZE, "a node", diag);
+    }
     return err == TALLY_OK ? make(data, diag) : err;
 }
 
@@ -122,8 +124,9 @@ static uint64_t size_of_folder(const char *path)
     if (directory == NULL) return 0;
     while ((entry = readdir(directory)) != NULL) {
         if (fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-            S_ISREG(status.st_mode))
+            S_ISREG(status.st_mode)) {
             size += (uint64_t)status.st_blocks * 512;
+        }
     }
     (void)closedir(directory);
     return size;
@@ -188,9 +191,10 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
          removed(data, "db.map.new") || removed(data, "db.map")))
         return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
-    if (run->read_only)
+    if (run->read_only) {
         run_log(run, RUN_LOG_WARNING, "read_only", "available=%lluMiB needed=%lluMiB",
                 mib(available), mib(space->ballast ? SPACE_GOOD_FROM : SPACE_WHOLE_SIZE));
+    }
     if (act == SPACE_RELEASE && release(data)) {
         space->ballast = false;
         log_released(run, available);

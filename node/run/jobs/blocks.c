@@ -29,9 +29,10 @@ enum tally_err job_write(struct store *store, const struct node_action *write, b
     enum tally_err err;
 
     ALLOCATED(blocks != NULL);
-    for (size_t i = 0; i < write->write.blocks_count; i++)
+    for (size_t i = 0; i < write->write.blocks_count; i++) {
         blocks[i] =
             (struct store_block){write->write.first + i, buffer_bytes(write->write.blocks[i])};
+    }
     err = store_append(store, &append, diag);
     for (size_t i = 0; i < append.blocks_count && err == TALLY_OK; i++)
         store_keep(store, blocks[i].index, write->write.blocks[i]);
@@ -61,8 +62,9 @@ struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
     next.term = write->write.hard_state.term;
     next.vote = write->write.hard_state.vote;
     if (write->write.lost && (end->term < old->last_term ||
-                              (end->term == old->last_term && end->index < old->last_index)))
+                              (end->term == old->last_term && end->index < old->last_index))) {
         return next;
+    }
     next.last_index = end->index;
     next.last_term = end->term;
     next.last_hash = end->hash;
@@ -155,8 +157,9 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
     message->raft = action->read.message;
     if (action->read.answer) err = name_previous(store, from, &message->raft, diag);
     if (count > RAFT_BATCH_MAX) count = RAFT_BATCH_MAX;
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = store_read(store, from, count, LIMIT_BLOCK_SIZE, &blocks, &count, diag);
+    }
     if (err != TALLY_OK) {
         free(message);
         return err;
@@ -188,8 +191,9 @@ static void copy_configs(struct job_applied *applied)
 {
     size_t size = 0, at = 0;
 
-    for (size_t i = 0; i < applied->count; i++)
+    for (size_t i = 0; i < applied->count; i++) {
         size += applied->results[i].pending.size + applied->results[i].config.size;
+    }
     if (size == 0) return;
     applied->configs = malloc(size);
     ALLOCATED(applied->configs != NULL);
@@ -208,8 +212,9 @@ static void copy_results(struct job_applied *applied)
 
     for (size_t i = 0; i < applied->count; i++) {
         events += applied->results[i].events_count;
-        for (uint32_t k = 0; k < applied->results[i].events_count; k++)
+        for (uint32_t k = 0; k < applied->results[i].events_count; k++) {
             rules += applied->results[i].events[k].failed_rules_count;
+        }
     }
     applied->events = calloc(events + 1, sizeof *applied->events);
     applied->rules = calloc(rules + 1, sizeof *applied->rules);
@@ -221,8 +226,9 @@ static void copy_results(struct job_applied *applied)
 
         for (uint32_t k = 0; k < result->events_count; k++) {
             copy[k] = result->events[k];
-            for (uint16_t r = 0; r < copy[k].failed_rules_count; r++)
+            for (uint16_t r = 0; r < copy[k].failed_rules_count; r++) {
                 applied->rules[rules + r] = result->events[k].failed_rules[r];
+            }
             copy[k].failed_rules = applied->rules + rules;
             rules += copy[k].failed_rules_count;
         }

@@ -33,8 +33,9 @@ static enum tally_err find_lost(struct store *store, const struct safety_file_lo
         const enum tally_err err = job_header(store, recorded->last_index, &header, diag);
         if (err != TALLY_OK) return err;
         block_hash(&header, &hash);
-        if (header.term == recorded->last_term && hash_equal(&hash, &recorded->last_hash))
+        if (header.term == recorded->last_term && hash_equal(&hash, &recorded->last_hash)) {
             return TALLY_OK;
+        }
     }
     *ret_lost = (struct raft_lost){.index = recorded->last_index,
                                    .term = recorded->last_term,
@@ -85,8 +86,9 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
         size_t count = 0;
 
         err = store_read(store, from, SCAN_BLOCKS, SCAN_SIZE, &blocks, &count, diag);
-        for (size_t i = 0; i < count && err == TALLY_OK; i++)
+        for (size_t i = 0; i < count && err == TALLY_OK; i++) {
             err = add_config(&blocks[i], arena, &configs, &start->configs_count, diag);
+        }
         free(blocks);
         from += count;
     }

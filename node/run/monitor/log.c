@@ -30,8 +30,9 @@ bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
     size_t at = 0;
 
     while (at < LOG_LIMIT_NAMES - 1 && limit->names[at].name != NULL &&
-           strcmp(limit->names[at].name, name) != 0)
+           strcmp(limit->names[at].name, name) != 0) {
         at++;
+    }
     if (limit->names[at].name == NULL || now_ms >= limit->names[at].since_ms + LOG_LIMIT_MS) {
         limit->names[at].name = name;
         limit->names[at].since_ms = now_ms;

@@ -396,10 +396,11 @@ static enum tally_err read_log(struct run *run, struct served_request *request,
 
     if (records == NULL) return TALLY_E_NO_MEMORY;
     err = ledger_read_size(run->store, &ret_log->size, diag);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = ledger_read_list(run->store, query->subject, query->type, query->from,
                                query->to == 0 ? UINT64_MAX : query->to, query->limit, indexes,
                                &count, &ret_log->next, diag);
+    }
     ret_log->records = records;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         err = ledger_read_next_leaf(run->store, indexes[i], request->arena, &leaf, diag);

@@ -114,8 +114,9 @@ void serve_status(struct run *run, struct served_request *request)
                                 : status->members[i].heard_ms_ago,
         };
     }
-    if (job_checkpoint(run->store, &checkpoint) == TALLY_OK)
+    if (job_checkpoint(run->store, &checkpoint) == TALLY_OK) {
         to->checkpoint = (struct tally_bytes){checkpoint.data, checkpoint.size};
+    }
     to->ledger = run->ledger_name;
     memcpy(to->ledger_id, run->publish.ledger_id.bytes, 32);
     to->origin = run->publish.origin;
@@ -140,15 +141,19 @@ void serve_status(struct run *run, struct served_request *request)
     access_describe(run->access, to);
     to->scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     to->scrubbed_records = atomic_load(&run->scrubbed.records);
-    if (ledger_read_identity(run->store, request->arena, &identity, NULL) == TALLY_OK)
+    if (ledger_read_identity(run->store, request->arena, &identity, NULL) == TALLY_OK) {
         to->config = serve_lend(identity.config);
-    if (ledger_read_next_member(run->store, &to->next_member, NULL) != TALLY_OK)
+    }
+    if (ledger_read_next_member(run->store, &to->next_member, NULL) != TALLY_OK) {
         to->next_member = 0;
+    }
     if (ledger_read_policy(run->store, to->time_ms > now_ms ? to->time_ms : now_ms,
-                           &to->policy_version, NULL) != TALLY_OK)
+                           &to->policy_version, NULL) != TALLY_OK) {
         to->policy_version = 0;
-    if (ledger_read_level(run->store, &to->feature_level, NULL) == TALLY_OK)
+    }
+    if (ledger_read_level(run->store, &to->feature_level, NULL) == TALLY_OK) {
         to->level_support = support_next(run, to->feature_level, support);
+    }
     serve_answer(request, &response);
     store_value_free(&checkpoint);
 }
@@ -168,11 +173,12 @@ void serve_transfer(struct run *run, struct served_request *request)
     sign_key_id(transfer->public_key, &key_id);
     err = ledger_read_may(run->store, key_id.bytes, "admin", atomic_load(&run->time_ms), &may,
                           &diag);
-    if (err == TALLY_OK && may)
+    if (err == TALLY_OK && may) {
         err = sign_verify(
             transfer->public_key, text,
             rpc_transfer_text(run->publish.origin, transfer->member, transfer->time_ms, text),
             transfer->signature, sizeof transfer->signature);
+    }
     if (err == TALLY_OK && (!may || transfer->time_ms > now_ms + TRANSFER_MS ||
                             transfer->time_ms + TRANSFER_MS < now_ms))
         err = fail(&diag, TALLY_E_SIGNERS,

@@ -383,10 +383,11 @@ static size_t count_differing(const json_t *changes, const char *key)
 {
     size_t count = 0;
 
-    JSON_EACH (changes, tensor)
+    JSON_EACH (changes, tensor) {
         count += out_is(tensor, "change", "changed") &&
                  !json_equal(json_object_get(json_object_get(tensor, "from"), key),
                              json_object_get(json_object_get(tensor, "to"), key));
+    }
     return count;
 }
 
@@ -598,10 +599,11 @@ static void print_training(struct output *output, const json_t *training)
         text_put(&text, "%s%s", i == 0 ? "" : ", ",
                  json_string_value(json_array_get(missing, i)));
     if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
-    JSON_EACH (reproduced, run)
+    JSON_EACH (reproduced, run) {
         out_line(output, "  repeated",
                  "%s, who is not an author, recorded %s with the same inputs and weights at %s",
                  out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
+    }
     JSON_EACH (limits, item) out_line(output, "  note", "%s", json_string_value(item));
 }
 

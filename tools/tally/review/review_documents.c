@@ -192,8 +192,9 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     add_documents(&work, asked, request);
     add_card(&work, request);
     add_comments(&work, asked, request);
-    JSON_EACH (json_object_get(facts, "results"), result)
+    JSON_EACH (json_object_get(facts, "results"), result) {
         add_documents(&work, event_in(&work, result, "event"), result);
+    }
     JSON_EACH (json_object_get(facts, "other_results"), result) {
         if (out_true_in(result, "blocks"))
             add_documents(&work, event_in(&work, result, "event"), result);

@@ -517,9 +517,10 @@ void submit_print_missing(struct output *output, const struct pending *pending)
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const uint32_t count = pending_missing(pending, missing);
 
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         out_line(output, "missing", "'%s' signature by the key with id %s",
                  event_meaning_name(missing[i].meaning), OUT_HEX(missing[i].key_id.bytes));
+    }
 }
 
 struct json_t *submit_json_missing(const struct pending *pending)

@@ -127,8 +127,9 @@ static json_t *example_of(const struct event_type_info *info)
         (void)json_object_set_new(
             event, "commitments",
             json_pack("[{s:s, s:o}]", "kind", "name", "hash", example_hash("commitment", 32)));
-    if (info->head == HEAD_CLAIMED)
+    if (info->head == HEAD_CLAIMED) {
         (void)json_object_set_new(event, "expected_head", example_hash("expected_head", 32));
+    }
     if (info->artifact != NULL) {
         json_t *artifact = example_message(&event_part_artifact);
 
@@ -202,10 +203,12 @@ static void describe_fields(const struct event_message *rows, const char *above,
                            field->label == PROTOBUF_C_LABEL_REPEATED, "text", row->text);
         if (row->form == FORM_ENUM)
             (void)json_object_set_new(object, "values", enum_names(field->descriptor));
-        if (row->form == FORM_NUMBER && row->min > 0)
+        if (row->form == FORM_NUMBER && row->min > 0) {
             (void)json_object_set_new(object, "min", json_integer((json_int_t)row->min));
-        if (row->max > 0)
+        }
+        if (row->max > 0) {
             (void)json_object_set_new(object, "max", json_integer((json_int_t)row->max));
+        }
         (void)json_array_append_new(list, object);
         if (row->form == FORM_PART) describe_fields(row->part, name, list);
     }
@@ -220,9 +223,10 @@ static json_t *describe_refs(const struct event_type_info *info)
     for (size_t i = 0; i < rules_count; i++) {
         json_t *types = json_array();
 
-        for (size_t k = 0; k < 2 && rules[i].targets[k] != 0; k++)
+        for (size_t k = 0; k < 2 && rules[i].targets[k] != 0; k++) {
             (void)json_array_append_new(
                 types, json_string(event_type_info(rules[i].targets[k])->name));
+        }
         (void)json_array_append_new(
             list, json_pack("{s:s, s:b, s:b, s:o, s:s}", "rel", rel_name(rules[i].rel),
                             "required", (rules[i].flags & REF_REQUIRED) != 0, "same_subject",
@@ -271,8 +275,9 @@ enum tally_err event_description(enum event_type type, struct arena *arena,
         "subject_must_be", needs[info->need], "effect", effects[info->effect], "artifact",
         info->artifact, "refs", describe_refs(info), "payload",
         event_payload_name(type, payload), "fields", fields);
-    if (json != NULL && type != EVENT_LEDGER_GENESIS)
+    if (json != NULL && type != EVENT_LEDGER_GENESIS) {
         (void)json_object_set_new(json, "example", example_of(info));
+    }
     return message_json_text(json, true, arena, ret_json);
 }
 
@@ -332,9 +337,10 @@ static json_t *number_schema(const struct event_field *row,
     const bool large = row->max == 0 || row->max > INT64_MAX;
     json_t *integer;
 
-    if (field->type == PROTOBUF_C_TYPE_SINT32)
+    if (field->type == PROTOBUF_C_TYPE_SINT32) {
         return json_pack("{s:s, s:i, s:i}", "type", "integer", "minimum", INT32_MIN, "maximum",
                          INT32_MAX);
+    }
     if (field->type == PROTOBUF_C_TYPE_SINT64) return json_pack("{s:s}", "type", "integer");
     integer = json_pack("{s:s, s:I}", "type", "integer", "minimum",
                         (json_int_t)(row->optional ? 0 : row->min));
@@ -458,8 +464,9 @@ static json_t *schema_of(const struct event_type_info *info)
     (void)event_payload_name(info->type, name);
     (void)json_object_set_new(properties, name, payload);
     (void)json_array_append_new(required, json_string(name));
-    if (info->head == HEAD_CLAIMED)
+    if (info->head == HEAD_CLAIMED) {
         (void)json_array_append_new(required, json_string("expected_head"));
+    }
     if (info->artifact != NULL) must_contain(schema, "artifacts", "role", info->artifact);
     for (size_t i = 0; i < rules_count; i++) { /* no type requires two */
         if ((rules[i].flags & REF_REQUIRED) == 0) continue;

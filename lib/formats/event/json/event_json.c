@@ -67,11 +67,13 @@ static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDesc
 {
     const uint8_t *at = (const uint8_t *)message + field->offset;
 
-    if (field->label == PROTOBUF_C_LABEL_REPEATED)
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return *(const size_t *)((const uint8_t *)message + field->quantifier_offset) > 0;
-    if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
+    }
+    if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         return *(const uint32_t *)((const uint8_t *)message + field->quantifier_offset) ==
                field->id;
+    }
     if (field->type == PROTOBUF_C_TYPE_BYTES) return ((const ProtobufCBinaryData *)at)->len > 0;
     if (field->type == PROTOBUF_C_TYPE_STRING) return (*(char *const *)at)[0] != '\0';
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) return *(void *const *)at != NULL;
@@ -91,8 +93,9 @@ static json_t *give_field(const ProtobufCMessage *message,
     list = json_array();
     at = *(uint8_t *const *)at;
     for (size_t i = 0;
-         i < *(const size_t *)((const uint8_t *)message + field->quantifier_offset); i++)
+         i < *(const size_t *)((const uint8_t *)message + field->quantifier_offset); i++) {
         json_array_append_new(list, give_value(field, at + i * canon_value_size(field)));
+    }
     return list;
 }
 
@@ -103,8 +106,9 @@ json_t *message_json(const ProtobufCMessage *message)
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
 
-        if (is_present(message, field))
+        if (is_present(message, field)) {
             json_object_set_new(object, field->name, give_field(message, field));
+        }
     }
     return object;
 }
@@ -185,8 +189,9 @@ static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
-    if (!bytes_unhex(hex, size, to->data, to->len))
+    if (!bytes_unhex(hex, size, to->data, to->len)) {
         return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
+    }
     return TALLY_OK;
 }
 
@@ -194,8 +199,9 @@ static enum tally_err take_string(const struct walk *walk, const json_t *json,
                                   const struct key_path *key_path, char **to)
 {
     if (!json_is_string(json)) return fail_at(walk, key_path, "must be a string");
-    if (!bytes_utf8(json_string_value(json), json_string_length(json)))
+    if (!bytes_utf8(json_string_value(json), json_string_length(json))) {
         return fail_at(walk, key_path, "must be UTF-8 without NUL");
+    }
     *to = arena_strdup(walk->arena, json_string_value(json));
     return *to == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
@@ -220,8 +226,9 @@ static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
     if (json_is_string(json)) {
         if (decimal_parse(json_string_value(json), json_string_length(json), UINT64_MAX,
                           ret_value) &&
-            *ret_value > INT64_MAX)
+            *ret_value > INT64_MAX) {
             return TALLY_OK;
+        }
         return fail_at(walk, key_path,
                        "must be an integer; only values above 2^63 - 1 are written as strings");
     }

@@ -194,10 +194,12 @@ static const char *check_alias(const Tally__Event *event)
     const Tally__AliasSet *set = event->alias_set;
     const size_t size = strlen(event->subject);
 
-    if (strncmp(set->version, event->subject, size) != 0 || set->version[size] != '/')
+    if (strncmp(set->version, event->subject, size) != 0 || set->version[size] != '/') {
         return "alias_set.version must be a version of the model that is the event's subject";
-    if (set->old_root.len > 0 && memcmp(set->old_root.data, set->new_root.data, 32) == 0)
+    }
+    if (set->old_root.len > 0 && memcmp(set->old_root.data, set->new_root.data, 32) == 0) {
         return "alias_set.new_root must differ from old_root";
+    }
     return NULL;
 }
 EVENT_TYPE(alias_set, "alias.set", "an alias was pointed at a version",

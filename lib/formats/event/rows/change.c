@@ -242,8 +242,9 @@ static const struct event_field model_updated[] = {
 };
 static const char *check_model_updated(const Tally__Event *event)
 {
-    if (event->model_updated->owner[0] != '\0' || event->model_updated->risk_tier != 0)
+    if (event->model_updated->owner[0] != '\0' || event->model_updated->risk_tier != 0) {
         return NULL;
+    }
     return "model_updated must have an owner or a risk_tier";
 }
 EVENT_TYPE(model_updated, "model.updated", "the owner or the risk tier of a model was changed",
@@ -395,8 +396,9 @@ static const char *check_version(const Tally__Event *event)
 {
     const Tally__VersionRegistered *version = event->version_registered;
 
-    if (version->merge == NULL || version->kind == TALLY__VERSION_KIND__VERSION_KIND_MERGE)
+    if (version->merge == NULL || version->kind == TALLY__VERSION_KIND__VERSION_KIND_MERGE) {
         return check_hosted(event, version->hosted, version->files_root);
+    }
     return "version_registered.merge must be absent when kind is not VERSION_KIND_MERGE";
 }
 static bool view_merged(const Tally__Event *event, struct arena *arena, struct event *to)

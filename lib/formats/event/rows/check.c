@@ -28,8 +28,10 @@ static enum tally_err wrong(const struct key_path *key_path, const char *what)
     char text[KEY_PATH_SIZE] = "";
     size_t depth = 0, size = 0;
 
-    for (const struct key_path *at = key_path; at != NULL && depth < DEPTH_MAX; at = at->above)
+    for (const struct key_path *at = key_path; at != NULL && depth < DEPTH_MAX;
+         at = at->above) {
         names[depth++] = at->name;
+    }
     while (depth > 0 && size < sizeof text) {
         depth--;
         size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", names[depth],
@@ -174,8 +176,9 @@ static enum tally_err check_value(const struct event_field *row,
 /* Does `next` come after `last` in a list that ascends? */
 static bool ascends(const ProtobufCFieldDescriptor *field, const void *last, const void *next)
 {
-    if (field->type == PROTOBUF_C_TYPE_STRING)
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
         return strcmp(*(char *const *)last, *(char *const *)next) < 0;
+    }
     if (field->type == PROTOBUF_C_TYPE_BYTES) {
         const ProtobufCBinaryData a = *(const ProtobufCBinaryData *)last;
         const ProtobufCBinaryData b = *(const ProtobufCBinaryData *)next;
@@ -204,8 +207,9 @@ static enum tally_err check_list(const struct event_field *row,
         const enum tally_err err = check_value(&element, field, items + i * size, key_path);
 
         if (err != TALLY_OK) return err;
-        if (i > 0 && row->sorted && !ascends(field, items + (i - 1) * size, items + i * size))
+        if (i > 0 && row->sorted && !ascends(field, items + (i - 1) * size, items + i * size)) {
             return wrong(key_path, "must be sorted in ascending order, without duplicates");
+        }
     }
     return TALLY_OK;
 }

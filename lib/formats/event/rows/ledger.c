@@ -88,10 +88,12 @@ static const char *check_genesis(const Tally__Event *event)
 {
     const Tally__LedgerGenesis *genesis = event->ledger_genesis;
 
-    if (genesis->n_root_keys > LIMIT_GENESIS_SIGNERS)
+    if (genesis->n_root_keys > LIMIT_GENESIS_SIGNERS) {
         return "ledger_genesis.root_keys must have 1 to 16 elements";
-    if (!level_known(genesis->feature_level))
+    }
+    if (!level_known(genesis->feature_level)) {
         return "ledger_genesis.feature_level is not supported by this version of Tally";
+    }
     if (genesis->policy.len > 0 && genesis->feature_level < LEVEL_STATUS_PROOFS)
         return "ledger_genesis.policy needs feature level 3";
     if (genesis->reader_authorities.len > 0 && genesis->feature_level < LEVEL_READERS)
@@ -108,15 +110,18 @@ static const char *check_genesis(const Tally__Event *event)
             genesis->feature_level < LEVEL_STATUS_PROOFS)
             return "ledger_genesis.config.members.tls_key needs feature level 3";
     }
-    if (genesis->root_threshold > genesis->n_root_keys)
+    if (genesis->root_threshold > genesis->n_root_keys) {
         return "ledger_genesis.root_threshold must be between 1 and the number of root keys";
+    }
     for (size_t i = 1; i < genesis->n_principals; i++) {
-        if (strcmp(genesis->principals[i - 1]->id, genesis->principals[i]->id) >= 0)
+        if (strcmp(genesis->principals[i - 1]->id, genesis->principals[i]->id) >= 0) {
             return "ledger_genesis.principals must be sorted by id, without duplicates";
+        }
     }
     for (size_t i = 0; i < genesis->n_principals; i++) {
-        if (genesis->principals[i]->n_public_keys > LIMIT_PRINCIPAL_KEYS)
+        if (genesis->principals[i]->n_public_keys > LIMIT_PRINCIPAL_KEYS) {
             return "ledger_genesis.principals must have at most 16 public_keys each";
+        }
     }
     return NULL;
 }
@@ -169,8 +174,9 @@ static const char *check_member_changed(const Tally__Event *event)
 {
     struct ledger_member taken;
 
-    if (ledger_member_take(event->ledger_member_changed->member, &taken, NULL) == TALLY_OK)
+    if (ledger_member_take(event->ledger_member_changed->member, &taken, NULL) == TALLY_OK) {
         return NULL;
+    }
     return "ledger_member_changed.member needs an id, a name and a site (a-z 0-9 . _ -), three "
            "different 32-byte keys, an incarnation and a role; URLs may have at most 256 "
            "characters";
@@ -186,8 +192,9 @@ static bool view_member_changed(const Tally__Event *event, struct arena *arena,
     change->publication = from->publication_policy;
     change->config_version = from->config_version;
     change->new_log_key = from->new_log_key != 0;
-    if (ledger_member_take(from->member, &change->member, NULL) != TALLY_OK)
+    if (ledger_member_take(from->member, &change->member, NULL) != TALLY_OK) {
         UNREACHABLE("event_check accepted an invalid member");
+    }
     to->member_changed = change;
     return true;
 }
@@ -347,14 +354,17 @@ static const char *check_root(const Tally__Event *event)
 {
     const Tally__RootRotated *root = event->root_rotated;
 
-    if (root->n_root_keys > LIMIT_GENESIS_SIGNERS)
+    if (root->n_root_keys > LIMIT_GENESIS_SIGNERS) {
         return "root_rotated.root_keys must have 1 to 16 elements";
-    if (root->root_threshold > root->n_root_keys)
+    }
+    if (root->root_threshold > root->n_root_keys) {
         return "root_rotated.root_threshold must be between 1 and the number of root keys";
+    }
     /* This ensures that its record is never truncated, and always shows the new keys that
      * signed it. */
-    if (event->n_artifacts > 0 || event->n_refs > 0 || event->n_commitments > 0)
+    if (event->n_artifacts > 0 || event->n_refs > 0 || event->n_commitments > 0) {
         return "artifacts, refs and commitments must be absent from root.rotated";
+    }
     return NULL;
 }
 EVENT_TYPE(root_rotated, "root.rotated", "the root keys were replaced",

@@ -209,13 +209,15 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
     struct decide_governed *governed = &facts->facts.governed;
     enum tally_err err = TALLY_OK;
 
-    if (event->type == EVENT_POLICY_PUBLISHED)
+    if (event->type == EVENT_POLICY_PUBLISHED) {
         err = gather_publish(govern, batch, event, facts);
+    }
     governed->machine_names = event->type == EVENT_PRINCIPAL_NAMED && event->actor[0] != '\0' &&
                               facts->actor.kind != POLICY_ACTOR_HUMAN;
     if (err != TALLY_OK || policy->version == 0) return err;
-    if (event->type == EVENT_ROLE_GRANTED)
+    if (event->type == EVENT_ROLE_GRANTED) {
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
+    }
     if (facts->facts.root.authorised) return TALLY_OK; /* the policy does not apply */
     if (asks_quorum(policy, event, &facts->target)) {
         bool could;

@@ -163,8 +163,9 @@ static enum tally_err add(struct change *change)
     if (err != TALLY_OK) return err;
     member.id = now->status->next_member;
     known = ledger_config_named(&now->config, member.name);
-    if (known != NULL && memcmp(known->peer_key, member.peer_key, SIGN_PUBLIC_BYTES) == 0)
+    if (known != NULL && memcmp(known->peer_key, member.peer_key, SIGN_PUBLIC_BYTES) == 0) {
         return say(change, known->voter ? "a voter" : "a learner", known, 0);
+    }
     if (now->status->feature_level < LEVEL_STATUS_PROOFS)
         memset(member.tls_key, 0, sizeof member.tls_key);
     err = check_readers(change, member.name, true);

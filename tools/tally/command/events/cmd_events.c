@@ -94,9 +94,10 @@ static enum tally_err run_events(struct cli *cli)
 {
     char who[WHO_SIZE];
 
-    if (cli_flag(cli, "json") && cli_flag(cli, "markdown"))
+    if (cli_flag(cli, "json") && cli_flag(cli, "markdown")) {
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either --json or --markdown, but not both");
+    }
     if (cli_flag(cli, "json")) return list_json(cli);
     if (cli_flag(cli, "markdown")) {
         list_markdown(cli);

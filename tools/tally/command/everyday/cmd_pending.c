@@ -233,9 +233,10 @@ static void warn_of_unseen(struct output *output, const json_t *diff, const char
 
     if (out_is(files, "state", "unknown"))
         out_line(output, "  warning", "this review cannot show which files%s change", whose);
-    JSON_EACH (json_object_get(files, "changes"), file)
+    JSON_EACH (json_object_get(files, "changes"), file) {
         count += json_object_get(file, "metadata") == NULL &&
                  out_is(json_object_get(file, "content"), "state", "unknown");
+    }
     if (count > 0)
         out_line(output, "  warning", "this review cannot show what changes in %zu file%s%s",
                  count, count == 1 ? "" : "s", whose);
@@ -243,9 +244,10 @@ static void warn_of_unseen(struct output *output, const json_t *diff, const char
 
 static void print_warnings(struct output *output, const json_t *row)
 {
-    JSON_EACH (json_object_get(row, "warnings"), item)
+    JSON_EACH (json_object_get(row, "warnings"), item) {
         out_line(output, "  warning", "%s: %s", out_text_in(item, "type"),
                  out_text_in(item, "text"));
+    }
     JSON_EACH (json_object_get(json_object_get(row, "facts"), "results"), item) {
         if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
             out_line(output, "  warning", "the result of %s may be about another model",

@@ -46,9 +46,10 @@ static void print(struct cli *cli, const json_t *rows)
         serving_print(cli->output, out_true_in(row, "may_run") ? "yes" : "no", row);
         if (!out_true_in(row, "may_run"))
             out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
-        JSON_EACH (json_object_get(row, "warnings"), warning)
+        JSON_EACH (json_object_get(row, "warnings"), warning) {
             answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
                                  out_text_or_null(warning, "text"));
+        }
         if (out_text_or_null(row, "valid_until") != NULL)
             out_line(cli->output, "", "until %s", out_text_or_null(row, "valid_until"));
     }

@@ -244,8 +244,9 @@ static enum tally_err check_seen(struct audit *audit)
     struct tally_hash root;
 
     if (trust == NULL || !trust->has_checkpoint ||
-        trust->checkpoint_size != audit->builder.size)
+        trust->checkpoint_size != audit->builder.size) {
         return TALLY_OK;
+    }
     tiles_root(&audit->builder, &root);
     if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
     tally_diag_set(&diag,

@@ -82,8 +82,9 @@ static enum tally_err check_seen(struct exporter *exporter)
     struct tally_hash root;
 
     if (trust == NULL || !trust->has_checkpoint ||
-        trust->checkpoint_size != exporter->builder.size)
+        trust->checkpoint_size != exporter->builder.size) {
         return TALLY_OK;
+    }
     tiles_root(&exporter->builder, &root);
     if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
     return fail(

@@ -350,11 +350,12 @@ static void print_results(struct output *output, const json_t *use)
     const json_t *evaluations = json_object_get(use, "evaluations");
     const json_t *report = json_object_get(use, "monitoring");
 
-    JSON_EACH (evaluations, each)
+    JSON_EACH (evaluations, each) {
         out_line(output, "", "evaluation  %s (%s): %s, %s%s%s", out_text_in(each, "suite"),
                  out_text_in(each, "category"), out_text_in(each, "result"),
                  out_text_in(each, "time"), if_set(each, "missed_threshold", "; "),
                  out_text_in(each, "missed_threshold"));
+    }
     if (json_array_size(evaluations) == 0 && out_text_in(use, "version")[0] != '\0')
         out_line(output, "", "evaluation  none");
     if (json_is_object(report))
@@ -363,10 +364,11 @@ static void print_results(struct output *output, const json_t *use)
                  out_text_in(report, "period_end"));
     else if (out_text_in(use, "endpoint")[0] != '\0')
         out_line(output, "", "monitoring  none");
-    JSON_EACH (json_object_get(use, "breaches"), each)
+    JSON_EACH (json_object_get(use, "breaches"), each) {
         out_line(output, "", "breach      %s at %s has not ended%s%s",
                  out_text_in(each, "kind"), out_text_in(each, "endpoint"),
                  if_set(each, "missed_threshold", "; "), out_text_in(each, "missed_threshold"));
+    }
 }
 
 static void print_use(struct output *output, const json_t *item, const json_t *use)
@@ -395,9 +397,10 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
     if (out_true_in(use, "differs"))
         out_line(output, "  !!",
                  "DIFFERS     the endpoint serves an artifact that is not deployed there");
-    JSON_EACH (json_object_get(use, "warnings"), each)
+    JSON_EACH (json_object_get(use, "warnings"), each) {
         answer_print_warning(output, "", "warning     ", out_text_in(each, "type"),
                              out_text_in(each, "text"));
+    }
     if (out_text_in(use, "observed")[0] != '\0')
         out_line(output, "", "observed    %s", out_text_in(use, "observed"));
     print_approval(output, item, use);
@@ -429,11 +432,12 @@ void model_inventory_print(struct output *output, const json_t *item)
         out_line(output, "  versions", "%lld",
                  (long long)out_number_in(item, "versions_count"));
     }
-    JSON_EACH (json_object_get(item, "incidents"), each)
+    JSON_EACH (json_object_get(item, "incidents"), each) {
         out_line(output, "  incident", "%s%s%s, severity %s, open since %s",
                  out_text_in(each, "incident"), if_set(each, "about", " about "),
                  out_text_in(each, "about"), out_text_in(each, "severity"),
                  out_text_in(each, "opened"));
+    }
     JSON_EACH (json_object_get(item, "uses"), each) print_use(output, item, each);
     if (older > 0)
         out_line(output, "  older", "approvals of versions that may not run, not listed: %lld",
