@@ -170,7 +170,7 @@ static enum tally_err admit_document(struct workflow_run *run, bool needed,
     if (bytes_unhex(given->value, strlen(given->value), id.hash.bytes, TALLY_HASH_BYTES))
         err = fetch(run->context->remote, &id, &document);
     if (err == TALLY_E_NOT_FOUND && !needed) return TALLY_OK;
-    if (documents_out_of_scope(store, err))
+    if (documents_out_of_scope(run->context->remote->store, err))
         return context_failf(run->context, TALLY_E_INVALID,
                              "--%s: the document %s is outside your scope; upload it first",
                              given->name, given->value);

@@ -111,7 +111,13 @@ enum content_state contents_tensors(struct contents *contents,
     "files whose text is kept out of the document store, as paths inside DIR in which * "      \
     "matches anything"
 
-/* Stage the documents of run->manifest, except for the files of the option "withhold" and those with a credential, and say in notes what they hold and what they lack. `tally documents add` repeats this to supply them again, so a folder and its options must keep giving the same bytes. `tensors` was opened with tensors_open_listed(), or is NULL. A remote caller's texts are those that it has uploaded. Errors, reported: TALLY_E_INVALID (a pattern matches no file), TALLY_E_MISMATCH (a file changed after it was hashed), TALLY_E_NO_MEMORY, and those of files. */
+/* Stage the documents of run->manifest, except for the files of the option "withhold" and those
+ * with a credential, and say in notes what they hold and what they lack. `tally documents add`
+ * repeats this to supply them again, so a folder and its options must keep giving the same
+ * bytes. `tensors` was opened with tensors_open_listed(), or is NULL. A remote caller's texts
+ * are those that it has uploaded. Errors, reported: TALLY_E_INVALID (a pattern matches no
+ * file), TALLY_E_MISMATCH (a file changed after it was hashed), TALLY_E_NO_MEMORY, and those of
+ * files. */
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 /* Returns the document with this member `files`; free it. NULL without memory. */
 char *contents_json(struct json_t *files);
