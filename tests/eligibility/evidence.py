@@ -143,7 +143,8 @@ class Evidence(State):
             overlaps = data.index < result.step.id and any(overlap(data, each) for each in named)
             shares = overlaps or bool(self.contents(data) & tested)
             derived = bool(sources & self.contents(data) - frozenset().union(*(each.own for each in data.shares)))
-            if data.root == digest or data.own & tested:
+            is_listed = overlaps and any(data.own & each.files for each in named)
+            if data.root == digest or data.own & tested or is_listed:
                 return True
             if self.level < 6 or data in lineage.trained_on(version):
                 if shares or derived:
@@ -492,7 +493,8 @@ class Evidence(State):
         return any(
             self.counts(clause, each, version, approval)
             for each in self.results(version, lost.step.command)
-            if each.step.id > lost.step.id and suite_of(each) == suite_of(lost) and is_for(clause, each, version)
+            if each.step.id > lost.step.id and suite_of(each) == suite_of(lost)
+            if self.is_usable(clause, each, version, approval)
             if by_author or not self.reach("an author would replace a result", bool(each.parties & authors))
         )
 

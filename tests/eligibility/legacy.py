@@ -49,7 +49,7 @@ class AllLevels(Level5):
 
     def apply(self, step: Step) -> None:
         super().apply(step)
-        if step.command == "cluster upgrade":
+        if step.command == "cluster upgrade" and step.level < 6:
             self.breaches = {series: Breach(each.report, 0, self.now) for series, each in self.breaches.items()}
 
     # ---- Requests and promotions ----

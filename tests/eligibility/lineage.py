@@ -131,14 +131,16 @@ class Lineage:
         is_application = subject.is_version and subject.level > 5 and self.is_application(subject)
         if (first := self.first.get(artifact.root)) and not self.differ_in_kind(subject, first, is_application):
             subject.behaviour = subject.behaviour or first.behaviour
-            subject.contains |= first.contains
+            subject.contains |= first.contains - {first.root} | first.own
             subject.own |= first.own
+        elif first and is_application and first.is_version:  # it keeps the authors of the identifier's owner
+            subject.givers = subject.givers.union(*(each.parties | each.givers for each in (first, *first.code)))
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
         if is_application:
             self.pair(subject, artifact)
-        if subject.is_version and subject.hosted:  # an application with the same root owns that
-            subject.contains |= {subject.root}
+        if subject.is_version and (subject.hosted or (first and first.hosted and subject.level > 5)):
+            subject.contains |= {subject.root}  # an application with the same root owns that
         if subject.kind == "dataset":
             subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
             subject.files = subject.own - {subject.root} | subject.listed
@@ -149,10 +151,9 @@ class Lineage:
 
     def base_with(self, name: str) -> Subject | None:
         """Return the first base whose identifier has its findings under this name."""
-        bases = (each for each in self.subjects.values() if each.kind == "base" and each.hosted)
-        named = (each for each in bases if name in each.primary)
-        # Level 5 stored only the first subject with an identifier.
-        return next((each for each in named if each.level > 5 or self.origin(name) is each), None)
+        bases = (each for each in self.subjects.values() if each.kind == "base" and name in each.own)
+        # Level 5 stored only the first subject with an identifier's digest, which can be any base that lists it.
+        return next((each for each in bases if (each.hosted and each.level > 5) or self.origin(name) is each), None)
 
     def is_application(self, version: Subject) -> bool:
         if not version.hosted:
@@ -168,7 +169,8 @@ class Lineage:
         """Let an application own the pairs of its files with what it runs on."""
 
         def pairs(weights: Iterable[str]) -> frozenset[str]:
-            return frozenset(f"{contents_of(artifact.prompts)} on {each}" for each in weights)
+            folders = (artifact.prompts, contents_of(artifact.prompts))
+            return frozenset(f"{folder} on {each}" for each in weights for folder in folders)
 
         first = self.first.get(artifact.root)
         application.is_application, application.behaviour = True, first.behaviour if first else None
@@ -341,29 +343,29 @@ class Lineage:
         return [version, *(each for each in self.attested_inputs(version) if each.is_version)]
 
     def authors(self, ancestors: list[Subject], approved: bool) -> frozenset[str]:
-        """Return the authors of these versions. After an approval, old registrations have only their makers."""
+        """Return the authors of these versions. An old one has only its makers, except in its own promotion."""
         known = (each for each in ancestors if each.name in self.subjects)  # not one that is being registered
         records = [each for version in known for digest in version.own for each in self.making(digest)]
         for version in ancestors:
-            if not (approved and version.is_old):
+            if not version.is_old or (version is ancestors[0] and not approved):
                 records += [version, *(each for each in version.code if not each.is_old)]
         return frozenset().union(*(each.parties | each.givers for each in records))
 
     def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version), without)]
 
-        def attribute(claim: Subject, by_maker: bool, is_own: bool = False) -> None:
-            for each in self.built_from(self.stated_for(version, claim) if is_own else claim.named, without):
+        def attribute(bearer: Subject, claim: Subject, by_maker: bool) -> None:
+            for each in self.built_from(self.stated_for(bearer, claim), without):
                 new = Input(each, False, by_maker and claim.index < version.index)
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)
 
         for bearer in (version, *(each for each in self.carriers(version) if each.is_version)):
-            for claim in self.claims(bearer.contains):
-                attribute(claim, self.made(claim, bearer.contains), is_own=bearer is version)
+            for claim in self.claims(bearer.contains) if bearer.kind != "dataset" else ():
+                attribute(bearer, claim, self.made(claim, bearer.contains))
         for each in found:
             if each.subject.kind != "dataset":
                 for claim in self.claims(each.subject.contains):
                     if self.made(claim, each.subject.contains):
-                        attribute(claim, each.declared or each.by_maker)
+                        attribute(each.subject, claim, each.declared or each.by_maker)
         return [each for each in found if each.subject is not version]

@@ -210,7 +210,7 @@ class Premises(Rules):
         """With `already`, only the findings count that were in effect when the result was recorded."""
         now = result.time if already else self.now
         for data in self.test_sets(result):
-            for finding in self.all("dataset quarantine") + self.all("dataset withdraw"):
+            for finding in self.all("quarantine") + self.all("dataset quarantine") + self.all("dataset withdraw"):
                 if already and finding.step.id > result.step.id:
                     continue
                 modes = self.overrides(finding, version) | self.overrides(finding, data)

@@ -204,7 +204,8 @@ def hosting(trial: Trial) -> bool | None:
     forms = {each.step.id: form for each in trace if (form := hosted_form(each.step, base))}
     replaced = [each for each in trace if each.step.id in forms]
     content = set[str]().union(*(digests_of(each.step) for each in replaced))
-    content -= {contents_of(each.artifact.prompts) for each in applications(trace) if each.artifact}
+    owned = (each.step.artifact.primary for each in trace if each.step.artifact)
+    content -= {contents_of(each.artifact.prompts) for each in applications(trace) if each.artifact}.difference(*owned)
     if any(each.level < LEVEL for each in replaced) or any(
         content & (digests_of(each.step) | {each.step.test.digest if each.step.test else ""})
         for each in trace

@@ -101,6 +101,8 @@ def derivation(trial: Trial) -> bool | None:
 
     # Somebody else makes the copy. The source's author then tries to evaluate and approve both.
     author = source.by[0]
+    if trial.subjects[source.subject].is_old and not certain_authors(trial, source.subject):
+        return None  # below level 5, only the makers of the weights were stored
     do("role grant", "", "principal/sue", word="author")
     for role in ("evaluator", "approver") * (author != SERVICE):
         do("role grant", "", "principal/" + author, word=role)
@@ -153,7 +155,8 @@ def require_inherited(trial: Trial, questions: list[Question]) -> None:
         return
     if source.reason or (source.valid_until and not 0 < copy.valid_until <= source.valid_until):
         raise trial.violation("the yes of the copy lasts longer", text)
-    if lost := (source.warnings & INHERITED) - copy.warnings:
+    is_claimed = claims_elsewhere(trial, trial.registration(source.version))
+    if lost := (source.warnings & INHERITED) - copy.warnings - ({"data_withdrawal"} if is_claimed else set()):
         raise trial.violation("the copy lacks the warning " + min(lost), text)
 
 

@@ -52,7 +52,10 @@ def compare_review(trial: Trial, use: Json, request: Json) -> Iterator[str]:
     facts = request["facts"]
     for result in facts["results"] + facts["other_results"]:
         outcomes = shown_as(use, result.get("suite", ""), result["kind"])
-        if result.get("note", "").startswith("it blocks an approval:") and not use["environment"]:
+        note = result.get("note", "")
+        if note.endswith("does not meet the terms of the approval"):
+            continue  # a use without an environment has no such terms, so the pass clears the failure there
+        if note.startswith("it blocks an approval:") and not use["environment"]:
             if outcomes & set(GOOD):
                 raise trial.violation("the inventory shows a blocking suite as passed", f"{result}\n  {use}")
             yield "review"

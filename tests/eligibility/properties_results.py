@@ -70,7 +70,8 @@ def is_yes(outcome: Outcome) -> bool:
 
 def is_stricter(one: Outcome, other: Outcome) -> bool:
     if other.question and is_yes(one) and is_yes(other):
-        return parse_answer(other.reply).warnings > parse_answer(one.reply).warnings
+        old, new = (parse_answer(each.reply).warnings for each in (one, other))
+        return new > old - {"stale_evaluation"} if "stricter_policy" in new - old else new > old
     return not is_yes(other)
 
 
@@ -164,8 +165,11 @@ def has_absolute_limit(trial: Trial) -> bool:
                 return True
 
     def limits(policy: Policy, name: str) -> bool:
-        clauses = (each for each in clauses_about(policy, result) if each.environment == "production")
-        return any(in_scope(each.subject, name) and is_absolute(each.limits) for each in clauses)
+        clauses = [each for each in clauses_about(policy, result) if in_scope(each.subject, name)]
+        staging = (each for each in clauses if each.environment != "production")
+        if any(each.min_samples and not is_absolute(each.limits) for each in staging):
+            return False  # the result fares better there, because it only lacks samples
+        return any(each.environment == "production" and is_absolute(each.limits) for each in clauses)
 
     kept = [each for each in promotions if "production" in trial.kinds(each.environment)]
     approved = [each for each in trial.before if each.step in kept]
@@ -198,7 +202,8 @@ def needs_own_artifact(trial: Trial) -> bool:
     clauses = (clause for policy in {each.policy for each in trace} for clause in clauses_about(policy, result))
     recipes = (each.step.recipe for each in trace if each.step.recipe)
     independent = any(each.exclude_author for each in clauses) or any(each.test == result.test for each in recipes)
-    return independent and result.word != "failed"
+    is_repeated = any(each.step.test == result.test and each.step.word != "failed" for each in trial.after)
+    return independent and (result.word != "failed" or is_repeated)  # the failed copy then has no pass of its own
 
 
 def rests_on_older_pass(trial: Trial, own: Outcome) -> bool:

@@ -69,6 +69,9 @@ def require_reported(trial: Trial, step: Step, before: dict[Item, Any], after: d
     told = [((place.partition("@")[0], *rest[:2]), rest[2]) for place, *rest in map(str.split, reply.split(";")[:-1])]
     notices = {each for each, reason in told if reason != "yes"}
     cleared = [item for item in before if before[item].reason and is_yes(after.get(item))]
+    ended = {(item.place, item.root) for item in before if item not in after and item.how != "observed"}
+    # The no of an observation was that of its deployment. What is still observed after that has ended is a new item.
+    cleared = [item for item in cleared if item.how != "observed" or (item.place, item.root) not in ended]
     again = {(item.place, item.environment, item.root) for item in cleared}
     if missed := again - {each for each, reason in told if reason == "yes"}:
         raise trial.violation(f"the notifier misses a yes after {step.command}", f"step {step.id}, {min(missed)}")

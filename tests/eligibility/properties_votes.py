@@ -72,7 +72,8 @@ def compare(trial: Trial, given: dict[int, Step]) -> bool:
 def votes(trial: Trial) -> bool | None:
     """Put each setback of one voter before a promotion that was allowed."""
     promotion = trial.at.step
-    given = {each.id: each for each in trial.earlier("approve") if each.target == promotion.target}
+    requests = trial.session.model.records  # a repeated request has the record of the open one
+    given = {each.id: each for each in trial.earlier("approve") if requests[each.target] is requests[promotion.target]}
     if given.keys() != set(promotion.listed):
         return None
     vote, lost = given[Random(promotion.id).choice(promotion.listed)], False

@@ -43,6 +43,11 @@ class Recipes(Adverse, Delegations):
             and not (self.policy.independent and person in self.authors(self.lineage.subjects[step.subject]))
         ]
 
+    def first_with_file(self, file: str) -> Subject:
+        """A data set from below level 5 is known only by the digests of which it was the first subject."""
+        holders = (each for each in self.lineage.subjects.values() if file in each.files)
+        return next(each for each in holders if not each.is_old or self.lineage.origin(file) is each)
+
     def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
         subjects = self.lineage.subjects.values()
         if data.kind != "dataset":
@@ -53,7 +58,7 @@ class Recipes(Adverse, Delegations):
 
         origins = [data, *(next(each for each in subjects if digest in each.contains) for digest in data.contains)]
         alone = frozenset().union(*(each.own for each in subjects if each.root in recipe.data))
-        parts = [next(each for each in subjects if file in each.files) for file in data.files - data.own - alone]
+        parts = [self.first_with_file(file) for file in data.files - data.own - alone]
         parts += [self.lineage.origin(digest) for each in data.shares for digest in each.own]
         return (
             all(map(is_named, origins))
@@ -89,6 +94,9 @@ class Recipes(Adverse, Delegations):
             return False
         code = self.records[making[0].step.code].step.artifact
         frozen = frozenset[str]().union(*(each.contains for each in run.named))
+        if self.level < 6:  # the input must be the first subject with these weights
+            owned = (digest for each in lineage.subjects.values() for digest in each.own & frozen)
+            frozen -= {each for each in owned if lineage.origin(each) not in run.named}
         weights = version.own | (version.contains - frozen)
         earlier = (each for each in lineage.subjects.values() if each.index < version.index)
         return (

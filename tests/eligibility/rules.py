@@ -196,9 +196,9 @@ class Rules(Approvals):
 
     def has_refused_base(self, version: Subject, environment: str) -> bool:
         examined = self.policy.current_bases and self.is_production(environment)
-        return examined and self.reach(
-            "deployed base is deprecated", ("deprecated", True) in self.base_statuses(version)
-        )
+        with self.located(version, environment):
+            is_deprecated = ("deprecated", True) in self.base_statuses(version)
+        return examined and self.reach("deployed base is deprecated", is_deprecated)
 
     def may_deploy(self, name: str, environment: str, returns: bool = False) -> bool:
         """An alias `returns` to an artifact that has served in the environment."""
