@@ -16,7 +16,9 @@ static enum tally_err find(struct inquiry *inquiry, const char *version,
             const struct concern *concern = &concerns.items[k];
             bool exempt = false;
 
-            if (concern->reason == REASON_NONE) continue;
+            if (concern->finding->kind != FINDING_QUARANTINE &&
+                concern->finding->kind != FINDING_WITHDRAWAL)
+                continue;
             if (result != NULL && (concern->finding->index > result->index ||
                                    !concern_in_effect(concern, result->time_ms)))
                 continue;

@@ -161,8 +161,12 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     struct policy_result *baselines = NULL;
     struct names versions;
     enum tally_err err;
+    /* The premises of an approval record whether it had a predecessor. */
+    const bool for_premises =
+        level >= LEVEL_APPLICATIONS && view->event == policy_event_of(EVENT_STAGE_TRANSITIONED);
 
-    if (view->results_count == 0 || level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    if ((view->results_count == 0 && !for_premises) || level < LEVEL_ELIGIBILITY)
+        return TALLY_OK;
     if (level < LEVEL_EVIDENCE) {
         err = in_use_find(maker->entries, view->subject, environment, &view->version_in_use);
         if (err != TALLY_OK || view->version_in_use == NULL) return err;
@@ -172,6 +176,7 @@ static enum tally_err gather_baselines(struct view_maker *maker)
                           compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, &versions);
     if (err != TALLY_OK || versions.count == 0) return err;
     view->version_in_use = versions.items[0];
+    if (view->results_count == 0) return TALLY_OK;
     view->too_many_in_use = versions.count > POLICY_IN_USE_MAX;
     if (view->too_many_in_use) return TALLY_OK;
     view->versions_in_use = versions.items;

@@ -670,7 +670,8 @@ static enum tally_err end_rejections(const struct govern *govern, const struct e
 
     if (facts->governance.level < LEVEL_APPLICATIONS || event_recipe(event) != NULL)
         return TALLY_OK;
-    for (uint32_t i = 0; i < version->registration.own_count; i++) {
+    /* A hosted twin of another kind owns keys that this version only contains. */
+    for (uint32_t i = 0; i < version->registration.keys.count; i++) {
         const struct findings *findings = &version->contents[i].findings;
 
         for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)

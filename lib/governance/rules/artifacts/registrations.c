@@ -229,8 +229,13 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
         err = hashes_add(entries->arena, &registration->keys, &id.keys[0]);
         if (err != TALLY_OK) return err;
     }
-    return add_listed(entries, event_artifact(event, event_type_info(event->type)->artifact),
-                      &known, &first, registration);
+    err = add_listed(entries, event_artifact(event, event_type_info(event->type)->artifact),
+                     &known, &first, registration);
+    /* A version that only states a hosted root shares the findings of its application. */
+    if (err == TALLY_OK && level >= LEVEL_APPLICATIONS && registration->kind != 0 &&
+        registration->hosted == NULL && first.hosted != NULL)
+        err = hashes_add(entries->arena, &registration->keys, &registration->root);
+    return err;
 }
 
 enum tally_err registrations_gather(const struct govern *govern, const struct event *event,
@@ -412,11 +417,12 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
                                    const struct statement *statement)
 {
     struct arena *arena = entries->arena;
+    const struct hashes own = registration_own(registration);
     struct content artifact;
     enum tally_err err = content_get(entries, &registration->root, &artifact);
 
-    for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
-        const struct tally_hash *key = &registration->keys.items[i];
+    for (uint32_t i = 0; i < own.count && err == TALLY_OK; i++) {
+        const struct tally_hash *key = &own.items[i];
         struct content content;
 
         if (hash_equal(key, &registration->root)) continue;
@@ -427,7 +433,7 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
         if (err == TALLY_OK) err = add_subject(arena, &content, event);
         if (err == TALLY_OK) err = content_put(entries, key, &content);
     }
-    if (err == TALLY_OK && hashes_have(&registration->keys, &registration->root))
+    if (err == TALLY_OK && hashes_have(&own, &registration->root))
         err = add_statement(arena, &artifact, statement);
     if (err == TALLY_OK) err = add_subject(arena, &artifact, event);
     return err == TALLY_OK ? content_put(entries, &registration->root, &artifact) : err;
