@@ -17,7 +17,9 @@
 #include "formats/event/event.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/state/governance.h"
+#include "governance/state/in_use.h"
 #include "governance/state/results.h"
 #include "ledger/views/judged_results.h"
 #include "ledger/views/version_inputs.h"
@@ -457,6 +459,41 @@ static enum tally_err add_incidents(struct report *report, uint64_t since,
     return err;
 }
 
+static enum tally_err add_inputs(const struct entries *entries,
+                                 const struct provenance *provenance, struct members *members)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        /* What others attribute is no input of the version, but its findings still count. */
+        if (provenance_by_makers(item)) err = add_subject(members, item->subject);
+        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, members);
+    }
+    return err;
+}
+
+/* Where a version on a movable identifier is approved, its answer has further bases. */
+static enum tally_err add_located(struct inquiry *inquiry,
+                                  const struct provenance_item *version,
+                                  struct members *members)
+{
+    struct approved_artifacts approved;
+    enum tally_err err =
+        approved_with_results(inquiry->entries, &version->registration, &approved);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < approved.environments.count; i++) {
+        struct verdict verdict;
+
+        err = verdict_find(inquiry, version->subject,
+                           text_bytes(approved.environments.items[i]), &verdict);
+        if (err == TALLY_OK)
+            err = add_inputs(inquiry->entries, &verdict.concerns.provenance, members);
+    }
+    return err;
+}
+
 /* Adds the version's model, and what the ledger's state attributes to the version. */
 static enum tally_err add_from_state(struct report *report, struct members *members)
 {
@@ -469,12 +506,11 @@ static enum tally_err add_from_state(struct report *report, struct members *memb
     if (err == TALLY_OK) err = governance_get(entries, &governance);
     if (err == TALLY_OK && governance.level >= LEVEL_EVIDENCE)
         err = add_results(entries, provenance.items, members);
-    for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
-        const struct provenance_item *item = &provenance.items[i];
+    if (err == TALLY_OK) err = add_inputs(entries, &provenance, members);
+    if (err == TALLY_OK && provenance.items->registration.hosted != NULL) {
+        struct inquiry inquiry = inquiry_of(entries, &governance, report_moment(report));
 
-        /* What others attribute is no input of the version, but its findings still count. */
-        if (provenance_by_makers(item)) err = add_subject(members, item->subject);
-        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, members);
+        err = add_located(&inquiry, provenance.items, members);
     }
     if (err == TALLY_OK) err = add_subject(members, report_model_of(report->subject, model));
     return err == TALLY_OK

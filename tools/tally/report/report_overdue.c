@@ -412,6 +412,15 @@ static bool is_checked_otherwise(const struct endpoint *served, const struct ser
              endpoint_find(served, SERVED_OBSERVED, root) != item));
 }
 
+/* The rollout of a live artifact as another version has its own evaluations. */
+static bool is_other_version(const struct endpoint *served, const struct served *item)
+{
+    const struct served *live = endpoint_find(served, SERVED_LIVE, &item->manifest_root);
+
+    return item->how == SERVED_ROLLOUT && live != NULL &&
+           strcmp(live->version, item->version) != 0;
+}
+
 static enum tally_err check_target(struct report *report, struct ledger_replay *replay,
                                    const struct report_target *target)
 {
@@ -419,12 +428,13 @@ static enum tally_err check_target(struct report *report, struct ledger_replay *
 
     for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
         const struct served *item = &target->served.items[i];
+        const bool repeated = is_checked_otherwise(&target->served, item);
         struct eligibility eligibility;
 
-        if (is_checked_otherwise(&target->served, item)) continue;
+        if (repeated && !is_other_version(&target->served, item)) continue;
         err = report_serving_answer(report, replay, target, item, &eligibility);
         if (err == TALLY_OK) err = check_evaluations(report, target, item, &eligibility.answer);
-        if (err == TALLY_OK && item->how != SERVED_ALIAS)
+        if (err == TALLY_OK && item->how != SERVED_ALIAS && !repeated)
             err = check_monitoring(report, target, item);
     }
     return err;
