@@ -14,8 +14,9 @@ from history import Clause, Policy, Step, model_of
 from level5 import Level5
 from lineage import Subject
 from monitoring import Breach
+from premises import is_alike
 from state import Approval, Record
-from thresholds import has_absolute, lacks, misses_absolute
+from thresholds import RELATIVE, has_absolute, lacks, misses_absolute
 
 
 def below_level_5(old: Callable[..., Any]) -> Callable[..., Any]:
@@ -141,9 +142,9 @@ class AllLevels(Level5):
         return approval._replace(relied=tuple(dict.fromkeys(relied)))
 
     def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
-        lacks_baseline = (
-            approval.record.level < 5 and clause in approval.kept and clause.limits and not has_absolute(clause)
-        )
+        relative = (each for each in approval.kept if each.limits and not has_absolute(each))
+        compares = approval.record.level < 5 and any(each.kind in RELATIVE for each in clause.limits)
+        lacks_baseline = compares and any(is_alike(clause, each) for each in relative)
         if lacks_baseline and not was_counted(clause, result, approval):
             return False
         return super().counts(clause, result, version, approval)

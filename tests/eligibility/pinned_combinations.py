@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from random import Random
 from typing import Any
 
 from generator_evidence import HOLDOUT
 from history import DAY, START, Artifact, Clause, Limit, Metric, Policy, Question
-from identities import ANY, GPT, TUNED, hosted
-from pinned import A1, A2, B1, FILES, NO_DROP, Script
+from identities import ANY, DEPLOYMENT, GPT, TUNED, hosted, prompts
+from pinned import A1, A2, B1, FILES, JOB, NO_DROP, REVIEWERS, Script, delegate, train_by_recipe
 from pinned_adverse import application, deploy
 from properties_announcement import announcement
 from properties_ledger import Trial
+from properties_surfaces import compare_lineage, compare_overdue
 
 AT_LEAST = Limit("auc", "", "at_least", "0.7")
 
@@ -138,6 +140,99 @@ def rejection_of_an_old_twin(script: Script) -> None:
         assert not script.generator.do("approve", order[1], by=("val",), environment="production", target=closed)
 
 
+def vote_ends_the_rejection_of_an_old_twin(script: Script) -> None:
+    script.set_up()
+    host(script, B1, "p1")
+    request = script.do("request", B1, environment="production")
+    script.do("reject", B1, ("vic",), environment="production", target=request)
+    script.generator.upgrade(6)
+    app = host(script, A2, "p1")
+    script.approve(A2)
+    script.expect(app, "")
+
+
+def root_of_a_quarantined_application(script: Script) -> None:
+    """A version that only states the root has the finding, although the first with that root is no application."""
+    script.set_up()
+    root = host(script, A2, "p1").root
+    script.generator.upgrade(6)
+    host(script, B1, "p1")
+    script.do("quarantine", B1)
+    script.do("register", "model/a/version/v3", word="adapter", artifact=Artifact(root), names=("base/b2",))
+    script.expect(Question(root, "production", version="model/a/version/v3"), "quarantined")
+
+
+def failure_of_weights_that_are_also_data(script: Script) -> None:
+    script.set_up()
+    script.do("dataset register", "dataset/d2", artifact=FILES)
+    artifact = prompts("p1", FILES.root)
+    script.do("register", B1, word="adapter", artifact=artifact, names=("base/b1", A1, "dataset/d2"))
+    script.do("evaluate", A1, word="failed", test=HOLDOUT)
+    script.expect(Question(artifact.root, "production"), "evaluation_failed")
+
+
+def revocation_stops_no_test_data(script: Script) -> None:
+    script.set_up()
+    script.do("dataset register", "dataset/holdout", artifact=Artifact("holdout", frozenset(["cases"])))
+    script.do("evaluate", A1, word="passed", test=HOLDOUT, tested_on=("dataset/holdout",))
+    script.approve(A1)
+    script.do("base register", "base/b2", artifact=Artifact("other", frozenset(["cases"])))
+    script.do("base status", "base/b2", REVIEWERS, word="revoked")
+    script.expect(Question(FILES.root, "production"), "")
+
+
+def predecessor_of_an_approval_without_results(script: Script) -> None:
+    """The approval kept no baseline, so it does not meet a later relative limit."""
+    script.set_up()
+    script.approve(A1)
+    script.do("register", A2, word="adapter", artifact=Artifact("new"), names=("base/b1",))
+    script.approve(A2)
+    measure(script, A2, "0.9")
+    script.administer("policy publish", "policy/generated", policy=Policy(quality=(Clause("holdout", (NO_DROP,)),)))
+    script.expect(Question("new", "production"), "", "stricter_policy")
+
+
+def recipe_on_a_base_with_known_weights(script: Script) -> None:
+    """A frozen copy of the base is not permitted if another base had its weights first."""
+    script.do("base register", "base/b0", artifact=Artifact("base", frozenset(["frozen"])))
+    script.set_up()
+    delegate(script)
+    train_by_recipe(script, AT_LEAST, frozenset(["frozen", "adapter"]))
+    script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
+    script.expect(Question("new", "production"), "not_approved")
+
+
+def exported(script: Script) -> Trial:
+    script.session.driver.flush()
+    trial = Trial(script.session, "Agreement", len(script.session.trace) - 1)
+    trial.open([*trial.before, trial.at], signed=True)
+    trial.driver.send("export")
+    return trial
+
+
+def bundle_of_a_repointed_deployment(script: Script) -> None:
+    """It has the base of the newest approval of the identifier."""
+    script.set_up()
+    old = host(script, B1, "p1", DEPLOYMENT)
+    script.approve(B1)
+    script.do("register", A2, word="full", artifact=hosted(DEPLOYMENT, "p2"), names=("base/b1",))
+    script.approve(A2)
+    compare_lineage(exported(script), old._replace(hosted=False), Random(0))
+
+
+def overdue_rollout_of_a_live_artifact(script: Script) -> None:
+    """The report has the failure of the version that is rolled out, although the live one may run."""
+    script.set_up()
+    script.do("register", B1, word="adapter", artifact=FILES, names=("base/b1",))
+    script.approve(A1)
+    deploy(script, Question(FILES.root, "production", version=A1), "endpoint/web")
+    script.do("deploy start", "endpoint/web", ("ops",), other=B1, target=script.approve(B1))
+    failure = script.do("evaluate", B1, ("gus",), word="failed", test=HOLDOUT)
+    script.do("set aside", B1, REVIEWERS, word="for", other=A1, target=failure)
+    script.do("evaluate", A1, word="passed", test=HOLDOUT)
+    compare_overdue(exported(script))
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -149,4 +244,12 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), any_prompt_of_a_version_elsewhere),
     (6, Policy(), author_closes_no_request_of_others),
     (5, Policy(), rejection_of_an_old_twin),
+    (5, Policy(), vote_ends_the_rejection_of_an_old_twin),
+    (5, Policy(), root_of_a_quarantined_application),
+    (6, Policy(), failure_of_weights_that_are_also_data),
+    (6, Policy(), revocation_stops_no_test_data),
+    (6, Policy(), predecessor_of_an_approval_without_results),
+    (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
+    (6, Policy(), bundle_of_a_repointed_deployment),
+    (6, Policy(), overdue_rollout_of_a_live_artifact),
 ]

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import commands
 import events
 from history import EXIT_STATUS, Answer, Question, Step, model_of
+from identities import is_movable
 from properties_ledger import Trial, line_of
 from session import describe, parse_answer, words_of
 
@@ -207,6 +208,9 @@ def compare_lineage(trial: Trial, question: Question, random: Random) -> None:
     origin = random.choice(sorted(each for each in answer.inputs if not each.startswith("model/")))
     kind = origin.partition("/")[0]
     rows = [each for each in report(trial, f"derived --{kind}={origin}") if each["subject"] == version]
+    if not rows and kind == "base" and is_movable(trial.subjects[version].hosted):
+        if trial.subjects[origin] not in trial.subjects[version].named:
+            return  # the base of the newest approval of its identifier is not a use
     if not rows:
         raise trial.violation("the derived report omits a version", f"{text}\n  origin: {origin}")
     if answer.reason == "evaluation_failed" and rows[0]["tests"] != "failed":

@@ -94,9 +94,8 @@ class Recipes(Adverse, Delegations):
             return False
         code = self.records[making[0].step.code].step.artifact
         frozen = frozenset[str]().union(*(each.contains for each in run.named))
-        if self.level < 6:  # the input must be the first subject with these weights
-            owned = (digest for each in lineage.subjects.values() for digest in each.own & frozen)
-            frozen -= {each for each in owned if lineage.origin(each) not in run.named}
+        owned = (digest for each in lineage.subjects.values() for digest in each.own & frozen)
+        frozen -= {each for each in owned if lineage.origin(each) not in run.named}
         weights = version.own | (version.contains - frozen)
         earlier = (each for each in lineage.subjects.values() if each.index < version.index)
         return (
