@@ -215,6 +215,8 @@ class Premises(Rules):
                     continue
                 modes = self.overrides(finding, version) | self.overrides(finding, data)
                 for target, binding in self.targets(finding, data):
+                    if target.kind != "dataset":  # it only generated the data
+                        continue
                     if finding_of(finding.step) == "quarantine":
                         if not modes and not self.is_released(finding, target, data, binding):
                             return True
