@@ -161,7 +161,6 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     struct policy_result *baselines = NULL;
     struct names versions;
     enum tally_err err;
-    /* The premises of an approval record whether it had a predecessor. */
     const bool for_premises =
         level >= LEVEL_APPLICATIONS && view->event == policy_event_of(EVENT_STAGE_TRANSITIONED);
 
