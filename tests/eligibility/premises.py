@@ -210,11 +210,13 @@ class Premises(Rules):
         """With `already`, only the findings count that were in effect when the result was recorded."""
         now = result.time if already else self.now
         for data in self.test_sets(result):
-            for finding in self.all("dataset quarantine") + self.all("dataset withdraw"):
+            for finding in self.all("quarantine") + self.all("dataset quarantine") + self.all("dataset withdraw"):
                 if already and finding.step.id > result.step.id:
                     continue
                 modes = self.overrides(finding, version) | self.overrides(finding, data)
                 for target, binding in self.targets(finding, data):
+                    if target.kind != "dataset":  # it only generated the data
+                        continue
                     if finding_of(finding.step) == "quarantine":
                         if not modes and not self.is_released(finding, target, data, binding):
                             return True

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import commands
 import events
 from history import EXIT_STATUS, Answer, Question, Step, model_of
+from identities import is_movable
 from properties_ledger import Trial, line_of
 from session import describe, parse_answer, words_of
 
@@ -69,6 +70,9 @@ def require_reported(trial: Trial, step: Step, before: dict[Item, Any], after: d
     told = [((place.partition("@")[0], *rest[:2]), rest[2]) for place, *rest in map(str.split, reply.split(";")[:-1])]
     notices = {each for each, reason in told if reason != "yes"}
     cleared = [item for item in before if before[item].reason and is_yes(after.get(item))]
+    ended = {(item.place, item.root) for item in before if item not in after and item.how != "observed"}
+    # The no of an observation was that of its deployment. What is still observed after that has ended is a new item.
+    cleared = [item for item in cleared if item.how != "observed" or (item.place, item.root) not in ended]
     again = {(item.place, item.environment, item.root) for item in cleared}
     if missed := again - {each for each, reason in told if reason == "yes"}:
         raise trial.violation(f"the notifier misses a yes after {step.command}", f"step {step.id}, {min(missed)}")
@@ -204,6 +208,9 @@ def compare_lineage(trial: Trial, question: Question, random: Random) -> None:
     origin = random.choice(sorted(each for each in answer.inputs if not each.startswith("model/")))
     kind = origin.partition("/")[0]
     rows = [each for each in report(trial, f"derived --{kind}={origin}") if each["subject"] == version]
+    if not rows and kind == "base" and is_movable(trial.subjects[version].hosted):
+        if trial.subjects[origin] not in trial.subjects[version].named:
+            return  # the base of the newest approval of its identifier is not a use
     if not rows:
         raise trial.violation("the derived report omits a version", f"{text}\n  origin: {origin}")
     if answer.reason == "evaluation_failed" and rows[0]["tests"] != "failed":
