@@ -14,7 +14,7 @@ from pathlib import Path
 from runner.http_api import Client, sandbox, serve, token
 from support import SOURCE, Result, check, good, run
 
-INVALID = 1
+INVALID, MISMATCH = 1, 15
 SECRET = "hf_" + secrets.token_hex(17)
 ROOT = hashlib.sha256(b"code").hexdigest()
 
@@ -32,7 +32,7 @@ def is_stored(folder: str = "documents") -> bool:
 
 def records_are_refused() -> None:
     line = f"code register --key=alice --code=c {ROOT} --source=https://ci:{SECRET}@git.example/c"
-    for more in ("", "--draft", "--store-credentials"):
+    for more in ("", "--dry-run", "--store-credentials"):
         tally(f"{line} {more}", INVALID, "'source' appears to contain a password in a URL")
     draft = tally(line.replace(SECRET, "PASSWORD") + " --draft").out
     Path("event.json").write_text(draft.replace("PASSWORD", SECRET))
@@ -64,6 +64,34 @@ def stops_are_masked() -> None:
     check(b"(redacted)" in [path.read_bytes() for path in Path("documents").glob("s*/??/*")], "the comment is lost")
 
 
+def withheld_files_stop_no_backup() -> None:
+    Path("minutes.txt").write_text(f"key: {SECRET}")
+    tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes.txt --commit=minutes.txt")
+    tally("documents check", says="3 withheld")
+    tally("snapshot save backup --strict")
+    tally("report bundle --version=scorer/9", says="document      withheld-")
+    Path("bom.json").write_text(json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.6", "hub": SECRET}))
+    tally("attest bom.json --key=carol --subject=model/scorer/version/9", INVALID, "line 1 of 'bom.json'")
+
+
+def folders_bring_nothing_back() -> None:
+    Path("rows").mkdir()
+    for n in range(70):  # the list of a smaller data set is not stored
+        Path("rows", f"{SECRET}.{n}.csv").write_text(f"row {n}\n" * 20)
+    tally("dataset register --key=alice --dataset=rows --licence=MIT rows", says="withheld")
+    tally("documents add rows --documents=again", INVALID, "line 1")
+    tally("documents add leaky --documents=again", says="the texts")
+    tally("documents add leaky --documents=again --store-credentials")
+    check(not is_stored("again"), "a withheld text came back")
+    weights = Path("leaky/adapter_model.safetensors")  # those of version 9 are in quarantine
+    weights.write_bytes(weights.read_bytes()[:-4] + b"5678")
+    line = "register --key=alice --model=scorer --version=10 --base=tiny-llama leaky --documents=lost"
+    tally(f"{line} --store-credentials")
+    tally("documents add leaky --documents=again", MISMATCH, "--store-credentials")
+    tally("documents add leaky --documents=again --store-credentials")
+    check(is_stored("again"), "the option supplied nothing")
+
+
 def the_api_refuses_too(client: Client) -> None:
     good("openssl", "genpkey", "-algorithm", "ed25519", "-out", "own.pem")
     key = base64.b64decode(good("openssl", "pkey", "-in", "own.pem", "-pubout").out.split("\n")[1])[-32:].hex()
@@ -85,8 +113,23 @@ def the_api_refuses_too(client: Client) -> None:
     check("Hugging Face" in client.ask("/v1/batches", batch, 400).json()["detail"], "the batch")
     stop = draft("quarantine", {"version": "scorer/9", "cause": "safety", "comment": f"see {SECRET}"})
     check(stop["salts"][0]["text"] == "see redacted" and "replaced" in str(stop["notes"]), stop)
+    failed = {"version": "scorer/9", "category": "safety", "suite": "s", "result": "failed", "tests": ROOT}
+    masked = draft("evaluate", {**failed, "tool": SECRET})
+    check(b"redacted" in base64.b64decode(masked["event"]) and "replaced" in str(masked["notes"]), masked)
     check("line 1" in client.ask("/v1/documents", SECRET.encode(), 400).json()["detail"], "the upload")
     client.ask("/v1/dry-runs/documents?store_credentials=true", SECRET.encode())
+
+
+def a_scoped_key_supplies_its_folder(address: str) -> None:
+    good("tally", "keygen", "--name=dora", "--out=dora")
+    tally("principal register --key=alice --with=bob --principal=dora --kind=human")
+    tally("key enrol --key=alice --with=bob --principal=dora --public-key=dora.pub")
+    tally("role grant --key=alice --with=bob --principal=dora --role=author --scope=model/scorer")
+    good(Path(SOURCE, "cluster/sample-adapter"), "hers")
+    Path("hers/run.sh").write_text(f"export HF_TOKEN={SECRET}\r\n", encoding="utf-16")
+    tally("register --key=dora --model=scorer --version=11 --base=tiny-llama hers --documents=lost")
+    tally(f"documents add hers --key=dora --documents=http://{address}/", says="the texts")
+    tally(f"diff scorer/11 --key=dora --documents=http://{address}/", says="credential")
 
 
 def an_author_can_insist(address: str, bearer: str) -> None:
@@ -103,8 +146,11 @@ def main() -> None:
         records_are_refused()
         metadata_are_withheld()
         stops_are_masked()
-        with serve("--tokens=tokens", "--documents=documents", "--upload-quota=1") as address:
+        withheld_files_stop_no_backup()
+        folders_bring_nothing_back()
+        with serve("--tokens=tokens", "--documents=documents", "--upload-quota=1", "--enrolled-keys") as address:
             the_api_refuses_too(Client(address, bearer))
+            a_scoped_key_supplies_its_folder(address)
             tally("log --fresh --json", says="redacted")
             check(not is_stored(), "the store has the credential")
             an_author_can_insist(address, bearer)

@@ -3,6 +3,7 @@
 
 import base64
 import contextlib
+import hashlib
 import json
 import os
 import secrets
@@ -96,6 +97,17 @@ def a_repetition_cannot_remove_anything(client):
     return second
 
 
+def a_stop_goes_on_without_a_credential(client):
+    salt, text = secrets.token_bytes(32), b"hf_" + secrets.token_hex(17).encode()
+    line = "revoke --key=bob --with=carol.pub --version=scorer/1 --cause=safety --draft"
+    event = good("tally", *line.split()).json()
+    digest = hashlib.sha256(b"tally/commitment/v1\0" + salt + text).hexdigest()
+    Path("stop.json").write_text(json.dumps(event | {"commitments": [{"kind": "comment", "hash": digest}]}))
+    file = start("stop", "append stop.json --key=bob")
+    entry = post(client, file, comment={"salt": salt.hex(), "content": base64.b64encode(text).decode()})
+    check("comment" not in entry and entry in listed(client), entry)
+
+
 def the_number_is_limited(client):
     for number in range(PER_ACTOR):
         post(client, note(f"many{number}"))
@@ -133,6 +145,8 @@ def main():
             record("append three.pending")
             check(listed(client) == [], "a recorded event is listed")
             post(client, base64.b64decode(three["pending"]), 409, "already recorded")
+            a_stop_goes_on_without_a_credential(client)
+            record("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
             the_number_is_limited(client)
         check([one["id"] for one in told("carol")].count(message["id"]) == 1, "the restart repeated the message")
 

@@ -16,6 +16,7 @@
 #define WORD    ALNUM "_-"
 #define QUOTES  "\\\"'`" /* with the backslash that escapes one in JSON */
 #define BLANKS  " \t\r\n"
+#define LINKS   BLANKS QUOTES ":=,>|"
 
 enum { TOKEN_MIN = 20, VALUE_MAX = 128 };
 
@@ -34,7 +35,7 @@ static const struct {
     {"sk-proj- sk-svcacct- sk-admin- sk-ant- sk-or-v1- ", WORD, 32, "an API key"},
     {"sk- sk_live_ rk_live_ ", ALNUM, 20, "an API key"},
     {"gsk_ xai- pplx- r8_ ", ALNUM, 37, "an API key"},
-    {"nvapi- lsv2_pt_ lsv2_sk_ ", WORD, 43, "an API key"},
+    {"nvapi- lsv2_pt_ lsv2_sk_ wandb_v1_ ", WORD, 43, "an API key"},
     {"dapi ", HEX, 32, "a Databricks token"},
     {"xoxb- xoxp- xoxe- xapp- hooks.slack.com/services/ ", WORD "/", 32, "a Slack token"},
     {"pypi-AgE dckr_pat_ dckr_oat_ ", WORD, 27, "a token of a package registry"},
@@ -85,10 +86,10 @@ static bool is_placeholder(struct span value)
            (value.at[0] == '%' && !isdigit((unsigned char)value.at[1])) ||
            has_one_of(value, WHOLE,
                       "password passwd passphrase pass pwd token xxx xxxx xxxxx string "
-                      "required optional hidden ") ||
+                      "required optional hidden !vault !secret token-abc123 ") ||
            has_one_of(value, ANYWHERE,
                       "xxxxxx *** ... ${ {{ :// example your changeme placeholder os.environ "
-                      "sha256: " LEAK_MARKER " ");
+                      "dummy arn:aws sha256: " LEAK_MARKER " ");
 }
 
 /* Does it have a long run of letters and digits, whose kinds alternate more than in a name? */
@@ -187,10 +188,13 @@ static const char *skip_assignment(const char *at, bool is_flag)
 /* People choose passwords and some keys. A token must look random: models have tokens too. */
 static const char *find_setting(struct span name, char before, struct span *ret_value)
 {
-    const bool is_scheme = has_one_of(name, WHOLE, "bearer basic token ");
+    const bool is_scheme = has_one_of(name, WHOLE, "bearer basic token login ");
     const char *at = skip_assignment(name.at + name.size, before == '-' || is_scheme);
 
-    if (at == NULL) return NULL;
+    if (at == NULL || has_one_of(name, AT_END,
+                                 "eos_token bos_token pad_token page_token "
+                                 "existingsecret "))
+        return NULL;
     const bool is_password = has_one_of(name, AT_END, "password passwd passphrase ");
     const bool is_key = has_one_of(name, AT_END,
                                    "secret apikey api_key api-key secretkey secret_key "
@@ -199,7 +203,7 @@ static const char *find_setting(struct span name, char before, struct span *ret_
         !has_one_of(name, AT_END,
                     "token authorization _pass pwd accountkey account_key subscription-key "
                     "private_key wandb_key openai_key ") &&
-        !((before == '?' || before == '&') && has_one_of(name, AT_END, "sig signature key ")))
+        !(strchr("?&(", before) != NULL && has_one_of(name, AT_END, "sig signature key ")))
         return NULL;
     const size_t quotes = strspn(at, QUOTES);
     const struct span value = *ret_value =
@@ -226,6 +230,19 @@ static const char *find_setting(struct span name, char before, struct span *ret_
     return is_password ? "a password" : "the value of a secret setting";
 }
 
+/* A random key may also be the next argument, on the next line, or in a member `value`. */
+static const char *find_nearby(struct span name, struct span *ret_value)
+{
+    const char *at = name.at + name.size + strspn(name.at + name.size, LINKS);
+
+    if (text_begins(at, "value")) at += 5 + strspn(at + 5, LINKS);
+    *ret_value = span_until(at, LINKS "<()");
+    const bool found =
+        ret_value->size >= TOKEN_MIN && is_random(*ret_value) &&
+        has_one_of(name, AT_END, "apikey api_key secret_key access_token auth_token ");
+    return found && !is_placeholder(*ret_value) ? "the value of a secret setting" : NULL;
+}
+
 /* ---- the scan ---------------------------------------------------------------------------- */
 
 static const char *scan(const char *at, const char *end, struct span *ret_value)
@@ -242,6 +259,7 @@ static const char *scan(const char *at, const char *end, struct span *ret_value)
         if (kind == NULL) kind = find_private_key(word, before, ret_value);
         if (kind == NULL && at[1] == ':') kind = find_url(word, ret_value);
         if (kind == NULL) kind = find_setting(word, before, ret_value);
+        if (kind == NULL && word.size >= 6) kind = find_nearby(word, ret_value);
         if (kind != NULL) return kind;
     }
     return NULL;

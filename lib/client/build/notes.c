@@ -84,7 +84,7 @@ static enum tally_err commit_text(struct workflow_run *run, const char *kind,
         return context_failf(run->context, TALLY_E_INVALID, "--%s: the text is empty", option);
     if (!event_is_stop(&(struct event){.type = run->row->type}) ||
         context_flag(run->context, LEAK_OPTION))
-        return workflow_commit(run, kind, content, true);
+        return workflow_commit(run, kind, content);
     char *masked = arena_printf(run->arena, "%.*s", (int)content.size, content.data);
 
     if (masked == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
@@ -92,7 +92,7 @@ static enum tally_err commit_text(struct workflow_run *run, const char *kind,
     if (found != NULL)
         context_note(run->context, "warning: %s in the %s was replaced with '" LEAK_MARKER "'",
                      found, kind);
-    return workflow_commit(run, kind, bytes_of(masked, strlen(masked)), true);
+    return workflow_commit(run, kind, bytes_of(masked, strlen(masked)));
 }
 
 enum tally_err notes_take(struct workflow_run *run)
@@ -131,7 +131,7 @@ enum tally_err notes_take_name(struct workflow_run *run)
     if (fault != NULL)
         return context_failf(run->context, TALLY_E_INVALID, "--name is invalid: %s", fault);
     enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "'tally principal name'");
-    if (err == TALLY_OK) err = workflow_commit(run, NAMES_KIND, name, true);
+    if (err == TALLY_OK) err = workflow_commit(run, NAMES_KIND, name);
     if (err != TALLY_OK) return err;
     const json_t *first = json_array_get(json_object_get(run->event, "commitments"), 0);
     return workflow_set(run, "commitment", json_incref(json_object_get(first, "hash")));

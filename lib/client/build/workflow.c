@@ -38,7 +38,6 @@
 #include "client/read/history.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
-#include "formats/event/event_leaks.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
@@ -825,33 +824,6 @@ static enum tally_err begin_event(struct workflow_run *run)
     return TALLY_OK;
 }
 
-/* Keeps credentials out of the event and its documents. An event that an earlier release has
- * signed or recorded stays as it is, so that its retry succeeds. */
-static enum tally_err screen(struct workflow_run *run)
-{
-    char name[EVENT_PAYLOAD_NAME_SIZE];
-    struct tally_diag diag = {""};
-    struct bytes event = {0};
-
-    if (run->repeated != NULL) return TALLY_OK;
-    /* The caller reports an event that cannot be encoded, and screens a retry that differs. */
-    if (run->earlier != NULL || workflow_encode(run, 1, NULL, &event, NULL) != TALLY_OK)
-        return workflow_screen_staged(run);
-    const enum tally_err err = event_screen(&event, run->arena, &diag);
-
-    if (err == TALLY_E_INVALID) return context_fail(run->context, err, &diag);
-    if (err == TALLY_OK && diag.text[0] != '\0') {
-        json_t *masked = workflow_event_json(event, run->arena);
-        const int status = json_object_update(
-            run->payload, json_object_get(masked, event_payload_name(run->row->type, name)));
-
-        json_decref(masked);
-        if (status != 0) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-        context_note(run->context, "%s", diag.text);
-    }
-    return workflow_screen_staged(run);
-}
-
 enum tally_err workflow_make(struct workflow_run *run)
 {
     enum tally_err err = begin_event(run);
@@ -859,7 +831,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row == &workflow_register) {
         err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
-        return err == TALLY_OK ? screen(run) : err;
+        return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
@@ -872,7 +844,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = once_find(run);
     if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)
         err = data_set_take(run);
-    return err == TALLY_OK ? screen(run) : err;
+    return err == TALLY_OK ? workflow_screen_staged(run) : err;
 }
 
 enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_count,

@@ -8,16 +8,20 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/remote.h"
+#include "client/documents/inventory.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 
 enum { STOP_TIMEOUT_MS = 5000 }; /* how long a stop waits for the store's server to respond */
 
+/* What is lost without the document: only a copy, the only copy, or a part of a review. */
+enum need { COPY, ONLY_COPY, OPTIONAL };
+
 struct workflow_staged {
     struct workflow_staged *next;
     struct document document;
     const char *name; /* the path of the file, or the kind of the commitment */
-    bool only_copy, optional;
+    enum need need;
 };
 
 /* Sets *ret_id to the ledger's id, which may be in `space`; or to NULL without a client. */
@@ -85,9 +89,8 @@ static void shorten_timeout(const struct workflow_run *run)
         client->timeout_ms = STOP_TIMEOUT_MS;
 }
 
-/* Takes ownership of the document, which becomes run->staged->document. */
-static enum tally_err stage(struct workflow_run *run, const char *name, bool only_copy,
-                            struct document *document)
+enum tally_err workflow_stage(struct workflow_run *run, const char *name,
+                              struct document *document)
 {
     struct workflow_staged *staged = arena_alloc(run->arena, sizeof *staged);
     const char *copy = arena_strdup(run->arena, name);
@@ -96,15 +99,9 @@ static enum tally_err stage(struct workflow_run *run, const char *name, bool onl
         document_free(document);
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     }
-    *staged = (struct workflow_staged){run->staged, *document, copy, only_copy, false};
+    *staged = (struct workflow_staged){run->staged, *document, copy, COPY};
     run->staged = staged;
     return TALLY_OK;
-}
-
-enum tally_err workflow_stage(struct workflow_run *run, const char *name,
-                              struct document *document)
-{
-    return stage(run, name, false, document);
 }
 
 enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
@@ -120,7 +117,7 @@ enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
         }
     enum tally_err err = document_load(path, NULL, &document, &diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    err = stage(run, path, false, &document);
+    err = workflow_stage(run, path, &document);
     if (err == TALLY_OK) *ret_document = &run->staged->document;
     return err;
 }
@@ -147,10 +144,19 @@ enum tally_err workflow_commit_files(struct workflow_run *run)
 
         err = document_load_salted(path, true, &document, &diag);
         if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-        err = stage(run, path, false, &document);
+        err = workflow_stage(run, path, &document);
         if (err == TALLY_OK) err = add_commitment(run, "file", &run->staged->document.id.hash);
     }
     return err;
+}
+
+bool workflow_may_commit(const struct workflow_run *run, const char *kind)
+{
+    struct event_documents named;
+
+    return run->earlier == NULL ||
+           event_documents(run->before, run->arena, &named) != TALLY_OK ||
+           event_document(&named, kind) != NULL;
 }
 
 /* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
@@ -190,8 +196,7 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
 
 /* The salt is derived from the list of files, or is random without one. */
 static enum tally_err commit_content(struct workflow_run *run, const char *kind,
-                                     struct bytes content, struct bytes list, bool only_copy,
-                                     bool optional)
+                                     struct bytes content, struct bytes list, enum need need)
 {
     char label[LIMIT_SUBJECT_SIZE + 128];
     struct tally_diag diag = {""};
@@ -211,60 +216,67 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
         secret_wipe(&salt, sizeof salt);
         if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     } else if (document.data == NULL) {
-        if (!optional && !event_is_stop(run->before)) err = workflow_store_failure(run);
+        if (need != OPTIONAL && !event_is_stop(run->before)) err = workflow_store_failure(run);
         return err == TALLY_OK ? add_commitment(run, kind, &hash) : err;
     }
-    err = stage(run, kind, only_copy, &document);
+    err = workflow_stage(run, kind, &document);
     if (err != TALLY_OK) return err;
-    run->staged->optional = optional;
+    run->staged->need = need;
     return add_commitment(run, kind, &run->staged->document.id.hash);
 }
 
-enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
-                               bool only_copy)
+enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content)
 {
-    return commit_content(run, kind, content, (struct bytes){0}, only_copy, false);
+    return commit_content(run, kind, content, (struct bytes){0}, ONLY_COPY);
 }
 
 enum tally_err workflow_commit_derived(struct workflow_run *run, const char *kind,
                                        struct bytes content, bool optional)
 {
-    return commit_content(run, kind, content, file_list_of(&run->manifest, run->arena), false,
-                          optional);
+    return commit_content(run, kind, content, file_list_of(&run->manifest, run->arena),
+                          optional ? OPTIONAL : COPY);
 }
 
 enum tally_err workflow_screen_staged(struct workflow_run *run)
 {
     const struct command_context *context = run->context;
+    char kind[INVENTORY_KIND_SIZE], notice[128];
+    enum tally_err err = TALLY_OK;
 
-    if (context_flag(context, LEAK_OPTION)) return TALLY_OK;
-    for (struct workflow_staged **link = &run->staged, *at; (at = *link) != NULL;) {
+    if (run->repeated != NULL || context_flag(context, LEAK_OPTION)) return TALLY_OK;
+    for (struct workflow_staged **link = &run->staged, *at;
+         err == TALLY_OK && (at = *link) != NULL;) {
         const struct document *document = &at->document;
         struct leak leak;
 
         /* Contents, a remote caller's uploads and a stop's comment are checked elsewhere. */
-        if (at->optional || document->data == NULL ||
+        if (at->need == OPTIONAL || document->data == NULL ||
             (context->remote != NULL && !document->id.salted) ||
-            (at->only_copy && event_is_stop(&(struct event){.type = run->row->type})) ||
+            (at->need == ONLY_COPY && event_is_stop(&(struct event){.type = run->row->type})) ||
             !leak_find(bytes_of(document->data, (size_t)document->size), &leak)) {
             link = &at->next;
             continue;
         }
-        if (at->only_copy)
-            return context_failf(
-                context, TALLY_E_INVALID,
-                "line %zu of the %s appears to contain %s; remove it, or store "
-                "the text anyway with --" LEAK_OPTION,
-                leak.line, at->name, leak.kind);
+        if (at->need == ONLY_COPY || run->event == NULL)
+            return context_failf(context, TALLY_E_INVALID,
+                                 "line %zu of '%s' appears to contain %s; remove it, or store "
+                                 "the text anyway with --" LEAK_OPTION,
+                                 leak.line, at->name, leak.kind);
+        (void)snprintf(
+            notice, sizeof notice,
+            "withheld from the document store, because line %zu appears to contain %s",
+            leak.line, leak.kind);
         context_note(context,
-                     "warning: '%s' is withheld from the document store, because line %zu "
-                     "appears to contain %s; 'tally documents add --" LEAK_OPTION
+                     "warning: '%s' is %s; 'tally documents add --" LEAK_OPTION
                      "' stores it anyway",
-                     at->name, leak.line, leak.kind);
+                     at->name, notice);
+        inventory_notice_kind(&document->id, kind);
         document_free(&at->document);
         *link = at->next;
+        if (workflow_may_commit(run, kind))
+            err = workflow_commit(run, kind, text_bytes(notice));
     }
-    return TALLY_OK;
+    return err;
 }
 
 /* Keeps a document of a stop, which the store did not take, in the private store. */
@@ -286,8 +298,9 @@ static void keep_privately(struct workflow_run *run, const struct workflow_stage
         context_note(run->context,
                      "the event does not wait for it, and it could not be kept in your private "
                      "store either; %s",
-                     staged->only_copy ? "record the text again with 'tally annotate'"
-                                       : "supply the file later with 'tally documents add'");
+                     staged->need == ONLY_COPY
+                         ? "record the text again with 'tally annotate'"
+                         : "supply the file later with 'tally documents add'");
 }
 
 void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
@@ -345,8 +358,8 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         const enum tally_err err =
             opened == TALLY_OK ? put(run, &store, &at->document, stop, &diag) : opened;
 
-        if (err != TALLY_OK && at->optional) skipped = diag;
-        if (err == TALLY_OK || at->optional) continue;
+        if (err != TALLY_OK && at->need == OPTIONAL) skipped = diag;
+        if (err == TALLY_OK || at->need == OPTIONAL) continue;
         if (err != TALLY_E_TOO_LARGE && stop) {
             keep_privately(run, at, &diag);
             continue;
@@ -357,7 +370,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
                 run->context, err,
                 "nothing was recorded, because the document '%s' cannot be stored: %s",
                 at->name, diag.text);
-        if (err != TALLY_E_TOO_LARGE && (store.configured || at->only_copy))
+        if (err != TALLY_E_TOO_LARGE && (store.configured || at->need == ONLY_COPY))
             return context_failf(run->context, err,
                                  "cannot put '%s' into the document store: %s; name a writable "
                                  "folder with --documents or " DOCUMENTS_VARIABLE,

@@ -35,12 +35,13 @@ TALLY_NODISCARD enum tally_err workflow_stage(struct workflow_run *run, const ch
 /* Stages the files of --commit with the salts in FILE.salt, and adds their commitments to the
  * event. Errors, reported: those of document_load_salted(). */
 TALLY_NODISCARD enum tally_err workflow_commit_files(struct workflow_run *run);
+/* A retry must be identical, and a pending event of an earlier release has fewer documents. */
+bool workflow_may_commit(const struct workflow_run *run, const char *kind);
 /* Stages `content` with a new salt, and adds a commitment of this kind to the event. A retry
- * reuses the commitment of the earlier attempt. Set `only_copy` if the user has no file with
- * this content: failing to store it is then an error even in the default store. Errors,
- * reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+ * reuses the earlier commitment. The user has no copy, so failing to store it is an error even
+ * in the default store. Errors, reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
-                                               struct bytes content, bool only_copy);
+                                               struct bytes content);
 /* The same for a document made from the files of run->manifest. Its salt is derived from
  * their list, run->subject and run->now_ms (docs/reference/formats.md, "Derived salts"). With
  * `optional`, a store that cannot take it causes only a warning. */
@@ -52,8 +53,8 @@ TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,
  * another store that lacks the document. With a NULL `id`, it does not ask that store. */
 void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
                             const struct tally_hash *ledger_id, const struct document_id *id);
-/* Unless the option LEAK_OPTION is set, drops each staged document that has a credential, and
- * says so. Errors, reported: TALLY_E_INVALID (the store would hold its only copy). */
+/* Without LEAK_OPTION, replaces each staged document that has a credential with a notice.
+ * Errors, reported: TALLY_E_INVALID (it is the only copy, or the run has no event yet). */
 TALLY_NODISCARD enum tally_err workflow_screen_staged(struct workflow_run *run);
 
 /* Stores the staged documents. A file that is too large, and a default store that cannot be

@@ -12,11 +12,20 @@ static bool is_wanted(const struct inventory *inventory, const struct tally_hash
     return inventory->only_count == 0;
 }
 
-static bool add_reference(struct inventory *inventory, uint64_t index,
-                          const struct event *event, const struct event_document *document)
+const char *inventory_notice_kind(const struct document_id *id, char to[INVENTORY_KIND_SIZE])
 {
+    bytes_hex(id->hash.bytes, 8, stpcpy(to, "withheld-"));
+    return to;
+}
+
+static bool add_reference(struct inventory *inventory, uint64_t index,
+                          const struct event *event, const struct event_documents *named,
+                          const struct event_document *document)
+{
+    char kind[INVENTORY_KIND_SIZE];
     const struct inventory_entry entry = {
         .id = document->id,
+        .withheld = event_document(named, inventory_notice_kind(&document->id, kind)) != NULL,
         .index = index,
         .event = event->hash,
         .type = event->type,
@@ -47,7 +56,7 @@ enum tally_err inventory_add(struct inventory *inventory, uint64_t index,
 
     for (uint32_t i = 0; good && i < named.count; i++)
         if (is_wanted(inventory, &named.items[i].id.hash))
-            good = add_reference(inventory, index, event, &named.items[i]);
+            good = add_reference(inventory, index, event, &named, &named.items[i]);
     return good ? erasure_index_add(&inventory->erasures, index, event) : TALLY_E_NO_MEMORY;
 }
 

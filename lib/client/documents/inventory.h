@@ -13,7 +13,7 @@
 
 struct inventory_entry {
     struct document_id id;
-    bool erased;
+    bool erased, withheld; /* withheld: the event has a notice in its place */
     /* The first event that names the document and is not erased, or else the first of all. */
     uint64_t index;
     struct tally_hash event;
@@ -37,6 +37,9 @@ struct inventory {
     struct erasure_index erasures;
 };
 
+/* Writes and returns the kind of the commitment to the notice about a withheld document. */
+enum { INVENTORY_KIND_SIZE = 32 };
+const char *inventory_notice_kind(const struct document_id *id, char to[INVENTORY_KIND_SIZE]);
 /* Adds an allowed event to an inventory, which starts zeroed. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err inventory_add(struct inventory *inventory, uint64_t index,
                                              const struct event *event);

@@ -66,12 +66,3 @@ enum tally_err event_screen(struct bytes *event, struct arena *arena, struct tal
     *event = canon_pack(message, arena);
     return event->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
-
-enum tally_err event_screen_signed(struct bytes event, struct arena *arena,
-                                   struct tally_diag *diag)
-{
-    struct tally_diag why = {""};
-    const enum tally_err err = event_screen(&event, arena, &why);
-
-    return err == TALLY_OK ? err : fail(diag, err, "%s", why.text);
-}

@@ -10,12 +10,9 @@
 
 /* Refuses an encoded event that has a credential (base/text/leak.h), unless it is a stop.
  * For a stop, *event becomes a copy in the arena with a marker in place of each credential, and
- * `diag` gets a warning. Otherwise *event is unchanged. Errors: TALLY_E_INVALID,
- * TALLY_E_NO_MEMORY, and those of event_decode(). */
+ * `diag` gets a warning; so never pass a stop that is signed. Otherwise *event is unchanged.
+ * Errors: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of event_decode(). */
 TALLY_NODISCARD enum tally_err event_screen(struct bytes *event, struct arena *arena,
                                             struct tally_diag *diag);
-/* The same for an event that cannot change any more, so a stop passes as it is. */
-TALLY_NODISCARD enum tally_err event_screen_signed(struct bytes event, struct arena *arena,
-                                                   struct tally_diag *diag);
 
 #endif

@@ -57,6 +57,13 @@ static const struct {
     {"train --api-key ~ --lr 1", MIXED, 32},
     {"[\"--hub_token\", \"~\"]", MIXED, 32},
     {"Authorization: Bearer ~", MIXED, 32},
+    {"wandb login ~", HEX, 40},
+    {"wandb.login(key=\"~\")", HEX, 40},
+    {"wandb_v1_~", MIXED, 77},
+    {"os.environ.setdefault(\"API_KEY\", \"~\")", MIXED, 32},
+    {"{\"name\": \"AUTH_TOKEN\", \"value\": \"~\"}", MIXED, 32},
+    {"<apiKey>~</apiKey>", HEX, 32},
+    {"ENV SECRET_KEY ~", MIXED, 32},
 };
 
 static const char *const harmless[] = {
@@ -76,6 +83,10 @@ static const char *const harmless[] = {
     "docker://ubuntu:22.04@sha256:" HEX HEX HEX HEX,
     "hf_hub_download_with_a_rather_long_name_2 sk-toggleable__label-arrow-container",
     "openai:ft:gpt-4o-mini:acme::9Xa7Kq2B basic Qwen2.5-7B-Instruct-Q4_K_M",
+    "password: !vault |\npassword: !secret db\napi_key: token-abc123\napi_key: dummy123",
+    "{\"eos_token\": \"" MIXED "\", \"next_page_token\": \"" MIXED "\"}",
+    "existingSecret: hub-v2\nsecret: arn:aws:secretsmanager:eu-west-1:123456789012:secret:a",
+    "api_key:\n  secretKeyRef_of_the_team_2: a\n[\"API_KEY\", \"SECOND_PROVIDER_API_KEY_2\"]",
     "-----BEGIN PUBLIC KEY-----\n" MIXED "\n-----END PUBLIC KEY-----",
 };
 

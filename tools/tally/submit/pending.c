@@ -161,7 +161,9 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
     }
     *ret_added = false;
     if (signed_by(pending, &key_id)) return TALLY_OK;
-    enum tally_err err = event_screen_signed(pending->event.bytes, pending->arena, diag);
+    enum tally_err err = event_is_stop(&pending->event)
+                             ? TALLY_OK
+                             : event_screen(&pending->event.bytes, pending->arena, diag);
     if (err == TALLY_OK)
         err = batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning,
                             key, &pending->signers[pending->signers_count], diag);

@@ -492,16 +492,6 @@ static void note_names(const struct taking *taking, const struct names *names,
                      OPTION_WORDS(taking->run->context, after));
 }
 
-/* A retry must be identical, and a pending event of an earlier release has fewer documents. */
-static bool is_wanted(const struct workflow_run *run, const char *kind)
-{
-    struct event_documents named;
-
-    return run->earlier == NULL ||
-           event_documents(run->before, run->arena, &named) != TALLY_OK ||
-           event_document(&named, kind) != NULL;
-}
-
 /* ---- storing: withheld files ------------------------------------------------------------- */
 
 /* Marks the files that match, and their copies under other names. False: none matches. */
@@ -609,7 +599,8 @@ static enum tally_err take_card(struct taking *taking)
     struct leak leak;
 
     if (file == NULL || file->size == 0 || run->row->type != EVENT_VERSION_REGISTERED ||
-        taking->withheld[file - taking->manifest->files] || !is_wanted(run, MODEL_CARD_KIND))
+        taking->withheld[file - taking->manifest->files] ||
+        !workflow_may_commit(run, MODEL_CARD_KIND))
         return TALLY_OK;
     if (file->size > MODEL_CARD_SIZE_MAX) {
         context_note(run->context,
@@ -620,15 +611,13 @@ static enum tally_err take_card(struct taking *taking)
     }
     enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
-    if (has_credential(taking, card.data, card.size, &leak)) { /* take_text() withholds it */
-        document_free(&card);
-        return TALLY_OK;
+    if (!has_credential(taking, card.data, card.size, &leak)) { /* see take_text() */
+        err = workflow_commit_derived(run, MODEL_CARD_KIND,
+                                      bytes_of(card.data, (size_t)card.size), false);
+        taking->card = file;
+        add_name(&taking->stored, file->path);
     }
-    err = workflow_commit_derived(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size),
-                                  false);
     document_free(&card);
-    taking->card = file;
-    add_name(&taking->stored, file->path);
     return err;
 }
 
@@ -834,10 +823,12 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
                      "warning: the list of files is larger than %d bytes and is not stored, so "
                      "a review cannot show which files change",
                      MODEL_CARD_SIZE_MAX);
-    if (err == TALLY_OK && listed && is_wanted(run, MODEL_CARD_FILES))
+    if (err == TALLY_OK && listed && workflow_may_commit(run, MODEL_CARD_FILES))
         err = workflow_commit_derived(run, MODEL_CARD_FILES, list, true);
-    if (err == TALLY_OK && listed && is_wanted(run, CONTENTS_TEXTS)) err = take_texts(&taking);
-    if (err == TALLY_OK && listed && tensors != NULL && is_wanted(run, CONTENTS_TENSORS))
+    if (err == TALLY_OK && listed && workflow_may_commit(run, CONTENTS_TEXTS))
+        err = take_texts(&taking);
+    if (err == TALLY_OK && listed && tensors != NULL &&
+        workflow_may_commit(run, CONTENTS_TENSORS))
         err = take_tensors(&taking, tensors);
     if (err != TALLY_OK) return err;
     note_names(&taking, &taking.stored, "text for the document store",

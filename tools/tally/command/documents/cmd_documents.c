@@ -62,8 +62,12 @@ static enum tally_err put(struct adding *adding, const struct inventory_entry *e
     struct cli *cli = adding->cli;
     struct tally_diag diag = {""};
     char hex[OUT_HEX_SIZE];
-    const enum tally_err err = documents_put(adding->store, document, &diag);
+    const bool checked = !entry->withheld && workflow_word_in(CONTENTS_KINDS, entry->role);
+    enum tally_err err = TALLY_OK;
 
+    if (!checked && !cli_flag(cli, LEAK_OPTION))
+        err = document_screen(document, "--" LEAK_OPTION, &diag);
+    if (err == TALLY_OK) err = documents_put(adding->store, document, &diag);
     if (err != TALLY_OK)
         return cli_failf(cli, err, "cannot store '%s': %s", adding->path, diag.text);
     (void)out_hex(entry->id.hash.bytes, hex);
@@ -93,13 +97,7 @@ static enum tally_err add_file(struct adding *adding, bool salted)
 
     if (err != TALLY_OK) return cli_fail(adding->cli, err, &diag);
     const struct inventory_entry *entry = inventory_find(adding->inventory, &document.id);
-    if (entry != NULL && admit(adding, entry)) {
-        if (!cli_flag(adding->cli, LEAK_OPTION))
-            err = document_screen(&document, "--" LEAK_OPTION, &diag);
-        err = err == TALLY_OK ? put(adding, entry, &document)
-                              : cli_failf(adding->cli, err, "cannot store '%s': %s",
-                                          adding->path, diag.text);
-    }
+    if (entry != NULL && admit(adding, entry)) err = put(adding, entry, &document);
     document_free(&document);
     return err;
 }
@@ -162,7 +160,7 @@ static enum tally_err put_staged(struct adding *adding, const struct inventory_e
         cli_note(
             adding->cli, "cannot make the %s of %s: %s", entry->role, entry->subject,
             derived
-                ? "the registration chose other files; repeat its options, such as --withhold"
+                ? "the registration chose other files; repeat its --withhold or --" LEAK_OPTION
                 : "an earlier release gave it a random salt, which only a backup has");
     }
     document_free(&found);
@@ -229,8 +227,10 @@ static enum tally_err add_argument(struct adding *adding)
     if (err != TALLY_OK || adding->named > adding->erased) return err;
     if (adding->erased > 0)
         return cli_failf(adding->cli, TALLY_E_CONFLICT,
-                         "'%s' was erased, so it is not stored again%s", path,
-                         folder ? "" : "; destroy this copy");
+                         folder
+                             ? "every document of '%s' was erased, so none is stored"
+                             : "'%s' was erased, so it is not stored again; destroy this copy",
+                         path);
     return cli_failf(adding->cli, TALLY_E_NOT_FOUND,
                      "no allowed event names '%s', so it is not stored; %s", path,
                      folder ? "no registration with documents has exactly these files, and "

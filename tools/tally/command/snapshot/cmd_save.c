@@ -96,9 +96,9 @@ static uint64_t count_absent(const struct save *save)
     uint64_t count = 0;
 
     for (uint32_t i = 0; i < save->inventory.count; i++) {
-        const struct inventory_entry *entry = &save->inventory.entries[i];
+        const struct inventory_entry *one = &save->inventory.entries[i];
 
-        if (!entry->erased && !documents_has(&save->documents, &entry->id)) count++;
+        if (!one->erased && !one->withheld) count += !documents_has(&save->documents, &one->id);
     }
     return count;
 }

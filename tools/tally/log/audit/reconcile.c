@@ -9,8 +9,9 @@
 #include "log/audit/audit.h"
 #include "output/out.h"
 
-static const char *const words[STORED_STATES] = {
-    "intact", "erased", "missing", "damaged", "unreadable", "not_deleted", "unreferenced"};
+static const char *const words[STORED_STATES] = {"intact",      "erased",      "withheld",
+                                                 "missing",     "damaged",     "unreadable",
+                                                 "not_deleted", "unreferenced"};
 
 /* ---- opening ------------------------------------------------------------------------- */
 
@@ -80,6 +81,7 @@ static enum tally_err state_of(const struct documents *store,
                  : err == TALLY_E_CORRUPT   ? STORED_DAMAGED
                  : err != TALLY_E_NOT_FOUND ? STORED_UNREADABLE
                  : entry->erased            ? STORED_ERASED
+                 : entry->withheld          ? STORED_WITHHELD
                                             : STORED_MISSING;
     return store->backend == NULL || err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT
                ? TALLY_OK
@@ -222,7 +224,7 @@ static enum tally_err update_one(const struct inventory_entry *entry,
     if (err != TALLY_OK || state == STORED_INTACT) return err;
     err = documents_get(from, &entry->id, &document, diag);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
-        changes->missing++;
+        changes->missing += !entry->withheld || err == TALLY_E_CORRUPT;
         return TALLY_OK;
     }
     if (err == TALLY_OK) err = documents_put(to, &document, diag);

@@ -25,6 +25,7 @@ bool reconcile_open_export(const char *directory, struct documents *ret_store);
 enum stored_state {
     STORED_INTACT,
     STORED_ERASED,
+    STORED_WITHHELD,
     STORED_MISSING,
     STORED_DAMAGED,
     STORED_UNREADABLE,

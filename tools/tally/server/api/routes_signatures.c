@@ -6,7 +6,6 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
-#include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "output/out.h"
 #include "server/api/guard.h"
@@ -176,15 +175,17 @@ static enum tally_err check_comment(struct call *call, const struct event *event
         return call_fail(call, TALLY_E_INVALID,
                          "the request has a 'comment', but the server has no store; start it "
                          "with --documents=DIR");
-    const enum tally_err err =
-        write_request_document(comment, call->arena, &document, &call->diag);
+    enum tally_err err = write_request_document(comment, call->arena, &document, &call->diag);
 
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < event->commitments_count; i++)
-        if (hash_equal(&event->commitments[i].hash, &document.id.hash))
-            return event_is_stop(event) ? TALLY_OK : writer_screen_document(call, &document);
-    return call_fail(call, TALLY_E_INVALID,
-                     "the event does not commit to 'comment'; check the salt and the content");
+    if (!writer_commits_to(event, &document))
+        return call_fail(
+            call, TALLY_E_INVALID,
+            "the event does not commit to 'comment'; check the salt and the content");
+    err = writer_screen_document(call, &document);
+    if (err == TALLY_OK || !event_is_stop(event)) return err;
+    (void)json_object_del(call->body, "comment"); /* the stop goes on without it */
+    return TALLY_OK;
 }
 
 static enum tally_err check_request(struct call *call, struct pending *ret_pending)
@@ -201,8 +202,8 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
     enum tally_err err = open_file(call, call->body, ret_pending);
 
     if (err == TALLY_OK) err = check_time(call, &ret_pending->event);
-    if (err == TALLY_OK)
-        err = event_screen_signed(ret_pending->event.bytes, call->arena, &call->diag);
+    if (err == TALLY_OK && !event_is_stop(&ret_pending->event))
+        err = event_screen(&ret_pending->event.bytes, call->arena, &call->diag);
     return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
 }
 
@@ -285,7 +286,6 @@ static enum tally_err post_request(struct call *call)
 
 /* ---- routes --------------------------------------------------------------------------- */
 
-/* A request has only the last two members. */
 #define PENDING                                                                                \
     BASE64("pending", "The .pending file, with the event and the signatures that it has.")
 #define COMMENT                                                                                \

@@ -336,8 +336,7 @@ static enum tally_err post_command(struct call *call)
 SCHEMA(salt_schema, "Salt", "The salt of a commitment.",
        TEXT("kind", "The kind of the event's commitment."), HASH("hash", "The commitment."),
        HASH("salt", "Its salt, which is as secret as the content."),
-       TEXT("text", "The committed comment, if credentials may have been removed from it.",
-            MAYBE));
+       TEXT("text", "The committed comment, if it may have lost a credential.", MAYBE));
 
 /* An outcome has all of these members but the last two. */
 static const struct api_field result_fields[] = {

@@ -15,6 +15,7 @@
 #include "client/build/notes.h"
 #include "client/build/workflow_documents.h"
 #include "formats/event/draft.h"
+#include "formats/event/event_leaks.h"
 #include "log/cluster.h"
 #include "server/api/call.h"
 #include "server/api/erased.h"
@@ -52,16 +53,18 @@ static enum tally_err encode_event(struct write_draft *draft,
                                     .signers = request->signers,
                                     .signers_count = request->signers_count,
                                     .time_ms = draft->run.now_ms};
+    struct tally_diag said = {""};
     struct bytes bytes = {0};
 
     if (json_object_set_new(draft->run.event, "event_id",
                             out_json_hex(request->id, sizeof request->id)) != 0)
         return TALLY_E_NO_MEMORY;
-    const enum tally_err err =
-        draft_encode(draft->run.event, &fill, draft->arena, &bytes, draft->diag);
+    enum tally_err err = draft_encode(draft->run.event, &fill, draft->arena, &bytes, &said);
 
-    return err == TALLY_OK ? event_decode(bytes, draft->arena, &draft->event, draft->diag)
-                           : err;
+    if (err == TALLY_OK) err = event_screen(&bytes, draft->arena, &said);
+    if (err != TALLY_OK) return fail(draft->diag, err, "%s", said.text);
+    if (said.text[0] != '\0') take_message(draft, TALLY_OK, said.text);
+    return event_decode(bytes, draft->arena, &draft->event, draft->diag);
 }
 
 enum tally_err write_draft_make(struct write_draft *draft, const struct write_request *request)
@@ -175,30 +178,25 @@ enum tally_err write_draft_store(struct write_draft *draft, bool later)
     return TALLY_OK;
 }
 
-/* Returns a comment from which credentials may have been removed, or else NULL. */
-static const char *masked_text(const char *kind, const struct document *document)
-{
-    const char *text = (const char *)document->data;
-
-    return strcmp(kind, NOTES_COMMENT) == 0 &&
-                   (strstr(text, LEAK_MARKER) != NULL || strchr(text, '*') != NULL)
-               ? text
-               : NULL;
-}
-
 json_t *write_draft_salts(const struct write_draft *draft)
 {
     json_t *list = json_array();
     const struct document *document;
     const char *kind = NULL;
 
-    for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
+    for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++) {
+        const char *text = (const char *)document->data;
+        const bool comment = strcmp(kind, NOTES_COMMENT) == 0;
+
         if (document->id.salted)
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:o, s:o, s:s*}", "kind", kind, "hash",
-                                out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salt",
-                                out_json_hex(document->salt, sizeof document->salt), "text",
-                                masked_text(kind, document)));
+                list,
+                json_pack("{s:s, s:o, s:o, s:s*}", "kind", kind, "hash",
+                          out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salt",
+                          out_json_hex(document->salt, sizeof document->salt), "text",
+                          comment && (strstr(text, LEAK_MARKER) || strchr(text, '*')) ? text
+                                                                                      : NULL));
+    }
     return list;
 }
 

@@ -136,7 +136,7 @@ void writer_excuse(struct call *call, json_t *notes, const char *note)
 
 /* ---- documents ------------------------------------------------------------------------- */
 
-static bool commits_to(const struct event *event, const struct document *document)
+bool writer_commits_to(const struct event *event, const struct document *document)
 {
     for (uint32_t i = 0; i < event->commitments_count; i++)
         if (hash_equal(&event->commitments[i].hash, &document->id.hash)) return true;
@@ -150,10 +150,12 @@ enum tally_err writer_screen_document(struct call *call, const struct document *
                : document_screen(document, "'store_credentials'", &call->diag);
 }
 
-/* Refuses an event with a credential, unless the ledger has it already. */
+/* Refuses an event with a credential, unless it is a stop or the ledger has it already. */
 static enum tally_err screen_event(struct call *call, const struct event *event)
 {
-    const enum tally_err err = event_screen_signed(event->bytes, call->arena, &call->diag);
+    struct bytes bytes = event->bytes;
+    const enum tally_err err =
+        event_is_stop(event) ? TALLY_OK : event_screen(&bytes, call->arena, &call->diag);
     const struct tally_ask_result *asked = NULL;
     struct tally_client *client = NULL;
 
@@ -179,7 +181,7 @@ static enum tally_err take_document(struct call *call, const json_t *object,
 
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < sending->count; i++) {
-        if (!commits_to(&sending->events[i], document)) continue;
+        if (!writer_commits_to(&sending->events[i], document)) continue;
         named = true;
         stop |= event_is_stop(&sending->events[i]);
     }
@@ -226,7 +228,7 @@ static void store_documents(struct sending *sending, const struct event *event)
     struct tally_diag diag = {""};
 
     for (size_t i = 0; i < sending->documents_count; i++) {
-        if (!commits_to(event, &sending->documents[i]) ||
+        if (!writer_commits_to(event, &sending->documents[i]) ||
             uploads_put(sending->call, &sending->documents[i], &diag) == TALLY_OK ||
             sending->err != TALLY_OK)
             continue;
