@@ -252,7 +252,7 @@ def refusals_are_explained(owner, other):
     check(owner.ask(f"/api/pack/file?id={pack}").status == GONE, "a pack has crossed scopes")
     Path("pack.zip").write_bytes(other.ask(f"/api/pack/file?id={pack}").body)
     tally("verify pack.zip")
-    tally(f"documents get {report} {remote('theo')}", None, "ask for a role")
+    check("node" not in tally(f"documents get {report} {remote('theo')}", None, "ask for a role").text, "a node")
     version = "--version=scorer/2"
     for line in (f"pending --all {version}", "diff scorer/1 scorer/2", f"report pack {version} --out=p"):
         text = tally(f"{line} {remote('theo')}", says="outside your scope").text
@@ -260,7 +260,7 @@ def refusals_are_explained(owner, other):
     tally("verify p")
     tally(f"pending --all --version=scorer/2 {remote('olga')}", says="| planted-reason-text")
     tally(f"documents check {remote('guest')}")
-    tally(f"snapshot save partial {remote('theo')}", None, "outside the scope")
+    tally(f"snapshot save partial {remote('theo')}", None, "a global role")
     tally(f"snapshot save whole {remote('bob')}")
 
 

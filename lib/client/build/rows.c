@@ -771,7 +771,7 @@ static const struct workflow rows[] = {
      .type = EVENT_ERASURE_REQUESTED,
      .filled = "target commitments",
      .find = find_committed,
-     .next = "destroy each file and its FILE.salt outside the document store, then run: tally "
+     .next = "destroy your own copies of the documents, with any FILE.salt, then run: tally "
              "erase execute "
              "--subject={subject} --method=destroyed",
      .summary = "request the destruction of data that is kept off the ledger",

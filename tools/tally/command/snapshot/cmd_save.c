@@ -148,6 +148,11 @@ static enum tally_err save_documents(struct save *save)
         return cli_failf(cli, err,
                          "copying the documents failed, so the snapshot was not changed; "
                          "correct the error above");
+    if (!tolerant && err == TALLY_E_ACCESS)
+        return cli_failf(
+            cli, err,
+            "the snapshot was not changed, because the caller is refused or a document is "
+            "outside the scope; use a key with a global role, or --server-config");
     if (!tolerant && save->has_documents && (err != TALLY_OK || missing > 0))
         return cli_failf(cli, err != TALLY_OK ? err : TALLY_E_NOT_FOUND,
                          "%llu of the documents that the log names could not be copied, so the "

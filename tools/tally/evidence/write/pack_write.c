@@ -178,7 +178,7 @@ static enum tally_err copy_documents(struct report *report, const struct documen
         output_note(
             report->output,
             "warning: %u of the documents are outside your scope, so the page lists them "
-            "as absent; a key with a global role writes a complete pack",
+            "as absent; ask for roles that cover their subjects, such as base and principal",
             report->pack_out_of_scope);
     if (personal > 0)
         output_note(
