@@ -106,7 +106,7 @@ enum tally_err file_list_parse(struct bytes list, const uint8_t *root, struct ar
                         count);
     }
     manifest_root(files, count, &found);
-    if (count == 0 || memcmp(found.bytes, root, sizeof found.bytes) != 0)
+    if (count == 0 || (root != NULL && memcmp(found.bytes, root, sizeof found.bytes) != 0))
         return fail(diag, TALLY_E_MISMATCH, "the file list belongs to a different folder");
     *ret_files = files;
     *ret_count = count;

@@ -28,7 +28,7 @@ TALLY_NODISCARD enum tally_err file_list_read(const char *path, const uint8_t *r
                                               const struct tally_manifest_file **ret_files,
                                               size_t *ret_count, struct tally_diag *diag);
 
-/* The same for a list in memory. */
+/* The same for a list in memory. With a NULL `root`, it accepts any. */
 TALLY_NODISCARD enum tally_err file_list_parse(struct bytes list, const uint8_t *root,
                                                struct arena *arena,
                                                const struct tally_manifest_file **ret_files,

@@ -102,11 +102,7 @@ def one_round(client: Client, url: str, number: int, way: str, chance: random.Ra
         upload(client, files[path], salted=True)
     upload(client, stored()[chance.choice(sorted(named))].read_bytes(), salted=chance.choice((False, True)))
     other = {"withheld.txt": b"other", "empty.py": b""}
-    if chance.randrange(2):
-        abandon(client, files)
-    else:  # Of these documents, only the texts have erased content.
-        drafted = abandon(client, other | {"renamed.txt": files["prompt.txt"]})
-        kept |= {name for name in drafted if b"round" not in stored()[name].read_bytes()}
+    abandon(client, files)
     kept |= abandon(client, other) | twin
 
     erase(client, url, way, f"model/scorer/version/{number}", named, uploads[2])
@@ -150,6 +146,50 @@ def a_named_copy_stays(client: Client) -> None:
     check(sha256(card) in stored(), "a document that an event names")
 
 
+def a_waiting_registration_keeps_its_documents(client: Client, url: str) -> None:
+    """Its card and its texts equal the erased ones, but it has other weights. A partial erasure still finds copies."""
+    for name, store in (("here", "documents"), ("there", url)):
+        files = {path: f"{path} {name}".encode() for path in ("README.md", "adapter_config.txt", "withheld.txt")}
+        kept = set(stored())
+        for content in files.values():
+            upload(client, content)
+        register(client, name, files)
+        waiting = abandon(client, files | {"weights.bin": b"other weights"})
+        tally(f"erase request --subject=model/scorer/version/{name} {GROUND}")
+        execute(f"model/scorer/version/{name}", store, says="unrecorded registration" * (store != url))
+        check(set(stored()) == kept | waiting, f"{name}: lost {waiting - set(stored())}")
+
+    files = {"prompt.txt": b"only the texts", "withheld.txt": b"kept out"}
+    upload(client, files["prompt.txt"])
+    [texts] = [name for name in register(client, "part", files) if b"only the" in stored()[name].read_bytes()]
+    abandon(client, files)
+    tally(f"erase request --subject=model/scorer/version/part --commitments={texts} {GROUND}")
+    execute("model/scorer/version/part", url)
+    check(not any(b"only the" in path.read_bytes() for path in stored().values()), "a draft of the same files")
+
+
+def a_note_goes_with_its_upload(address: str, url: str) -> None:
+    """A note proves that a caller with a scope has uploaded a file, so it would confirm a guess."""
+    made = good("tally", "gateway", "token", "--tokens=tokens", "--name=team", "--access=full", "--scope=model/scorer")
+    team = Client(address, made.out.strip())
+    for name, store in (("noted", "documents"), ("noted-too", url)):
+        files = {"prompt.txt": f"prompt {name}".encode(), "withheld.txt": f"attached {name}".encode()}
+        Path(name).write_bytes(files["withheld.txt"])
+        upload(team, files["withheld.txt"])
+        tally(f"annotate --subject=model/scorer --kind=minutes --file={name}")
+        kept, unreferenced = set(stored()), run("tally", "documents", "check", "--json").json()["unreferenced"]
+        upload(team, files["prompt.txt"])
+        check(len(stored()) == len(kept) + 2, "there is no note")
+        check(run("tally", "documents", "check", "--json").json()["unreferenced"] == unreferenced + 1, "a listed note")
+        register(team, name, files)
+        tally(f"erase request --subject=model/scorer/version/{name} {GROUND}")
+        execute(f"model/scorer/version/{name}", store)
+        check(set(stored()) == kept, f"{name}: left {set(stored()) - kept}, lost {kept - set(stored())}")
+        tally(f"erase request --subject=model/scorer --commitments={name} {GROUND}")
+        execute("model/scorer", store)
+        check(len(stored()) == len(kept) - 2, f"{name}: the note of a plain document")
+
+
 def a_signature_request_loses_its_comment(bearer: str) -> None:
     before = set(stored())
     line = "quarantine --version=scorer/card --cause=safety --comment=Confidential --out=stop"
@@ -186,6 +226,8 @@ def main() -> None:
                 one_round(client, url, number, way, chance)
             a_plain_document_and_its_salted_copies(client)
             a_named_copy_stays(client)
+            a_waiting_registration_keeps_its_documents(client, url)
+            a_note_goes_with_its_upload(address, url)
         a_signature_request_loses_its_comment(bearer)
 
 

@@ -3,13 +3,17 @@
  * The same content can be stored under several names: as an upload, with another salt, or among
  * the texts of another registration. Copies are therefore recognised by the SHA-256 of their
  * content. The ledger and the store keep no such hash of a salted document, because it would
- * confirm a guess. It is read from the erased document, which is therefore deleted last. */
+ * confirm a guess. It is read from the erased document, which is therefore deleted last.
+ *
+ * The documents of a registration that is not yet recorded look like copies if they share a
+ * file with an erased one. Their list of files shows that they are of another artifact. */
 #include "client/build/erase.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "artifact/file_list.h"
+#include "artifact/manifest.h"
 #include "base/count.h"
 #include "base/text/inert.h"
 #include "base/text/json_scan.h"
@@ -28,16 +32,21 @@ struct sweep {
     const struct documents *store; /* the one that is being worked on */
     json_t *erased;                /* hash in hex -> name, of all that is erased */
     bool has_texts;                /* that includes texts of a registration */
+    json_t *suspects; /* commitment in hex -> the erased content in that document */
+    json_t *waiting;  /* like `erased`, for the files of unrecorded artifacts */
     struct tally_diag *diag;
 };
 
 /* ---- recognising content ----------------------------------------------------------------- */
 
+static bool has(const json_t *hashes, const struct tally_hash *hash)
+{
+    return json_object_get(hashes, OUT_HEX(hash->bytes)) != NULL;
+}
+
 static bool add_hash(json_t *hashes, const struct tally_hash *hash, struct bytes name)
 {
-    char hex[OUT_HEX_SIZE];
-
-    return json_object_set_new(hashes, out_hex(hash->bytes, hex),
+    return json_object_set_new(hashes, OUT_HEX(hash->bytes),
                                json_stringn_nocheck((const char *)name.data, name.size)) == 0;
 }
 
@@ -49,60 +58,83 @@ static bool add_content(json_t *hashes, struct bytes content, struct bytes name)
     return content.size == 0 || add_hash(hashes, &digest, name);
 }
 
-/* Adds the SHA-256 of a stored document and, according to its role, those of the files that it
- * contains or lists. A missing or damaged document adds nothing. */
-static enum tally_err read_hashes(const struct sweep *sweep, const struct document_id *id,
-                                  const char *role, json_t *hashes)
+/* Adds the files of a document that is a list of files, unless `except` has its root. */
+static bool add_listed(json_t *hashes, const struct document *list, const json_t *except)
 {
-    struct bytes name = bytes_of(role, strlen(role));
-    struct document document;
-    struct tally_hash digest;
-    struct json_item item;
-    const enum tally_err err = documents_get(sweep->store, id, &document, sweep->diag);
+    const struct tally_manifest_file *files = NULL;
+    struct arena *arena = NULL;
+    struct tally_hash root;
+    size_t count = 0;
+    bool good = arena_open(0, &arena) == TALLY_OK &&
+                file_list_parse(bytes_of(list->data, (size_t)list->size), NULL, arena, &files,
+                                &count, NULL) != TALLY_E_NO_MEMORY;
 
-    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) return TALLY_OK;
-    if (err != TALLY_OK) return err;
-    const struct bytes content = bytes_of(document.data, (size_t)document.size);
-    const char *line = strcmp(role, MODEL_CARD_FILES) == 0 ? (const char *)content.data : "";
+    manifest_root(files, count, &root);
+    if (has(except, &root)) count = 0;
+    for (size_t i = 0; good && i < count; i++)
+        good =
+            files[i].size == 0 || add_hash(hashes, &files[i].digest, text_bytes(files[i].path));
+    arena_close(arena);
+    return good;
+}
+
+/* Adds the SHA-256 of a document and, according to its role, those of the files that it
+ * contains or lists. Texts are decoded in place. */
+static bool add_document(json_t *hashes, struct document *document, const char *role)
+{
+    const struct bytes content = bytes_of(document->data, (size_t)document->size);
     struct json_scan scan = json_scan(content);
-    bool good = add_content(hashes, content, name);
+    struct bytes name = text_bytes(role);
+    struct json_item item;
+    bool good = add_content(hashes, content, name) &&
+                (strcmp(role, MODEL_CARD_FILES) != 0 || add_listed(hashes, document, NULL));
 
-    for (const char *end; good && (end = strchr(line, '\n')) != NULL; line = end + 1)
-        if (end - line > OUT_HEX_SIZE && !text_begins(line + OUT_HEX_SIZE, "0 ") &&
-            bytes_unhex(line, OUT_HEX_SIZE - 1, digest.bytes, sizeof digest.bytes))
-            good = add_hash(hashes, &digest, name);
     while (good && strcmp(role, CONTENTS_TEXTS) == 0 &&
            json_scan_next(&scan, &item) > JSON_KIND_DONE) {
         if (item.kind == JSON_KIND_OBJECT && item.key.size > 0) name = item.key;
         if (item.kind != JSON_KIND_STRING || !json_string_is(item.key, "text")) continue;
-        uint8_t *text = document.data + (item.text.data - content.data);
+        uint8_t *text = document->data + (item.text.data - content.data);
 
         good = add_content(hashes, bytes_of(text, json_string_decode(item.text, text)), name);
     }
-    document_free(&document);
-    return good ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return good;
 }
 
-/* Names the erased content in a document, which is read only if there is a `role`. The result
- * is empty if it has none. */
-static enum tally_err find_erased(const struct sweep *sweep, const struct document_id *id,
-                                  const char *role, char ret_names[NAMES_SIZE])
+/* Adds the erased content in a document to `found`, which is like sweep->erased. */
+static bool find_erased(const struct sweep *sweep, struct document *document, const char *role,
+                        json_t *found)
 {
-    json_t *held = json_object(), *name;
-    char hex[OUT_HEX_SIZE];
+    const bool good = add_document(found, document, role);
     const char *hash;
-    size_t at = 0;
-    const enum tally_err err = role == NULL ? TALLY_OK : read_hashes(sweep, id, role, held);
+    json_t *name;
+    void *next;
 
-    ret_names[0] = '\0';
-    if (json_object_get(sweep->erased, out_hex(id->hash.bytes, hex)) != NULL)
-        at = (size_t)snprintf(ret_names, NAMES_SIZE, "document %s", hex);
-    json_object_foreach(held, hash, name) if (at < NAMES_SIZE &&
-                                              json_object_get(sweep->erased, hash) != NULL)
-        at += (size_t)snprintf(ret_names + at, NAMES_SIZE - at, "%s%s",
-                               at == 0 ? "the text of " : ", ", json_string_value(name));
-    json_decref(held);
-    return err;
+    json_object_foreach_safe(found, next, hash, name)
+    {
+        if (json_object_get(sweep->erased, hash) == NULL) (void)json_object_del(found, hash);
+    }
+    return good;
+}
+
+/* Returns false if the document was not read. If it is missing or damaged, that is no error. */
+static bool was_read(const struct sweep *sweep, const struct document_id *id,
+                     struct document *ret_document, enum tally_err *ret_err)
+{
+    const enum tally_err err = documents_get(sweep->store, id, ret_document, sweep->diag);
+
+    *ret_err = err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT ? TALLY_OK : err;
+    return err == TALLY_OK;
+}
+
+bool erase_is_note(const struct document *document, struct document_id *ret_about)
+{
+    const char *text = (const char *)document->data;
+
+    *ret_about = (struct document_id){.salted = false};
+    return document->size >= strlen(ERASE_NOTE) + OUT_HEX_SIZE &&
+           text_begins(text, ERASE_NOTE) &&
+           bytes_unhex(text + strlen(ERASE_NOTE), OUT_HEX_SIZE - 1, ret_about->hash.bytes,
+                       TALLY_HASH_BYTES);
 }
 
 /* ---- deleting ---------------------------------------------------------------------------- */
@@ -116,10 +148,17 @@ static bool is_chosen(const struct erasing *erasing, const struct inventory_entr
 
 static enum tally_err learn(struct sweep *sweep, const struct inventory_entry *entry)
 {
+    enum tally_err err = TALLY_OK;
+    struct document document = {0};
+    bool good = add_hash(sweep->erased, &entry->id.hash, text_bytes(""));
+
     sweep->has_texts |= workflow_word_in(CONTENTS_TEXTS " " MODEL_CARD_KIND, entry->role);
-    if (!add_hash(sweep->erased, &entry->id.hash, bytes_of("", 0))) return TALLY_E_NO_MEMORY;
-    if (!entry->id.salted || sweep->store->server != NULL) return TALLY_OK;
-    return read_hashes(sweep, &entry->id, entry->role, sweep->erased);
+    if (good && entry->id.salted && sweep->store->server == NULL &&
+        was_read(sweep, &entry->id, &document, &err))
+        good = add_hash(sweep->erased, &entry->files_root, text_bytes("")) &&
+               add_document(sweep->erased, &document, entry->role);
+    document_free(&document);
+    return good ? err : TALLY_E_NO_MEMORY;
 }
 
 static enum tally_err delete_document(struct sweep *sweep, const struct document_id *id)
@@ -129,20 +168,114 @@ static enum tally_err delete_document(struct sweep *sweep, const struct document
     return documents_remove(sweep->store, id, NULL, sweep->diag);
 }
 
-static enum tally_err delete_if_copy(void *context, const struct document_id *id)
+static enum tally_err is_named(const struct sweep *sweep, const struct document_id *id,
+                               bool *ret_named)
+{
+    const struct erasing *erasing = sweep->erasing;
+
+    *ret_named = inventory_find(erasing->inventory, id) != NULL;
+    return erasing->is_named == NULL
+               ? TALLY_OK
+               : erasing->is_named(erasing->log, id, ret_named, sweep->diag);
+}
+
+/* Deletes the holder's note `id`, if the document that it is about is deleted. */
+static enum tally_err see_note(struct sweep *sweep, const struct document_id *id,
+                               const struct document_id *about)
+{
+    const struct inventory_entry *entry = inventory_find(sweep->erasing->inventory, about);
+    bool stays = entry != NULL && !entry->erased;
+
+    if (!has(sweep->erased, &about->hash)) return TALLY_OK;
+    const enum tally_err err = entry == NULL ? is_named(sweep, about, &stays) : TALLY_OK;
+
+    return err != TALLY_OK || stays ? err : delete_document(sweep, id);
+}
+
+/* Remembers the files that an unreferenced document lists, and its erased content. */
+static bool see_salted(struct sweep *sweep, struct document *document)
+{
+    json_t *found = json_object();
+    const bool good =
+        (document->size > MODEL_CARD_SIZE_MAX ||
+         add_listed(sweep->waiting, document, sweep->erased)) &&
+        find_erased(sweep, document, CONTENTS_TEXTS, found) &&
+        (json_object_size(found) == 0 ||
+         json_object_set(sweep->suspects, OUT_HEX(document->id.hash.bytes), found) == 0);
+
+    json_decref(found);
+    return good;
+}
+
+static enum tally_err see_stored(void *context, const struct document_id *id)
 {
     struct sweep *sweep = context;
-    const struct erasing *erasing = sweep->erasing;
-    /* In an older log, the documents of newer events would count as copies. */
-    const char *role = id->salted && erasing->inventory->current ? CONTENTS_TEXTS : NULL;
-    bool named = inventory_find(erasing->inventory, id) != NULL;
-    char names[NAMES_SIZE] = "";
-    enum tally_err err = TALLY_OK;
+    struct document_id about;
+    struct document document;
+    bool named = true;
+    enum tally_err err = is_named(sweep, id, &named);
 
-    if (erasing->is_named != NULL)
-        err = erasing->is_named(erasing->log, id, &named, sweep->diag);
-    if (err == TALLY_OK && !named) err = find_erased(sweep, id, role, names);
-    return err == TALLY_OK && names[0] != '\0' ? delete_document(sweep, id) : err;
+    if (err != TALLY_OK || named) return err;
+    if (has(sweep->erased, &id->hash)) return delete_document(sweep, id);
+    if (!id->salted || !was_read(sweep, id, &document, &err)) return err;
+    /* In an older log, the documents of newer events would count as copies. */
+    if (erase_is_note(&document, &about))
+        err = see_note(sweep, id, &about);
+    else if (sweep->erasing->inventory->current && !see_salted(sweep, &document))
+        err = TALLY_E_NO_MEMORY;
+    document_free(&document);
+    return err;
+}
+
+/* Can an unrecorded artifact have all of this content? A list does not show which documents
+ * `texts` and `tensors` belong to it. */
+static bool may_be_waiting(const struct sweep *sweep, json_t *found)
+{
+    const char *hash;
+    json_t *name;
+
+    json_object_foreach(found, hash, name)
+    {
+        if (json_object_get(sweep->waiting, hash) == NULL &&
+            !workflow_word_in(CONTENTS_TEXTS " " CONTENTS_TENSORS,
+                              out_text_in(sweep->erased, hash)))
+            return false;
+    }
+    return json_object_size(sweep->waiting) > 0;
+}
+
+static enum tally_err delete_copies(struct sweep *sweep)
+{
+    const char *hex;
+    json_t *found;
+
+    documents_tidy(sweep->store);
+    sweep->suspects = json_object();
+    enum tally_err err = documents_list(sweep->store, see_stored, sweep, sweep->diag);
+    json_t *suspects = sweep->suspects;
+
+    sweep->suspects = json_object();
+    /* The first listing can miss the list of a registration that is being stored. */
+    if (err == TALLY_OK && json_object_size(suspects) > 0)
+        err = documents_list(sweep->store, see_stored, sweep, sweep->diag);
+    json_object_foreach(suspects, hex, found)
+    {
+        struct document_id id = {.salted = true};
+
+        if (err != TALLY_OK || !bytes_unhex(hex, strlen(hex), id.hash.bytes, TALLY_HASH_BYTES))
+            break;
+        if (!may_be_waiting(sweep, found))
+            err = delete_document(sweep, &id);
+        else
+            context_note(sweep->erasing->context,
+                         "warning: a document with erased content stays, because it may belong "
+                         "to the unrecorded registration of other files; if no such event "
+                         "waits, run on the store itself: tally documents purge %s",
+                         hex);
+    }
+    json_decref(sweep->suspects);
+    json_decref(suspects);
+    return err;
 }
 
 enum step { LEARN, DELETE_COPIES, DELETE_ERASED, STEPS };
@@ -152,12 +285,10 @@ static enum tally_err take_step(struct sweep *sweep, enum step step)
     const struct inventory *inventory = sweep->erasing->inventory;
     enum tally_err err = TALLY_OK;
 
-    if (step == DELETE_COPIES) {
-        if (sweep->store->server != NULL || json_object_size(sweep->erased) == 0)
-            return TALLY_OK;
-        documents_tidy(sweep->store);
-        return documents_list(sweep->store, delete_if_copy, sweep, sweep->diag);
-    }
+    if (step == DELETE_COPIES)
+        return sweep->store->server != NULL || json_object_size(sweep->erased) == 0
+                   ? TALLY_OK
+                   : delete_copies(sweep);
     for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->entries[i];
 
@@ -167,34 +298,55 @@ static enum tally_err take_step(struct sweep *sweep, enum step step)
     return err;
 }
 
-/* The erasure does not depend on the result, so a failure is only a further warning. */
-static void warn_of_kept(struct sweep *sweep, const struct command_context *context)
+/* Names the erased content in a document that is not erased. It is empty if there is none. */
+static enum tally_err name_erased(const struct sweep *sweep,
+                                  const struct inventory_entry *entry,
+                                  char ret_names[NAMES_SIZE])
 {
-    const struct inventory *inventory = sweep->erasing->inventory;
-    char names[NAMES_SIZE], event[OUT_HEX_SIZE];
+    struct text names = text_begin(ret_names, NAMES_SIZE);
+    struct document document = {0};
+    json_t *found = json_object(), *name;
     enum tally_err err = TALLY_OK;
+    const char *hash;
+
+    if (is_chosen(sweep->erasing, entry) || has(sweep->erased, &entry->id.hash))
+        text_put(&names, "document %s", OUT_HEX(entry->id.hash.bytes));
+    else if (sweep->has_texts &&
+             workflow_word_in(CONTENTS_TEXTS " " MODEL_CARD_KIND, entry->role) &&
+             was_read(sweep, &entry->id, &document, &err) &&
+             !find_erased(sweep, &document, entry->role, found))
+        err = TALLY_E_NO_MEMORY;
+    json_object_foreach(found, hash, name)
+    {
+        text_put(&names, "%s%s", names.at == 0 ? "the text of " : ", ",
+                 json_string_value(name));
+    }
+    (void)inert_copy(text_bytes(ret_names), false, ret_names);
+    json_decref(found);
+    document_free(&document);
+    return err;
+}
+
+/* The erasure does not depend on the result, so a failure is only a further warning. */
+static void warn_of_kept(const struct sweep *sweep)
+{
+    const struct command_context *context = sweep->erasing->context;
+    const struct inventory *inventory = sweep->erasing->inventory;
+    enum tally_err err = TALLY_OK;
+    char names[NAMES_SIZE];
     size_t kept = 0;
 
     for (uint32_t i = 0; i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->entries[i];
-        const bool read = sweep->has_texts &&
-                          workflow_word_in(CONTENTS_TEXTS " " MODEL_CARD_KIND, entry->role);
 
         if (entry->erased) continue;
-        if (find_erased(sweep, &entry->id, read ? entry->role : NULL, names) != TALLY_OK)
-            err = TALLY_E_IO;
-        if (is_chosen(sweep->erasing, entry))
-            (void)snprintf(names, sizeof names, "document %s",
-                           out_hex(entry->id.hash.bytes, event));
-        if (names[0] == '\0' || !documents_has(sweep->store, &entry->id) ||
-            kept++ >= KEPT_SHOWN)
-            continue;
-        (void)inert_copy(bytes_of(names, strlen(names)), false, names);
-        context_note(context,
-                     "warning: %s stays in the store, because record %llu names it too; to "
-                     "erase it there, run: tally erase request --subject=%s --target=%s",
-                     names, (unsigned long long)entry->index, entry->subject,
-                     out_hex(entry->event.bytes, event));
+        if (name_erased(sweep, entry, names) != TALLY_OK) err = TALLY_E_IO;
+        if (names[0] != '\0' && documents_has(sweep->store, &entry->id) && kept++ < KEPT_SHOWN)
+            context_note(context,
+                         "warning: %s stays in the store, because record %llu names it too; to "
+                         "erase it there, run: tally erase request --subject=%s --target=%s",
+                         names, (unsigned long long)entry->index, entry->subject,
+                         OUT_HEX(entry->event.bytes));
     }
     if (kept > KEPT_SHOWN)
         context_note(context, "warning: %zu further documents keep erased content",
@@ -208,7 +360,8 @@ static void warn_of_kept(struct sweep *sweep, const struct command_context *cont
 
 enum tally_err erase_stored(struct erasing *erasing, struct tally_diag *diag)
 {
-    struct sweep sweep = {erasing, .erased = json_object(), .diag = diag};
+    struct sweep sweep = {erasing, .erased = json_object(), .waiting = json_object(),
+                          .diag = diag};
     enum tally_err err = TALLY_OK;
 
     for (int step = LEARN; step < STEPS; step++)
@@ -217,7 +370,8 @@ enum tally_err erase_stored(struct erasing *erasing, struct tally_diag *diag)
             if (sweep.store != NULL) err = take_step(&sweep, (enum step)step);
         }
     sweep.store = erasing->stores[0];
-    if (err == TALLY_OK && erasing->context != NULL) warn_of_kept(&sweep, erasing->context);
+    if (err == TALLY_OK && erasing->only != NULL) warn_of_kept(&sweep);
+    json_decref(sweep.waiting);
     json_decref(sweep.erased);
     return err;
 }
@@ -253,14 +407,13 @@ static enum tally_err erase_on_server(struct workflow_run *run, const struct doc
 {
     for (size_t i = 0; i < count; i++) {
         struct tally_diag diag = {""};
-        char hex[OUT_HEX_SIZE];
         bool gone = false;
         const enum tally_err err =
             documents_remove(store, &(struct document_id){.hash = hashes[i]}, &gone, &diag);
 
         if (err == TALLY_E_CONFLICT)
             context_note(run->context, "warning: document %s stays on the server: %s",
-                         out_hex(hashes[i].bytes, hex), diag.text);
+                         OUT_HEX(hashes[i].bytes), diag.text);
         else if (err != TALLY_OK)
             return context_fail(run->context, err, &diag);
         *deleted += gone;

@@ -1,11 +1,17 @@
 /* erase - Deletes documents from a store after the ledger has allowed their erasure, together
  * with their copies. A copy is a document that no allowed event names, and that is or contains
- * an erased document, or a file that an erased document contains or lists. One thread. */
+ * an erased document, or a file that an erased document contains or lists. A salted copy is
+ * kept if it may belong to the unrecorded registration of another artifact. One thread. */
 #ifndef BUILD_ERASE_H
 #define BUILD_ERASE_H
 
 #include "client/build/workflow.h"
 #include "client/documents/inventory.h"
+
+/* Begins a holder's note, which a server stores as a salted document. The SHA-256 of an upload
+ * follows in hex. The note would confirm a guess, so it is deleted with that upload. */
+#define ERASE_NOTE "tally/holder/v1 "
+bool erase_is_note(const struct document *document, struct document_id *ret_about);
 
 struct erasing {
     /* The second is optional. A server finds its copies itself. */
@@ -18,7 +24,7 @@ struct erasing {
     enum tally_err (*is_named)(void *log, const struct document_id *id, bool *ret_named,
                                struct tally_diag *diag);
     void *log;
-    const struct command_context *context; /* if not NULL, it is warned of what stays */
+    const struct command_context *context; /* is warned of what stays */
     uint64_t deleted; /* counts the documents that are deleted from the first store */
 };
 

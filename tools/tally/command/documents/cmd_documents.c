@@ -377,7 +377,8 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
                          "record %llu names this document, so it is not deleted; start with: "
                          "tally erase request --subject=%s",
                          (unsigned long long)entry->index, entry->subject);
-    struct erasing one = {{store}, inventory, .only = &id.hash, .only_count = 1};
+    struct erasing one = {
+        {store}, inventory, .only = &id.hash, .only_count = 1, .context = &cli->context};
     bool gone = false;
     const enum tally_err err = entry != NULL && store->server == NULL
                                    ? erase_stored(&one, &diag)
@@ -389,7 +390,7 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
 static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
                             const struct tally_hash *ledger_id, const struct documents *store)
 {
-    struct erasing erasing = {{store}, .inventory = inventory};
+    struct erasing erasing = {{store}, .inventory = inventory, .context = &cli->context};
     struct tally_diag diag = {""};
     struct documents own;
     enum tally_err err = TALLY_OK;

@@ -104,6 +104,7 @@ static enum tally_err count(struct reconciliation *comparison, enum stored_state
 }
 
 struct listing {
+    const struct documents *store;
     const struct inventory *inventory;
     struct reconciliation *comparison;
 };
@@ -111,8 +112,16 @@ struct listing {
 static enum tally_err see_stored(void *context, const struct document_id *id)
 {
     const struct listing *listing = context;
+    struct document document = {0};
+    struct document_id about;
 
     if (inventory_find(listing->inventory, id) != NULL) return TALLY_OK;
+    const bool is_note = id->salted &&
+                         documents_get(listing->store, id, &document, NULL) == TALLY_OK &&
+                         erase_is_note(&document, &about);
+
+    document_free(&document);
+    if (is_note && documents_has(listing->store, &about)) return TALLY_OK;
     return count(listing->comparison, STORED_UNREFERENCED,
                  &(struct inventory_entry){.id = *id});
 }
@@ -137,8 +146,8 @@ enum tally_err reconcile_check(struct output *output, const struct inventory *in
         output_note(output, "a server does not list its documents; to find unreferenced ones, "
                             "run this command on its machine with --server-config");
     else if (err == TALLY_OK)
-        err =
-            documents_list(store, see_stored, &(struct listing){inventory, comparison}, &diag);
+        err = documents_list(store, see_stored, &(struct listing){store, inventory, comparison},
+                             &diag);
     return err == TALLY_OK ? err : output_fail(output, err, &diag);
 }
 
@@ -237,7 +246,7 @@ static enum tally_err update(struct output *output, const struct inventory *inve
 {
     struct progress progress = progress_of(output);
     struct tally_diag diag = {""};
-    struct erasing erasing = {{to}, .inventory = inventory};
+    struct erasing erasing = {{to}, .inventory = inventory, .context = &output->reporter};
     enum tally_err err = deletes ? erase_stored(&erasing, &diag) : TALLY_OK;
 
     *ret_changes = (struct reconcile_changes){.deleted = erasing.deleted};

@@ -111,8 +111,7 @@ static enum tally_err is_listed(struct call *call, const struct tally_hash *hash
 
 /* ---- the verified events that name them ---- */
 
-/* An execution also needs its request, which may list no hashes. */
-static enum tally_err add_record(struct mirror_reader *reader, uint64_t index,
+enum tally_err erased_add_record(struct mirror_reader *reader, uint64_t index,
                                  struct inventory *inventory, struct tally_diag *diag)
 {
     struct arena *arena = NULL;
@@ -151,7 +150,7 @@ static enum tally_err read_inventory(struct call *call, struct mirror_reader *re
     enum tally_err err = mirror_find(reader, &query, call->arena, &found, &call->diag);
 
     for (size_t i = 0; i < found.count && err == TALLY_OK; i++)
-        err = add_record(reader, found.items[i].index, inventory, &call->diag);
+        err = erased_add_record(reader, found.items[i].index, inventory, &call->diag);
     inventory_finish(inventory);
     return err;
 }
@@ -248,9 +247,12 @@ enum tally_err erased_delete(struct call *call, const struct document_id *id)
     if (err == TALLY_OK) err = api_mirror_current(call, &reader);
     if (err == TALLY_OK) err = read_inventory(call, reader, &inventory);
     if (err == TALLY_OK)
-        err = erase_stored(
-            &(struct erasing){{store}, &inventory, .is_named = is_named, .log = reader},
-            &call->diag);
+        err = erase_stored(&(struct erasing){{store},
+                                             &inventory,
+                                             .is_named = is_named,
+                                             .log = reader,
+                                             .context = &call->api->output->reporter},
+                           &call->diag);
     /* The index does not tell the two forms of a hash apart. */
     if (err == TALLY_OK && is_erased(&inventory, id))
         err = documents_remove(store, id, NULL, &call->diag);

@@ -6,6 +6,8 @@
 #ifndef API_ERASED_H
 #define API_ERASED_H
 
+#include "client/documents/inventory.h"
+#include "log/mirror/mirror.h"
 #include "server/api/call.h"
 
 struct erased *erased_open(void);
@@ -22,5 +24,10 @@ TALLY_NODISCARD enum tally_err erased_find(struct call *call, const struct docum
 /* Deletes a document that erased_check() has found erased, after its copies in the store
  * (client/build/erase.h) and in signature requests. Errors: as above, and the store's. */
 TALLY_NODISCARD enum tally_err erased_delete(struct call *call, const struct document_id *id);
+/* Adds an allowed record to an inventory. An erasure is added with its request, which may list
+ * no hashes. Errors: those of the reader. */
+TALLY_NODISCARD enum tally_err erased_add_record(struct mirror_reader *reader, uint64_t index,
+                                                 struct inventory *inventory,
+                                                 struct tally_diag *diag);
 
 #endif

@@ -2,8 +2,8 @@
  * when it is first asked, and a caller whose scope is unlimited never asks.
  *
  * An upload leaves its proof in the store as a holder's note, so replicas share it. A note is a
- * salted document with the caller's name. Its salt is derived from the uploaded content, so
- * nobody can forge one from the hash alone. */
+ * salted document with the caller's name (erase.h). Its salt is derived from the uploaded
+ * content, so nobody can forge one from the hash alone. */
 #include "server/api/guard.h"
 
 #include <stdlib.h>
@@ -12,12 +12,14 @@
 #include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
+#include "client/build/erase.h"
 #include "crypto/hash.h"
 #include "formats/event/delegation.h"
-#include "formats/event/erasure_index.h"
 #include "governance/authority/compromise.h"
 #include "governance/authority/person.h"
 #include "server/api/api_mirror.h"
+#include "server/api/erased.h"
 #include "server/api/uploads.h"
 
 struct guard {
@@ -96,12 +98,13 @@ static enum tally_err make_note(const struct caller *holder, const struct docume
                                 struct document *ret_note)
 {
     static const uint8_t purpose[DOCUMENT_SALT_SIZE] = "tally/holder/v1";
-    char text[sizeof holder->name + sizeof holder->scope + 32];
+    char text[sizeof holder->name + sizeof holder->scope + 128];
     struct document proof = {0};
     enum tally_err err =
         document_of(bytes_of(document->data, (size_t)document->size), purpose, &proof, NULL);
 
-    (void)snprintf(text, sizeof text, "uploaded by %s\n%s\n", holder->name, holder->scope);
+    (void)snprintf(text, sizeof text, ERASE_NOTE "%s\n%s\n%s\n",
+                   OUT_HEX(document->id.hash.bytes), holder->name, holder->scope);
     if (err == TALLY_OK)
         err = document_of(text_bytes(text), proof.id.hash.bytes, ret_note, NULL);
     document_free(&proof);
@@ -123,26 +126,6 @@ static bool holds(const struct guard *guard, const struct caller *holder,
 }
 
 /* ---- events ---- */
-
-static bool read_record(struct guard *guard, uint64_t index, struct arena *arena,
-                        struct replay_item *ret_item)
-{
-    return guard->err == TALLY_OK &&
-           is_ok(guard, mirror_record(guard->reader, index, arena, ret_item, &guard->diag));
-}
-
-/* An execution also needs its request, which may list no hashes. */
-static void add_erasure(struct guard *guard, uint64_t index, struct erasure_index *erasures)
-{
-    struct replay_item item;
-
-    if (read_record(guard, index, guard->arena, &item) &&
-        is_ok(guard, erasure_index_add(erasures, index, &item.event)) &&
-        is_ok(guard, mirror_find_event(guard->reader, &item.event.erasure.event, &index,
-                                       &guard->diag)) &&
-        read_record(guard, index, guard->arena, &item))
-        (void)is_ok(guard, erasure_index_add(erasures, index, &item.event));
-}
 
 /* The index also lists the erasures of a hash. The form does not matter, because a plain
  * document with the hash of a commitment contains the salted one. */
@@ -171,7 +154,7 @@ static bool actor_has_content(struct guard *guard, const struct event *event,
 static bool is_named_in_scope(struct guard *guard, const struct document_id *id)
 {
     const struct mirror_query query = {.index = MIRROR_DOCUMENT, .hash = &id->hash};
-    struct erasure_index erasures = {0};
+    struct inventory erased = {0};
     struct mirror_matches found = {0};
     struct replay_item first, item;
     struct arena *scratch = NULL;
@@ -183,22 +166,24 @@ static bool is_named_in_scope(struct guard *guard, const struct document_id *id)
                     mirror_find(guard->reader, &query, guard->arena, &found, &guard->diag));
     for (size_t i = 0; i < found.count; i++)
         if (found.items[i].allowed && found.items[i].type == EVENT_ERASURE_EXECUTED)
-            add_erasure(guard, found.items[i].index, &erasures);
-    for (size_t i = 0; i < found.count && !admitted; i++) {
+            (void)is_ok(guard, erased_add_record(guard->reader, found.items[i].index, &erased,
+                                                 &guard->diag));
+    for (size_t i = 0; i < found.count && !admitted && guard->err == TALLY_OK; i++) {
         struct arena *arena = has_first ? scratch : guard->arena;
 
         arena_reset(scratch, 0);
-        if (!read_record(guard, found.items[i].index, arena, &item) ||
+        if (!is_ok(guard, mirror_record(guard->reader, found.items[i].index, arena, &item,
+                                        &guard->diag)) ||
             !names(guard, &item.event, arena, &id->hash))
             continue;
         if (!has_first) first = item;
         has_first = true;
         admitted = found.items[i].allowed && covers(guard, guard->caller, &item.event) &&
-                   !erasure_index_find(&erasures, &item.event.hash, &id->hash, NULL) &&
+                   !erasure_index_find(&erased.erasures, &item.event.hash, &id->hash, NULL) &&
                    actor_has_content(guard, &item.event, &first.event, id);
     }
     arena_close(scratch);
-    erasure_index_free(&erasures);
+    inventory_close(&erased);
     return admitted && guard->err == TALLY_OK;
 }
 
@@ -276,14 +261,14 @@ enum tally_err call_covers(struct call *call, const struct event *event, bool *r
 }
 
 /* A key reads its new document through the event that follows. A token needs its upload
- * earlier, for a draft. */
+ * earlier, for a draft. The mirror is not asked, because the upload of a stop must not wait. */
 enum tally_err call_note_holder(struct call *call, const struct document *document,
                                 bool was_stored)
 {
     struct document note = {0};
 
-    if (document->id.salted || (call->caller.by_roles && !was_stored) ||
-        admit(guard_of(call), &document->id, NULL) == TALLY_OK)
+    if (document->id.salted ||
+        (call->caller.by_roles ? !was_stored : scope_covers(call->caller.scope, "")))
         return TALLY_OK;
     enum tally_err err = make_note(&call->caller, document, &note);
 
