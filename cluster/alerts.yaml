@@ -161,6 +161,14 @@ groups:
         annotations:
           summary: "The copy of the log at {{ $labels.instance }} does not advance, so its reports and notifications are out of date"
           do: "Read the server's log. Check that it reaches the nodes, that its trust file is valid, and that its disk has free space."
+      # The window is shorter than the wait, so that a single failure raises no alert.
+      - alert: TallyBucketFails
+        expr: increase(tally_bucket_failures_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} cannot use its bucket, so documents can be neither read nor stored"
+          do: "The server's log has the cause. Check the storage service, and that the credentials have not expired."
       # A notifier that fails releases the lock and tries again, so the rule averages over time.
       - alert: TallyNotifierStopped
         expr: >

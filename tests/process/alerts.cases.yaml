@@ -154,6 +154,18 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallySnapshotMissing", alertstate="firing", severity="warning"}', value: 1}
 
+  - name: one bucket failed once, and another keeps failing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x30"}
+      - {series: 'tally_bucket_failures_total{job="server", instance="once"}', values: "0x18 1x11"}
+      - {series: 'tally_bucket_failures_total{job="server", instance="often"}', values: "0+1x30"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TallyBucketFails", instance="often"}', value: 1}
+
   - name: a follower of an older release stands still, a busy mirror trails, and another is no longer verified
     interval: 1m
     input_series:
