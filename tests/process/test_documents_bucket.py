@@ -18,7 +18,9 @@ from runner.bucket import (
     INVALID,
     IO,
     MALFORMED,
+    PREFIX,
     SERVER,
+    TOKENS,
     common_steps,
     install,
     nothing_is_missing,
@@ -79,6 +81,9 @@ def only_the_bucket_says_that_a_document_is_missing(s3: Mock) -> None:
     s3.seen = []
     s3.script = lambda _: error(500, "InternalError") if len(s3.seen) == 1 else None
     tally(f"documents check {CONFIG}")
+    s3.seen = []
+    s3.script = lambda _: error(403, "AccessDenied") if len(s3.seen) == 1 else None
+    tally(f"documents purge {'2' * 64} {CONFIG}", IO, "AccessDenied")
     s3.script = lambda _: None
 
 
@@ -110,6 +115,13 @@ def drafts_read_and_write_the_bucket(s3: Mock, own) -> None:
         client.ask("/v1/drafts/register", {**own, "options": options, "artifact": artifact}, 500)
         log = Path("disk.log").read_text()
         check("unknown whether system.txt was uploaded" in log, log)
+
+        # Nor if only the proof of a scoped caller's upload cannot be read.
+        s3.script = lambda _: None
+        scoped = Client(SERVER, TOKENS["scorer"])
+        scoped.ask("/v1/documents", b"A long reason")
+        s3.script = lambda request: error(403, "AccessDenied") if f"{PREFIX}salted" in request else None
+        scoped.ask("/v1/dry-runs/drafts/register", {**own, "options": options, "artifact": artifact}, 500)
         s3.script = lambda _: None
 
 
@@ -149,6 +161,17 @@ def a_silent_bucket_holds_up_no_check_or_stop(s3: Mock, own) -> None:
         replies.set()
         response = stop.receive("POST", "/v1/batches")
         check(response.json()["outcomes"][0]["verdict"] == "allow", response)
+        for reader in readers:
+            reader.connection.getresponse()
+
+        replies.clear()
+        options = {"incident": "file", "severity": "high", "kind": "harm", "comment-file": "0" * 64}
+        Client(SERVER).ask("/v1/drafts/incident-open", {**own, "options": options}, 500)
+        options = {"version": "scorer/1", "category": "safety", "suite": "red", "result": "failed"}
+        options |= {name: hashlib.sha256(name.encode()).hexdigest() for name in ("tests", "report")}
+        draft = Client(SERVER).ask("/v1/drafts/evaluate", {**own, "options": options}).json()
+        check(any("only its hash" in note for note in draft["notes"]), draft)
+        replies.set()
 
 
 def main() -> None:

@@ -43,9 +43,9 @@ def stored(folder: str) -> set[str]:
     return {path.name for path in Path(folder).glob("s*/??/*")}
 
 
-def configure(state: str) -> None:
+def configure(state: str, port: int = 7700) -> None:
     Path("server.yaml").write_text(
-        f"cluster: [{os.environ['TALLY_CLUSTER']}]\ntrust: ledger.trust\nstate: {state}\nlisten: {HOST}:7700\n"
+        f"cluster: [{os.environ['TALLY_CLUSTER']}]\ntrust: ledger.trust\nstate: {state}\nlisten: {HOST}:{port}\n"
         "access: {tokens: tokens}\ndocuments: {upload_quota_mib: 1, upload_size_mib: 1}\n"
     )
 
@@ -132,10 +132,14 @@ def a_sidecar_tells_its_caller(bearer: str) -> None:
         check("approvers cannot read the" in notes, notes)
 
 
-def a_stop_asks_no_server() -> None:
+def a_stop_asks_no_server(bearer: str) -> None:
     """Nothing accepts the connection, so a question would show in the queue."""
     with socket.create_server((HOST, 7700)) as silent:
         said = tally("quarantine --version=scorer/1 --cause=security --comment=Leak --documents=former", "bob")
+        check(said.count(UNSURE) == 1 and not select.select([silent], [], [], 0)[0], said)
+        options = {"incident": "leak", "severity": "high", "kind": "harm", "comment": "Leak"}
+        with serve("--tokens=tokens", "--documents=former", "--key=bob", "--state=stopper") as address:
+            said = post(address, "/v1/commands/incident-open", bearer, options)
         check(said.count(UNSURE) == 1 and not select.select([silent], [], [], 0)[0], said)
 
 
@@ -146,9 +150,10 @@ def a_move_keeps_all_that_is_not_erased() -> None:
     run("tally", *f"{NOTE} --file=pending --key=alice --with=bob.pub --out=waiting {there}".split())
     tally(f"annotate --subject=model/assistant --kind=minutes --file=personal {there}")
     move = "documents restore state/documents --unreferenced --server-config=server.yaml"
-    configure("new")
+    configure("new", 7701)  # as behind a proxy
     with serving() as log:
         until(lambda: "has none of the" in log.read_text(), "the server reports its empty store")
+    check(ELSEWHERE not in log.read_text(), log.read_text())
     tally(move)
     check({large, pending, erased} <= stored("new/documents") == stored("state/documents"), "the first copy")
     tally("erase request --subject=model/assistant --commitments=personal --ground=no-purpose --due=1d")
@@ -172,7 +177,7 @@ def main() -> None:
             a_request_checks_the_whole_review()
             a_sidecar_tells_its_caller(bearer)
         check("has none of" not in log.read_text() and ELSEWHERE not in log.read_text(), log.read_text())
-        a_stop_asks_no_server()
+        a_stop_asks_no_server(bearer)
         a_move_keeps_all_that_is_not_erased()
 
 

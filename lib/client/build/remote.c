@@ -8,6 +8,7 @@
 
 #include "artifact/manifest.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/prompts.h"
 #include "client/build/register/register.h"
@@ -121,10 +122,10 @@ static enum tally_err admit_keys(const struct workflow_run *run,
 static enum tally_err fetch(const struct command_remote *remote, const struct document_id *id,
                             struct document *ret_document)
 {
-    if (remote->store == NULL || !documents_has(remote->store, id)) return TALLY_E_NOT_FOUND;
-    const enum tally_err err =
-        remote->vet == NULL ? TALLY_OK : remote->vet(remote->context, id);
+    enum tally_err err =
+        remote->store == NULL ? TALLY_E_NOT_FOUND : documents_probe(remote->store, id, NULL);
 
+    if (err == TALLY_OK && remote->vet != NULL) err = remote->vet(remote->context, id);
     return err == TALLY_OK ? documents_get(remote->store, id, ret_document, NULL) : err;
 }
 
@@ -159,6 +160,14 @@ void remote_end(struct workflow_run *run)
     for (; run->copies != NULL; run->copies = run->copies->next) (void)close(run->copies->fd);
 }
 
+bool remote_asks_for_stop(const struct workflow_run *run)
+{
+    return event_is_stop(&(struct event){.type = run->row->type}) ||
+           text_same(context_text(run->context, "result"), "failed") ||
+           text_same(context_text(run->context, "outcome"), "breach") ||
+           context_text(run->context, "metrics") != NULL;
+}
+
 /* Replaces a digest with the path of a copy of its document. */
 static enum tally_err admit_document(struct workflow_run *run, bool needed,
                                      struct tally_option *given)
@@ -170,6 +179,11 @@ static enum tally_err admit_document(struct workflow_run *run, bool needed,
     if (bytes_unhex(given->value, strlen(given->value), id.hash.bytes, TALLY_HASH_BYTES))
         err = fetch(run->context->remote, &id, &document);
     if (err == TALLY_E_NOT_FOUND && !needed) return TALLY_OK;
+    if (err != TALLY_OK && !needed && remote_asks_for_stop(run)) {
+        context_note(run->context,
+                     "warning: the report cannot be read, so only its hash is used");
+        return TALLY_OK;
+    }
     if (documents_out_of_scope(run->context->remote->store, err))
         return context_failf(run->context, TALLY_E_INVALID,
                              "--%s: the document %s is outside your scope; upload it first",

@@ -46,6 +46,8 @@ bool remote_offers(const struct workflow *row);
  * run->arena. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
  * documents_get(). */
 TALLY_NODISCARD enum tally_err remote_admit(struct workflow_run *run);
+/* Returns whether the row and the options make a stop, whatever a report says. */
+bool remote_asks_for_stop(const struct workflow_run *run);
 /* Closes the copies of the documents that the options name. */
 void remote_end(struct workflow_run *run);
 

@@ -320,12 +320,12 @@ static enum tally_err put(const struct workflow_run *run, const struct documents
                           const struct document *document, bool stop, struct tally_diag *diag)
 {
     const enum tally_err err = documents_put(store, document, diag);
+    const struct command_context *context = run->context;
 
     if (err != TALLY_OK) return err;
-    workflow_warn_of_store(run->context, store, run->ledger_id, stop ? NULL : &document->id);
-    const bool told = run->context->documents != NULL && run->context->documents->told;
-
-    return told && store->server == NULL ? documents_put(store, document, diag) : TALLY_OK;
+    workflow_warn_of_store(context, store, run->ledger_id, stop ? NULL : &document->id);
+    if (stop || store->server != NULL || context->documents == NULL) return TALLY_OK;
+    return context->documents->told ? documents_put(store, document, diag) : TALLY_OK;
 }
 
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
@@ -347,7 +347,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
-        if (err != TALLY_E_TOO_LARGE && stop) {
+        if (err != TALLY_E_TOO_LARGE && stop && run->context->remote == NULL) {
             keep_privately(run, at, &diag);
             continue;
         }

@@ -59,7 +59,7 @@ TALLY_NODISCARD enum tally_err workflow_screen_staged(struct workflow_run *run);
 /* Stores the staged documents. A file that is too large, and a default store that cannot be
  * written, cause only a note. Errors, reported: TALLY_E_INVALID, and those of documents_put().
  * With `stop` (event_is_stop()), it does not fail: it keeps what the store does not take in the
- * private store, for `tally documents upload`, and says so. */
+ * private store, for `tally documents upload`, and says so. A remote run gets the error. */
 TALLY_NODISCARD enum tally_err workflow_store_staged(struct workflow_run *run, bool stop);
 /* Returns the n-th staged document and its name, or NULL after the last. */
 const struct document *workflow_staged_at(const struct workflow_run *run, size_t n,

@@ -274,16 +274,6 @@ static enum tally_err folder_get(const struct documents *store, const struct doc
                               diag);
 }
 
-/* Returns whether the file stands for a document. A salt does so only if it is alone. */
-static bool names_document(const struct documents *store, const char *name,
-                           struct document_id *ret_id)
-{
-    char path[DISK_PATH_MAX];
-
-    return documents_parse_name(name, ret_id) &&
-           (!text_ends(name, ".salt") || !disk_exists(path_of(store, ret_id, false, path)));
-}
-
 static enum tally_err folder_list(const struct documents *store, documents_visit *visit,
                                   void *context, struct tally_diag *diag)
 {
@@ -301,7 +291,10 @@ static enum tally_err folder_list(const struct documents *store, documents_visit
         if (folder == NULL) return fail_at(path, diag);
         while (err == TALLY_OK && (entry = readdir(folder)) != NULL) {
             (void)snprintf(path, sizeof path, "%s/%02x/%s", area, n % 256, entry->d_name);
-            if (names_document(store, path, &id)) err = visit(context, &id);
+            /* A salt stands for a document only if it is alone. */
+            if (documents_parse_name(path, &id) &&
+                (!text_ends(path, ".salt") || !disk_exists(documents_path(store, &id, path))))
+                err = visit(context, &id);
         }
         (void)closedir(folder);
     }

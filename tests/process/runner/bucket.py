@@ -21,6 +21,7 @@ HOST = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
 SERVER, REPLICA = f"{HOST}:7700", f"{HOST}:7701"
 CONFIG = "--server-config=disk/server.yaml"
 PREFIX = "acme/ledger.1/"
+TOKENS: dict[str, str] = {}  # by the model that is their scope
 
 
 def tally(line: str, status: int = 0, says: str = "") -> Result:
@@ -44,12 +45,14 @@ def give(key: Key, disk: str = "disk") -> None:
 def install(s3: Service, bucket: str = "docs", disk: str = "disk", listen: str = SERVER, more: str = "") -> None:
     """Write all files of a server into the folder that stands for its disk."""
     Path(disk).mkdir(exist_ok=True)
-    shutil.copy("ledger.trust", disk)
+    for name in "ledger.trust", "tokens":
+        shutil.copy(name, disk)
     give(ROOT, disk)
     more += f", ca: {s3.ca}" * bool(s3.ca)
     Path(disk, "server.yaml").write_text(
         f"cluster: [{os.environ['TALLY_CLUSTER']}]\ntrust: ledger.trust\nstate: state\nlisten: {listen}\n"
-        f"monitoring: {listen[:-2]}9{listen[-1]}\naccess: {{anonymous: full}}\ndocuments:\n  upload_quota_mib: 4\n"
+        f"monitoring: {listen[:-2]}9{listen[-1]}\naccess: {{anonymous: full, tokens: tokens}}\n"
+        "documents:\n  upload_quota_mib: 4\n"
         f"  bucket: {{url: '{s3.url(f'{bucket}/{PREFIX}')}', region: {REGION}, credentials: credentials{more}}}\n"
     )
 
@@ -82,16 +85,38 @@ def upload(content: bytes, address: str = SERVER) -> str:
     return "/v1/documents/" + str(Client(address).ask("/v1/documents", content).json()["hash"])
 
 
+def erase(name: str, store: str) -> None:
+    """Erase a committed file of the model 'scorer'."""
+    tally(f"erase request --key=alice --subject=model/scorer --commitments={name} --ground=no-purpose --due=1d")
+    tally(f"erase execute --key=alice --with=bob,carol --subject=model/scorer --method=destroyed --documents={store}")
+
+
 def a_folder_moves_to_the_bucket(s3: Service) -> None:
-    """Afterwards the commands use the server."""
+    """Follow the upgrade page, with an erasure between the two copies. Afterwards the commands use the server."""
     s3.ask("PUT /docs")
     tally(f"trust documents http://{SERVER}/")
+    for model in "scorer", "assistant":
+        line = f"gateway token --tokens=tokens --name={model}-ci --access=full --scope=model/{model}"
+        TOKENS[model] = tally(line).out.strip()
     install(s3)
     Path("adapter/README.md").write_text("The card of version 1.\n")
     Path("adapter/system.txt").write_text("Answer briefly.\n")
     tally("register --key=alice --model=scorer --version=1 --base=base/tiny-llama adapter")
-    tally(f"documents restore documents {CONFIG}", says="0 missing")
+    private, pending = b"Bob's address\n", b"The report of a pending event\n"
+    Path("private").write_bytes(private)
+    tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=adapter/system.txt --commit=private")
+    for content in private, pending:
+        digest = hashlib.sha256(content).hexdigest()
+        Path("documents/sha256", digest[:2]).mkdir(parents=True, exist_ok=True)
+        Path("documents/sha256", digest[:2], digest).write_bytes(content)
+    move = f"documents restore documents --unreferenced {CONFIG}"
+    tally(move, says="0 missing")
     check(objects(s3) == files("documents"), f"the layouts differ: {sorted(objects(s3))}")
+    erase("private", "documents")
+    tally(move, says="0 copied, 2 deleted")
+    moved = objects(s3)
+    check(moved == files("documents") and pending in moved.values() and private not in moved.values(), sorted(moved))
+    check(not Path("disk/state").exists(), "a command has created the server's folder")
     shutil.rmtree("documents")
     del os.environ["TALLY_DOCUMENTS"]
 
@@ -127,7 +152,7 @@ def the_disk_is_lost(s3: Service) -> None:
 
 
 def replicas_share_only_the_bucket(s3: Service) -> None:
-    """Both store the same documents at once, serve the other's, and carry out an erasure."""
+    """Both store the same documents at once, serve the other's within a scope, and carry out an erasure."""
     install(s3, disk="other", listen=REPLICA)
     contents = [b"", secrets.token_bytes(1_200_000), *(secrets.token_bytes(9) for _ in range(4))]
     with serving(), serving("other"), ThreadPoolExecutor(12) as pool:
@@ -138,15 +163,18 @@ def replicas_share_only_the_bucket(s3: Service) -> None:
         check(files("disk/state/quota") or files("other/state/quota"), "the quota is not in the state folder")
         Client(SERVER).ask("/v1/documents/" + "0" * 64, status=404)
 
+        path = "/v1/documents/" + Client(SERVER, TOKENS["scorer"]).ask("/v1/documents", b"A draft").json()["hash"]
+        Client(REPLICA, TOKENS["scorer"]).ask(path)
+        Client(REPLICA, TOKENS["assistant"]).ask(path, status=403)
+
         stored = set(s3.keys("docs"))
         Path("minutes").write_bytes(contents[-1])
         Path("personal").write_text("Carol's address\n")
         tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes --commit=personal")
         check(len(set(s3.keys("docs")) - stored) == len(["content", "salt"]), "the document is not stored")
-        tally("erase request --key=alice --subject=model/scorer --commitments=personal --ground=no-purpose --due=1d")
-        signers, there = "--key=alice --with=bob,carol", f"--documents=http://{REPLICA}"
-        tally(f"erase execute {signers} --subject=model/scorer --method=destroyed {there}")
-        check(set(s3.keys("docs")) == stored, "the erased document or its salt remains")
+        upload(Path("personal").read_bytes())
+        erase("personal", f"http://{REPLICA}")
+        check(set(s3.keys("docs")) == stored, "the erased document, its salt or its uploaded copy remains")
 
 
 def a_snapshot_fills_another_bucket(s3: Service) -> None:
@@ -207,7 +235,7 @@ def versioning_is_reported(s3: Service) -> None:
 
 def nothing_is_missing(says: str) -> None:
     """The bucket of the server in 'disk' does not work."""
-    tally("serve --config=disk/server.yaml --check", says="unknown whether versioning")
+    tally("serve --config=disk/server.yaml --check", says="warning: cannot use the bucket")
     check("missing" not in tally(f"documents check {CONFIG}", IO, says).text, "a document is called missing")
 
 

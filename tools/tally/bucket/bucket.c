@@ -171,6 +171,7 @@ static enum tally_err check_reply(const struct http_reply *reply, struct tally_d
                 code[0] == '\0' ? "" : " ", code,
                 transient                                 ? "try again later"
                 : text_same(code, "RequestTimeTooSkewed") ? "correct this machine's clock"
+                : text_same(code, "NoSuchBucket")         ? "create it, or correct the URL"
                 : status == 403 || text_ends(code, "Token")
                     ? "check the credentials and their permissions"
                     : "check the URL and the region");
@@ -207,7 +208,6 @@ static enum tally_err exchange(const struct documents *store, struct http_call c
     size_t slot = may_send ? 0 : BUCKET_REQUESTS_MAX;
 
     *ret_reply = (struct http_reply){0};
-    bucket->requests++;
     while (slot < BUCKET_REQUESTS_MAX && atomic_exchange(&bucket->taken[slot], true)) slot++;
     if (slot == BUCKET_REQUESTS_MAX)
         return fail_request(bucket, "it is slow or has just failed; try again later", diag);
@@ -285,9 +285,7 @@ void bucket_warn_of_versions(struct bucket *bucket, struct output *output)
 
     text_put(&text, "versioning=");
     if (ask_bucket(&bucket->store, url, &answer, &diag) != TALLY_OK)
-        output_note(output,
-                    "warning: it is unknown whether versioning keeps erased documents: %s",
-                    diag.text);
+        output_note(output, "warning: %s; its versioning is therefore unknown", diag.text);
     else if (text_same(answer.word, "Enabled") || text_same(answer.word, "Suspended"))
         output_note(output,
                     "warning: the bucket %s has or had versioning, so erased documents remain "

@@ -23,8 +23,8 @@ struct bucket {
     uint32_t timeout_ms;                    /* of a request with its retries */
     struct output *log;                     /* gets at most one failure a minute; or NULL */
 
-    struct documents store; /* set by bucket_open() */
-    _Atomic uint64_t requests, failures;
+    struct documents store;    /* set by bucket_open() */
+    _Atomic uint64_t failures; /* of requests, after their retries */
 
     /* Private. */
     const char *prefix; /* the end of store.path, after the bucket's name and a slash */

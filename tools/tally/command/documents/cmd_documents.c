@@ -368,8 +368,10 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
         return cli_failf(cli, TALLY_E_INVALID,
                          "'%.200s' is not the hash of a document (64 lower-case hex digits)",
                          hex);
-    id.salted = !documents_has(store, &id);
-    if (!documents_has(store, &id)) return TALLY_OK;
+    enum tally_err err = documents_probe(store, &id, &diag);
+    id.salted = err == TALLY_E_NOT_FOUND;
+    if (id.salted) err = documents_probe(store, &id, &diag);
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : cli_fail(cli, err, &diag);
     if (store->server != NULL) id.salted = inventory_find(inventory, &id) == NULL;
     const struct inventory_entry *entry = inventory_find(inventory, &id);
     if (entry != NULL && !entry->erased)
@@ -379,9 +381,8 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
                          (unsigned long long)entry->index, entry->subject);
     struct erasing one = {{store}, inventory, .only = &id.hash, .only_count = 1};
     bool gone = false;
-    const enum tally_err err = entry != NULL && store->server == NULL
-                                   ? erase_stored(&one, &diag)
-                                   : documents_remove(store, &id, &gone, &diag);
+    err = entry != NULL && store->server == NULL ? erase_stored(&one, &diag)
+                                                 : documents_remove(store, &id, &gone, &diag);
     *deleted += one.deleted + gone;
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
@@ -431,7 +432,6 @@ static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledge
     if (file == NULL)
         return reconcile_open_store(&cli->context, location, ledger_id, ret_store);
     enum tally_err err = server_config_load(cli->output, file, ret_config);
-    if (err == TALLY_OK) err = server_config_make_folders(cli->output, *ret_config);
     if (err != TALLY_OK) return err;
     const struct api_settings *api = &server_config_settings(*ret_config)->api;
 

@@ -126,7 +126,8 @@ static void put_addresses(const struct server_files *files, const struct http_ur
              files->authority != NULL
                  ? "reader_certificate: reader.pem\n"
                  : "# reader_certificate: reader.pem   if the nodes restrict reading\n");
-    text_put(yaml, "\n# The documents in this folder exist nowhere else, so back them up.\n");
+    text_put(yaml, "\n# The documents in this folder exist nowhere else, so back them up,\n"
+                   "# or keep them in S3-compatible storage with `documents.bucket`.\n");
     text_put(yaml, "state: %s\n\n", local ? "state" : "/var/lib/tally-server");
     text_put(yaml, "listen: \"%s%s%s:%u\"\n", six ? "[" : "", host, six ? "]" : "", url->port);
     if (!url->tls) return;

@@ -28,7 +28,6 @@
 #include "server/api/key_callers.h"
 #include "server/api/selections.h"
 #include "server/api/uploads.h"
-#include "server/api/writer.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -367,15 +366,6 @@ enum tally_err api_open_documents(struct api *api)
                             "--documents=%s is not a directory; create it first", folder);
     api->documents = &api->store;
     return TALLY_OK;
-}
-
-struct documents_client api_documents_client(const struct api *api)
-{
-    return (struct documents_client){.trust_file = api->settings.cluster.trust_file,
-                                     .ca_file = api->settings.cluster.ca_file,
-                                     .signer = api->writer == NULL ? NULL : api->writer->signer,
-                                     .key_file = "",
-                                     .own_url = http_server_url(api->server)};
 }
 
 void api_close(struct api *api)

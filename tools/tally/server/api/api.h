@@ -14,7 +14,7 @@
 
 #include "base/arena.h"
 #include "base/os/watched_file.h"
-#include "client/documents/documents_client.h"
+#include "client/documents/documents.h"
 #include "http_server/server.h"
 #include "log/cluster.h"
 #include "log/source/source.h"
@@ -84,9 +84,6 @@ TALLY_NODISCARD enum tally_err api_check(struct api *api);
  * $TALLY_DOCUMENTS nor the default store is used, so that a server never publishes a store by
  * accident. Errors, reported through output_fail: TALLY_E_INVALID, TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err api_open_documents(struct api *api);
-/* Returns a client with which a listening server checks that it has the store that approvers
- * read (workflow_warn_of_store()). Only a sidecar's has a key. */
-struct documents_client api_documents_client(const struct api *api);
 /* Frees the API. No request may be open, its writer must be closed, and `server` must still
  * exist. NULL is accepted. */
 void api_close(struct api *api);

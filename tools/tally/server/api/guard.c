@@ -108,18 +108,22 @@ static enum tally_err make_note(const struct caller *holder, const struct docume
     return err;
 }
 
-static bool holds(const struct guard *guard, const struct caller *holder,
+/* A bucket that fails does not show that the note is missing. */
+static bool holds(struct guard *guard, const struct caller *holder,
                   const struct document_id *id)
 {
     struct document document = {0}, note = {0};
-    const bool noted = !id->salted &&
-                       documents_get(guard->store, id, &document, NULL) == TALLY_OK &&
-                       make_note(holder, &document, &note) == TALLY_OK &&
-                       documents_verify(guard->store, &note.id, NULL) == TALLY_OK;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        id->salted ? TALLY_E_NOT_FOUND : documents_get(guard->store, id, &document, &diag);
 
+    if (err == TALLY_OK) err = make_note(holder, &document, &note);
+    if (err == TALLY_OK) err = documents_verify(guard->store, &note.id, &diag);
+    if (err == TALLY_E_IO && guard->store->bucket != NULL && !is_ok(guard, err))
+        guard->diag = diag;
     document_free(&document);
     document_free(&note);
-    return noted;
+    return err == TALLY_OK;
 }
 
 /* ---- events ---- */

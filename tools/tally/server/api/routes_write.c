@@ -15,8 +15,16 @@
 
 static struct write_draft draft_for(struct call *call)
 {
+    const struct api *api = call->api;
+    const struct documents_client documents = {
+        .trust_file = api->settings.cluster.trust_file,
+        .ca_file = api->settings.cluster.ca_file,
+        .signer = api->writer == NULL ? NULL : api->writer->signer,
+        .key_file = "",
+        .own_url = http_server_url(api->server)};
+
     return (struct write_draft){.store = call_documents(call),
-                                .documents = api_documents_client(call->api),
+                                .documents = documents,
                                 .call = call,
                                 .ledger_id = &call->ledger_id,
                                 .arena = call->arena,

@@ -64,6 +64,16 @@ static enum tally_err encode_event(struct write_draft *draft,
                            : err;
 }
 
+/* Limits how long the next step of a stop's draft waits for a bucket. */
+static void limit_wait(struct write_draft *draft)
+{
+    enum { STOP_MS = 2000 };
+
+    draft->limited = *draft->store;
+    draft->limited.deadline_ms = clock_monotonic_ms() + STOP_MS;
+    draft->remote.store = &draft->limited;
+}
+
 enum tally_err write_draft_make(struct write_draft *draft, const struct write_request *request)
 {
     struct workflow_run *run = &draft->run;
@@ -82,6 +92,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
                                  .arena = draft->arena,
                                  .signer = request->signers,
                                  .ledger_id = draft->ledger_id};
+    if (draft->store != NULL && remote_asks_for_stop(run)) limit_wait(draft);
     enum tally_err err = workflow_begin(run);
 
     if (err == TALLY_OK) err = workflow_make(run);
@@ -143,24 +154,19 @@ static enum tally_err check_store(struct write_draft *draft)
                 kind);
 }
 
-enum { STOP_MS = 2000 }; /* how long the draft of a stop waits for a bucket */
-
 static enum tally_err store_staged(struct write_draft *draft)
 {
-    struct documents store = *draft->store;
+    const bool stop = event_is_stop(&draft->event);
     const struct document *document;
     const char *kind = NULL;
     uint64_t cost = 0;
 
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
         cost += uploads_cost(draft->call, document);
-    enum tally_err err = uploads_admit(draft->call, cost, true);
+    const enum tally_err err = uploads_admit(draft->call, cost, true);
 
-    if (event_is_stop(&draft->event)) store.deadline_ms = clock_monotonic_ms() + STOP_MS;
-    draft->remote.store = &store;
-    if (err == TALLY_OK) err = workflow_store_staged(&draft->run, false);
-    draft->remote.store = draft->store;
-    return err;
+    if (stop) limit_wait(draft);
+    return err == TALLY_OK ? workflow_store_staged(&draft->run, stop) : err;
 }
 
 enum tally_err write_draft_store(struct write_draft *draft, bool later)

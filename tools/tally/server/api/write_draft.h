@@ -11,7 +11,7 @@ struct write_draft {
     /* Set by the caller, which zeroes the other members. */
     struct cluster cluster;
     const struct documents *store;     /* or NULL */
-    struct documents_client documents; /* from api_documents_client() */
+    struct documents_client documents; /* for workflow_warn_of_store() */
     struct call *call;                 /* for erasures, the quota and the log */
     const struct tally_hash *ledger_id;
     struct arena *arena;
@@ -19,6 +19,7 @@ struct write_draft {
     struct tally_diag *diag; /* receives the errors of all functions */
     bool skip_effects;       /* the dry run only decides */
 
+    struct documents limited;               /* `store`, with the time limit of a stop */
     struct event event;                     /* in the arena */
     const struct tally_ask_result *dry_run; /* or NULL */
     bool asked;                             /* a dry run was tried */

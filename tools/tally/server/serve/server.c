@@ -7,7 +7,6 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "bucket/bucket.h"
-#include "client/build/workflow_documents.h"
 #include "client/documents/inventory.h"
 #include "client/read/history.h"
 #include "crypto/keys/key_source.h"
@@ -127,14 +126,6 @@ static void put_mirror(const struct server *server, FILE *out)
     metrics_put_free_space(out, server->settings->copy.folder.directory);
 }
 
-static void put_bucket(const struct bucket *bucket, FILE *out)
-{
-    metrics_put(out, "tally_bucket_requests_total", "Requests to the bucket of the documents.",
-                (double)bucket->requests);
-    metrics_put(out, "tally_bucket_failures_total", "Those that failed after any retries.",
-                (double)bucket->failures);
-}
-
 static struct expiry next_token(void *context, char *ret_name, size_t size)
 {
     const struct callers *callers = context;
@@ -163,7 +154,9 @@ static void put_metrics(void *context, FILE *out)
     const struct server *server = context;
 
     if (server->follower != NULL) put_mirror(server, out);
-    if (server->settings->api.bucket != NULL) put_bucket(server->settings->api.bucket, out);
+    if (server->settings->api.bucket != NULL)
+        metrics_put(out, "tally_bucket_failures_total", "Failed requests to the bucket.",
+                    (double)server->settings->api.bucket->failures);
     if (server->tiles != NULL) tile_server_metrics(server->tiles, out);
     if (server->notifier != NULL) notifier_metrics(server->notifier, out);
 }
@@ -291,50 +284,46 @@ static void close_parts(struct server *server)
 
 /* ---- the document store ---------------------------------------------------------------- */
 
-struct search {
-    const struct documents *store;
-    struct inventory named;
-};
+enum { SAMPLED_RECORDS = 10 * 1000 };
 
-static enum tally_err stop_at_stored(void *context, const struct history_event *item)
+static enum tally_err refuse_any(void *context, const struct document_id *id)
 {
-    struct search *search = context;
-    uint32_t i = search->named.count;
-    const enum tally_err err = inventory_add(&search->named, item->index, &item->event);
-
-    for (; i < search->named.count; i++)
-        if (documents_has(search->store, &search->named.entries[i].id)) return TALLY_E_CONFLICT;
-    return err;
+    (void)context;
+    (void)id;
+    return TALLY_E_CONFLICT;
 }
 
-/* Tells the operator if the store is not the one that the ledger's users read and fill. */
+static enum tally_err add_event(void *inventory, const struct history_event *item)
+{
+    return inventory_add(inventory, item->index, &item->event);
+}
+
+/* Warns of versioning, and of an empty store. It can be slow, and the process may exit during
+ * it, so it uses nothing that server_run() closes. */
 static enum tally_err check_store(void *context)
 {
     struct api *api = context;
-    struct documents_client documents = api_documents_client(api);
-    struct command_context command = api->output->reporter;
-    struct search search = {.store = api->documents};
+    struct inventory named = {0};
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
-    uint32_t lacking = 0;
+    bool lacks = false;
 
-    command.documents = &documents;
-    if (!api->read_only) workflow_warn_of_store(&command, api->documents, NULL, NULL);
-    documents_client_close(&documents);
-    if (api_take_client(api, &client, &diag) == TALLY_OK &&
-        history_scan(cluster_of(client), stop_at_stored, &search, &diag) == TALLY_OK) {
-        inventory_finish(&search.named);
-        for (uint32_t i = 0; i < search.named.count; i++)
-            lacking += !search.named.entries[i].erased;
-    }
-    if (lacking > 0)
-        output_note(
-            api->output,
-            "warning: the store %s has none of the %u documents that the log names; "
-            "copy them from the former store or a snapshot with 'tally documents restore'",
-            api->documents->path, lacking);
+    if (api->settings.bucket != NULL)
+        bucket_warn_of_versions(api->settings.bucket, api->output);
+    if (documents_list(api->documents, refuse_any, NULL, &diag) == TALLY_OK &&
+        api_take_client(api, &client, &diag) == TALLY_OK)
+        (void)!history_scan_query(cluster_of(client),
+                                  &(struct tally_log_query){.to = SAMPLED_RECORDS}, add_event,
+                                  &named, &diag);
     api_return_client(api, client);
-    inventory_close(&search.named);
+    inventory_finish(&named);
+    for (uint32_t i = 0; i < named.count; i++) lacks |= !named.entries[i].erased;
+    if (lacks)
+        output_note(api->output,
+                    "warning: the store %s has none of the documents that the log names; copy "
+                    "them from the former store or a snapshot with 'tally documents restore'",
+                    api->documents->path);
+    inventory_close(&named);
     return TALLY_OK;
 }
 
@@ -382,14 +371,6 @@ static void follow_nodes(struct server *server)
     api_mirror_share(server->mirror, server->follower);
 }
 
-static enum tally_err check_bucket(void *context)
-{
-    const struct server *server = context;
-
-    bucket_warn_of_versions(server->settings->api.bucket, server->output);
-    return TALLY_OK;
-}
-
 enum tally_err server_run(struct output *output, const struct server_settings *settings)
 {
     struct server server = {
@@ -420,9 +401,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     }
     if (server.api != NULL) server.api->server = listener;
     if (server.mirror != NULL) follow_nodes(&server);
-    if (settings->api.bucket != NULL) runtime_start(check_bucket, &server); /* it may be slow */
-    if (listener != NULL && settings->api.documents != NULL)
-        runtime_start(check_store, server.api);
+    if (settings->api.documents != NULL) runtime_start(check_store, server.api);
     mirror_sweep();
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
@@ -473,7 +452,7 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     if (err == TALLY_OK) warn_unscoped(&server);
     if (err == TALLY_OK && settings->api.bucket != NULL) {
         err = api_open_documents(server.api);
-        if (err == TALLY_OK) err = check_bucket(&server);
+        if (err == TALLY_OK) bucket_warn_of_versions(settings->api.bucket, output);
     }
     http_site_close(&site);
     close_parts(&server);
