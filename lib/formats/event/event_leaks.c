@@ -25,7 +25,7 @@ static void mask(const void *message, const struct event_message *rows, struct f
         if (row->form != FORM_TEXT && row->form != FORM_PART) continue;
         if (field->label == PROTOBUF_C_LABEL_REPEATED) {
             memcpy(&count, (const uint8_t *)message + field->quantifier_offset, sizeof count);
-            memcpy((void *)&values, values, sizeof values);
+            memcpy((void *)&values, (const uint8_t *)message + field->offset, sizeof values);
         }
         for (size_t k = 0; k < count; k++) {
             char *value;

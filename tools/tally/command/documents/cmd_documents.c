@@ -504,11 +504,11 @@ static const struct cli_option add_options[] = {
     STORE_CREDENTIALS, SHARED_OPTIONS};
 static const struct cli_exit add_exits[] = {
     {TALLY_E_INVALID, "a file appears to contain a credential"},
-    {TALLY_E_MISMATCH, "a missing document cannot be made from the folder"},
     {TALLY_E_NOT_FOUND, "PATH does not exist, or no allowed event names it"},
     {TALLY_E_IO, "PATH cannot be read, or the store cannot be written"},
     {TALLY_E_CONFLICT, "the document was erased"},
     {TALLY_E_TOO_LARGE, "the file is larger than 64 MiB"},
+    {TALLY_E_MISMATCH, "a missing document cannot be made from the folder"},
 };
 const struct cli_command command_documents_add = {
     .name = "documents add",
