@@ -167,8 +167,9 @@ def replicas_share_only_the_bucket(s3: Service) -> None:
         Client(REPLICA, TOKENS["scorer"]).ask(path)
         Client(REPLICA, TOKENS["assistant"]).ask(path, status=403)
 
-        stored = set(s3.keys("docs"))
         Path("minutes").write_bytes(contents[-1])
+        tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes")  # adds a holder's note
+        stored = set(s3.keys("docs"))
         Path("personal").write_text("Carol's address\n")
         tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes --commit=personal")
         check(len(set(s3.keys("docs")) - stored) == len(["content", "salt"]), "the document is not stored")
