@@ -267,7 +267,7 @@ static const char *scan(const char *at, const char *end, struct span *ret_value)
 
 static bool find_in(const char *text, size_t size, struct leak *ret_leak)
 {
-    struct span value;
+    struct span value = {text, 0};
 
     *ret_leak = (struct leak){scan(text, text + size, &value), 1};
     for (; ret_leak->kind != NULL && text < value.at; text++) ret_leak->line += *text == '\n';

@@ -181,9 +181,9 @@ static enum tally_err tell_any_prompt(struct remarks *remarks, const char *versi
     digests[HOSTED_ASKS_WEIGHTS] = hosted.weights;
     hosted_root(&digests[HOSTED_ASKS_DIGEST], &digests[HOSTED_ASKS_FILES], &any.root);
     err = find_answer(remarks, &remarks->before, &own.root, NULL, environment, &before);
-    if (err == TALLY_OK)
-        err = find_answer(remarks, &remarks->after, &own.root, NULL, environment, &after);
-    if (err != TALLY_OK || before.answer != TALLY_OK || after.answer == TALLY_OK) return err;
+    if (err != TALLY_OK || before.answer != TALLY_OK) return err;
+    err = find_answer(remarks, &remarks->after, &own.root, NULL, environment, &after);
+    if (err != TALLY_OK || after.answer == TALLY_OK) return err;
     err = eligibility_answer(&remarks->after, &any, &found);
     if (err == TALLY_OK && found.answer.check.answer == TALLY_OK)
         remarks_add(remarks,

@@ -87,7 +87,7 @@ static const char *const harmless[] = {
     "{\"eos_token\": \"" MIXED "\", \"next_page_token\": \"" MIXED "\"}",
     "existingSecret: hub-v2\nsecret: arn:aws:secretsmanager:eu-west-1:123456789012:secret:a",
     "api_key:\n  secretKeyRef_of_the_team_2: a\n[\"API_KEY\", \"SECOND_PROVIDER_API_KEY_2\"]",
-    "-----BEGIN PUBLIC KEY-----\n" MIXED "\n-----END PUBLIC KEY-----",
+    ("-----BEGIN PUBLIC KEY-----\n" MIXED "\n-----END PUBLIC KEY-----"),
 };
 
 static bool has_leak(const char *text)

@@ -507,8 +507,8 @@ static const struct cli_exit add_exits[] = {
     {TALLY_E_NOT_FOUND, "PATH does not exist, or no allowed event names it"},
     {TALLY_E_IO, "PATH cannot be read, or the store cannot be written"},
     {TALLY_E_CONFLICT, "the document was erased"},
-    {TALLY_E_TOO_LARGE, "the file is larger than 64 MiB"},
     {TALLY_E_MISMATCH, "a missing document cannot be made from the folder"},
+    {TALLY_E_TOO_LARGE, "the file is larger than 64 MiB"},
 };
 const struct cli_command command_documents_add = {
     .name = "documents add",
