@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <tally/manifest.h>
 
+#include "artifact/adapter.h"
 #include "artifact/location.h"
 #include "base/assert.h"
 #include "base/count.h"
@@ -780,6 +781,15 @@ static enum tally_err find_all(struct workflow_run *run)
 
 /* ---- one event --------------------------------------------------------------------------- */
 
+/* Returns the hub id that names the subject of 'tally base status', or NULL. */
+static const char *hub_id_of_subject(const struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "base");
+
+    return run->row->type == EVENT_BASE_MODEL_STATUS && find_is_hub_id(text, false) ? text
+                                                                                    : NULL;
+}
+
 enum tally_err workflow_begin(struct workflow_run *run)
 {
     const enum event_subject_kind kind = event_type_info(run->row->type)->subject;
@@ -788,6 +798,11 @@ enum tally_err workflow_begin(struct workflow_run *run)
 
     if (err != TALLY_OK) return err;
     if (run->row == &workflow_register) return register_subject(run);
+    const char *id = hub_id_of_subject(run);
+
+    /* This subject only names the receipt, until workflow_make() can ask a node. */
+    if (id != NULL && adapter_base_subject(id, run->subject, sizeof run->subject))
+        return TALLY_OK;
     return workflow_subject(run->context, option, kind, context_text(run->context, option),
                             run->subject);
 }
@@ -826,8 +841,11 @@ static enum tally_err begin_event(struct workflow_run *run)
 
 enum tally_err workflow_make(struct workflow_run *run)
 {
-    enum tally_err err = begin_event(run);
+    const char *id = hub_id_of_subject(run);
+    enum tally_err err =
+        id == NULL ? TALLY_OK : find_base(run, id, TALLY_E_INVALID, run->subject);
 
+    if (err == TALLY_OK) err = begin_event(run);
     if (err == TALLY_OK && run->row == &workflow_register) {
         err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);

@@ -52,7 +52,9 @@ static enum tally_err resolve(struct workflow_run *run, enum event_subject_kind 
         (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%s", text);
         return TALLY_OK;
     }
-    err = workflow_subject(run->context, event_subject_word(kind), kind, text, to);
+    err = kind == SUBJECT_BASE
+              ? find_base(run, text, TALLY_E_INVALID, to)
+              : workflow_subject(run->context, event_subject_word(kind), kind, text, to);
     if (err != TALLY_OK || kind == SUBJECT_PRINCIPAL) return err;
     err = find_root(run, to, &root);
     if (err == TALLY_OK) (void)out_hex(root.bytes, to);

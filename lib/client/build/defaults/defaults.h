@@ -44,6 +44,24 @@ enum tally_err find_tested_on(struct workflow_run *run);
 /* The evaluation that --suite or --event selects. */
 enum tally_err find_retracted(struct workflow_run *run);
 
+/* ---- bases.c ----------------------------------------------------------------------------- */
+
+struct text;
+enum { FIND_ADVICE_SIZE = 1024 };
+
+/* Is it ORG/NAME[@REVISION] or NAME@REVISION, and no subject? `bare` also accepts NAME. */
+bool find_is_hub_id(const char *text, bool bare);
+/* The subject of a base, from its name, its subject or its hub id. Only a hub id is looked up;
+ * the error is `absent` unless it identifies one base. */
+enum tally_err find_base(struct workflow_run *run, const char *text, enum tally_err absent,
+                         char ret_base[LIMIT_SUBJECT_SIZE + 1]);
+/* The base that a hub id identifies; or "", with the cause and the remedy in `advice`. */
+enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
+                               char ret_base[LIMIT_SUBJECT_SIZE + 1], struct text *advice);
+/* The only base that has the directory's files; or "" if none has them. */
+enum tally_err find_base_by_files(struct workflow_run *run, const char *directory,
+                                  char ret_base[LIMIT_SUBJECT_SIZE + 1]);
+
 /* ---- findings.c -------------------------------------------------------------------------- */
 
 /* The time of a withdrawal: the current time. */

@@ -25,7 +25,9 @@ static enum tally_err refer_all(struct workflow_run *run, const char *option, co
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && text_part(&at, name, sizeof name)) {
-        err = workflow_subject(run->context, option, kind, name, subject);
+        err = kind == SUBJECT_BASE
+                  ? find_base(run, name, TALLY_E_INVALID, subject)
+                  : workflow_subject(run->context, option, kind, name, subject);
         if (err == TALLY_OK) err = find_refer(run, rel, subject, refs);
     }
     return err;

@@ -43,12 +43,25 @@ static enum tally_err read_registration(struct workflow_run *run, const char *su
                            : find_checked(run, err);
 }
 
+/* ORG/NAME is a hub id only if ORG is no registered model, whose version it would name. */
+static bool names_hub_base(struct workflow_run *run, const char *text)
+{
+    char model[LIMIT_SUBJECT_SIZE + sizeof "model/"];
+    struct found_subject found;
+
+    (void)snprintf(model, sizeof model, "model/%.*s", (int)strcspn(text, "/"), text);
+    return find_is_hub_id(text, false) &&
+           (event_subject_kind(model, NULL) != SUBJECT_MODEL ||
+            find_subject(run->cluster, model, &found, NULL) == TALLY_E_NOT_FOUND);
+}
+
 enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *ret_weights)
 {
     const struct command_context *context = run->context;
     const char *text = context_text(context, PROMPTS_OPTION);
-    const bool is_base =
-        strchr(text, '/') == NULL || event_subject_kind(text, NULL) == SUBJECT_BASE;
+    const bool is_hub_id = names_hub_base(run, text);
+    const bool is_base = is_hub_id || strchr(text, '/') == NULL ||
+                         event_subject_kind(text, NULL) == SUBJECT_BASE;
     struct history_event *found = arena_zalloc(run->arena, 1, sizeof *found);
     char subject[LIMIT_SUBJECT_SIZE + 1];
 
@@ -56,8 +69,10 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
     enum tally_err err = check_options(context);
 
     if (err == TALLY_OK)
-        err = workflow_subject(context, PROMPTS_OPTION,
-                               is_base ? SUBJECT_BASE : SUBJECT_VERSION, text, subject);
+        err = is_hub_id
+                  ? find_base(run, text, TALLY_E_NOT_FOUND, subject)
+                  : workflow_subject(context, PROMPTS_OPTION,
+                                     is_base ? SUBJECT_BASE : SUBJECT_VERSION, text, subject);
     if (err == TALLY_OK) err = find_require_level(run, LEVEL_EVIDENCE, "--prompts-for");
     if (err == TALLY_OK) err = read_registration(run, subject, found);
     if (err != TALLY_OK) return err;

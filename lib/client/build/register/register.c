@@ -30,7 +30,6 @@
 #include "client/build/workflow.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
-#include "crypto/hash.h"
 
 /* ---- a list of files from a remote caller ------------------------------------------------ */
 
@@ -74,6 +73,7 @@ static enum tally_err inspect_described(struct workflow_run *run, struct adapter
  *
  *   --base=NAME, --base=base/NAME   that subject, even if a path has the same name
  *   --base=DIR                      the only registered base that has the directory's files
+ *   --base=ORG/NAME[@REVISION]      the only registered base that has this hub id
  *   no --base                       the base that all of --merges and --quantises share
  *
  * A remote caller cannot name a directory. */
@@ -111,17 +111,39 @@ static void find_hint(const struct command_context *context, struct arena *arena
     }
 }
 
-/* Refuse a missing --base, or a hub name or missing path, which does not identify an artifact.
- * The error suggests a subject. */
-static enum tally_err fail_unidentified_base(const struct command_context *context,
-                                             struct arena *arena)
+/* Refuse a missing --base, and say which base has the hub id in the configuration. */
+static enum tally_err fail_with_hub_id(struct workflow_run *run, const char *file,
+                                       const char *id)
 {
+    char base[LIMIT_SUBJECT_SIZE + 1], why[FIND_ADVICE_SIZE];
+    struct text advice = text_begin(why, sizeof why);
+    const enum tally_err err = find_base_by_id(run, id, base, &advice);
+
+    if (err != TALLY_OK) return err;
+    if (base[0] != '\0')
+        text_put(&advice, "if the version was trained on that model, give --base=%s", base);
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--base is missing, and %s calls the base '%s': %s", file, id, why);
+}
+
+/* Refuse a missing --base, or a value that identifies no artifact. The error suggests a
+ * subject. */
+static enum tally_err fail_unidentified_base(struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
     static const char *const kinds[] = {"", "a name", "a path"};
     const char *base = context_text(context, "base");
     struct adapter_view view;
     char hint[512] = "", subject[LIMIT_SUBJECT_SIZE + 1];
 
-    find_hint(context, arena, &view);
+    find_hint(context, run->arena, &view);
+    const char *id =
+        view.base_revision[0] == '\0'
+            ? view.base_name
+            : arena_printf(run->arena, "%s@%s", view.base_name, view.base_revision);
+
+    if (base == NULL && id != NULL && view.base_name[0] != '\0' && find_is_hub_id(id, true))
+        return fail_with_hub_id(run, view.file, id);
     if (view.base_name[0] != '\0')
         (void)snprintf(hint, sizeof hint, "; %s calls it '%.200s', which is only %s", view.file,
                        view.base_name, kinds[adapter_base_kind(view.base_name)]);
@@ -143,63 +165,27 @@ static enum tally_err fail_unidentified_base(const struct command_context *conte
 
 /* Report that `base`, a result of choose_base(), is not registered. Returns
  * TALLY_E_NOT_FOUND. */
-static enum tally_err fail_absent_base(const struct command_context *context, const char *base)
+static enum tally_err fail_absent_base(struct workflow_run *run, const char *base)
 {
+    const struct command_context *context = run->context;
     const char *text = context_text(context, "base");
     const bool also_directory = text != NULL && is_directory(context, text);
+    char other[LIMIT_SUBJECT_SIZE + 1], unused[FIND_ADVICE_SIZE];
+    struct text advice = text_begin(unused, sizeof unused);
 
+    /* Some hub ids, such as gpt2, are also valid names. */
+    if (text != NULL && !also_directory && find_is_hub_id(text, true) &&
+        find_base_by_id(run, text, other, &advice) == TALLY_OK && other[0] != '\0')
+        return context_failf(
+            context, TALLY_E_NOT_FOUND,
+            "the base model '%s' is not registered; if you mean the hub id %s, "
+            "give --base=%s",
+            base, text, other);
     return context_failf(
         context, TALLY_E_NOT_FOUND,
         "the base model '%s' is not registered; register it with 'tally base register'%s%s",
         base, also_directory ? ", or, if you mean the directory, write --base=./" : "",
         also_directory ? text : "");
-}
-
-/* Find the base that was registered with this root. `ret_base` stays empty if there is none. */
-static enum tally_err find_by_root(const struct command_context *context,
-                                   const struct history *bases, const struct tally_hash *root,
-                                   char ret_base[LIMIT_SUBJECT_SIZE + 1])
-{
-    const char *role = event_type_info(EVENT_BASE_MODEL_REGISTERED)->artifact;
-
-    for (uint32_t i = 0; i < bases->count; i++) {
-        const struct event *event = &bases->events[i].event;
-        const struct event_artifact *artifact = event_artifact(event, role);
-
-        if (artifact == NULL || !hash_equal(&artifact->manifest_root, root)) continue;
-        if (ret_base[0] != '\0')
-            return context_failf(context, TALLY_E_INVALID,
-                                 "--base=%.200s: these files are registered as both %s and %s; "
-                                 "give the name instead of the directory",
-                                 context_text(context, "base"), ret_base, event->subject);
-        (void)snprintf(ret_base, LIMIT_SUBJECT_SIZE + 1, "%s", event->subject);
-    }
-    return TALLY_OK;
-}
-
-static enum tally_err base_from_directory(struct workflow_run *run, const char *directory,
-                                          char ret_base[LIMIT_SUBJECT_SIZE + 1])
-{
-    const struct command_context *context = run->context;
-    struct tally_manifest manifest = {0}, whole = {0};
-    struct history bases;
-    enum tally_err err = find_history(run, NULL, EVENT_BASE_MODEL_REGISTERED, &bases);
-
-    if (err == TALLY_OK) err = folder_read(context, directory, NULL, &manifest);
-    if (err == TALLY_OK) err = find_by_root(context, &bases, &manifest.root, ret_base);
-    if (err == TALLY_OK && ret_base[0] == '\0' &&
-        folder_with_leftovers(directory, &manifest, &whole))
-        err = find_by_root(context, &bases, &whole.root, ret_base);
-    tally_manifest_free(&whole);
-    tally_manifest_free(&manifest);
-    if (err != TALLY_OK) return err;
-    if (ret_base[0] == '\0')
-        return context_failf(context, TALLY_E_NOT_FOUND,
-                             "--base=%.200s: no registered base model has the files of this "
-                             "directory; register it with 'tally base register'",
-                             directory);
-    context_note(context, "%s has the files of %s", directory, ret_base);
-    return TALLY_OK;
 }
 
 /* Return the base of a registered version. The text is in the run's arena. */
@@ -266,7 +252,7 @@ static enum tally_err choose_base(struct workflow_run *run,
 
         if (err == TALLY_OK) err = base_from_sources(run, "quantises", ret_base);
         if (err != TALLY_OK) return err;
-        if (ret_base[0] == '\0') return fail_unidentified_base(context, run->arena);
+        if (ret_base[0] == '\0') return fail_unidentified_base(run);
         context_note(context, "using %s, the base of every source version", ret_base);
         return TALLY_OK;
     }
@@ -276,9 +262,16 @@ static enum tally_err choose_base(struct workflow_run *run,
         return TALLY_OK;
     }
     /* A program that puts base/ before an untrusted name must never make Tally read a path. */
-    if (!text_begins(text, "base/") && is_directory(context, text))
-        return base_from_directory(run, text, ret_base);
-    return fail_unidentified_base(context, run->arena);
+    if (text_begins(text, "base/") || !is_directory(context, text))
+        return find_is_hub_id(text, false) ? find_base(run, text, TALLY_E_INVALID, ret_base)
+                                           : fail_unidentified_base(run);
+    const enum tally_err err = find_base_by_files(run, text, ret_base);
+
+    if (err != TALLY_OK || ret_base[0] != '\0') return err;
+    return context_failf(context, TALLY_E_NOT_FOUND,
+                         "--base=%.200s: no registered base model has the files of this "
+                         "directory; register it with 'tally base register'",
+                         text);
 }
 
 /* ---- the names of the model, the version and the run ------------------------------------- */
@@ -377,7 +370,7 @@ static enum tally_err add_base(struct workflow_run *run, const char *base, json_
                                find_ref("REL_BASE", earlier->event_hash.bytes));
     const enum tally_err err = find_subject(run->cluster, base, &found, &run->diag);
 
-    if (err == TALLY_E_NOT_FOUND) return fail_absent_base(run->context, base);
+    if (err == TALLY_E_NOT_FOUND) return fail_absent_base(run, base);
     if (err != TALLY_OK) return find_checked(run, err);
     return workflow_append(run->context, refs, find_ref("REL_BASE", found.registered.bytes));
 }
@@ -438,7 +431,8 @@ static void tell_base(const struct command_context *context, const char *base,
                       const struct adapter_view *view)
 {
     if (view->base_name[0] == '\0') return;
-    if (adapter_base_differs(base, view->base_name))
+    if (adapter_base_differs(base, view->base_name) &&
+        !text_same(context_text(context, "base"), view->base_name))
         context_note(
             context,
             "warning: %s calls the base '%s', but --base=%s looks like a different model",

@@ -35,7 +35,9 @@ def folder_of(model: Any) -> Path | None:
 
 def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
     """Return the artifact that a run on `base` must load. For an adapter, that is its base."""
-    subject = base if "/" in base else f"base/{base}"
+    subject = base if "/" in base or "@" in base else f"base/{base}"
+    if not subject.startswith(("base/", "model/")):  # a draft resolves the hub id
+        subject = ledger.draft("base status", base=base, status="advisory", dry_run=True)["subject"]
     for event in ledger._history(subject):
         version = event.get("version_registered")
         if version and version.get("kind") == "VERSION_KIND_ADAPTER" and "base_model" in version:

@@ -25,7 +25,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("version", "V", "name of the new version", .required = true),
     OPTION_TEXT(
         "base", "NAME|DIR",
-        "registered base model that the version was trained on, as NAME, base/NAME or the "
+        "registered base model that the version was trained on, as NAME, its hub id or the "
         "path of its directory, such as ./llama; required unless all versions of --merges "
         "and --quantises have the same base"),
     OPTION_TEXT(

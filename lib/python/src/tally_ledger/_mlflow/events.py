@@ -46,7 +46,9 @@ def version_options(folder: str, tags: dict[str, str]) -> dict[str, Any]:
     """Return the options of `tally register` that follow from a version's files and tags."""
     flavours = _flavours(folder)
     standalone = bool(flavours & STANDALONE)
-    base = subject("base", tags.get(BASE_TAG)) or (NO_BASE if standalone else None)
+    base = tags.get(BASE_TAG, NO_BASE if standalone else None)
+    if base and "/" not in base:  # a hub id is resolved when the version is registered
+        base = subject("base", base)
     if not base:
         raise InvalidError(
             "the version's base model is unknown",
