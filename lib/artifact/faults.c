@@ -1,5 +1,5 @@
 /* Finds what makes a folder incomplete or damaged: in the names of its files, in their first
- * and last bytes, between configurations, indexes and shards, and in the download records of
+ * and last bytes, between configurations, graphs, indexes and the files that they name, and in the download records of
  * huggingface_hub.
  *
  * A path has at most one fault. A fault that prevents recording replaces a warning, both for
@@ -19,6 +19,7 @@
 
 #include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
+#include "artifact/formats/onnx.h"
 #include "artifact/formats/pickle.h"
 #include "artifact/formats/safetensors.h"
 #include "artifact/formats/zip.h"
@@ -47,6 +48,7 @@ struct search {
     struct arena *arena; /* holds the results */
     struct faults *faults;
     struct tally_diag *diag;
+    enum tally_err without_weights; /* for a graph whose weights are missing */
 };
 
 /* Return the slot for a new fault, or NULL if the fault is to be dropped. A warning (TALLY_OK)
@@ -69,18 +71,18 @@ static struct fault *slot_for(struct faults *faults, enum tally_err err, const c
 __attribute__((format(printf, 4, 5))) static void
 add_fault(struct search *search, enum tally_err err, const char *path, const char *format, ...)
 {
+    struct fault *slot = slot_for(search->faults, err, path);
     char why[512];
     va_list arguments;
 
+    if (slot == NULL) return;
     va_start(arguments, format);
     (void)vsnprintf(why, sizeof why, format, arguments);
     va_end(arguments);
-    const struct fault fault = {arena_strdup(search->arena, path),
-                                arena_strdup(search->arena, why), err};
-    struct fault *slot =
-        fault.path == NULL || fault.why == NULL ? NULL : slot_for(search->faults, err, path);
-
-    if (slot != NULL) *slot = fault;
+    *slot = (struct fault){arena_strdup(search->arena, path), arena_strdup(search->arena, why),
+                           err};
+    if (slot->path == NULL || slot->why == NULL)
+        *slot = (struct fault){"", "out of memory", err};
 }
 
 /* ---- files by their names -------------------------------------------------------------- */
@@ -106,18 +108,162 @@ bool faults_are_weights(const char *path)
     return ends_with_one(path, ends);
 }
 
+static int compare_start(const void *start, const void *file)
+{
+    return strncmp(start, ((const struct tally_manifest_file *)file)->path, strlen(start));
+}
+
+/* Does the path of some file begin with this text? */
+static bool exists_start(const struct search *search, const char *start)
+{
+    return bsearch(start, search->manifest->files, search->manifest->files_count,
+                   sizeof *search->manifest->files, compare_start) != NULL;
+}
+
 /* Is there a file with this path, or a folder with something in it? */
 static bool exists_at_all(const struct search *search, const char *path)
 {
-    for (size_t i = 0; i < search->manifest->files_count; i++)
-        if (text_is_below(search->manifest->files[i].path, path)) return true;
-    return false;
+    char folder[PATH_CAPACITY + 1];
+
+    (void)snprintf(folder, sizeof folder, "%s/", path);
+    return manifest_find(search->manifest, path) != NULL || exists_start(search, folder);
 }
 
 /* The size of the folder's part of a path, with its slash. */
 static size_t folder_size(const char *path)
 {
     return (size_t)(text_last_segment(path) - path);
+}
+
+/* ---- files that other files name ------------------------------------------------------- */
+
+/* Add a fault unless the folder has the file or subfolder that `by` names relative to itself. */
+static void require(struct search *search, enum tally_err err, const char *by,
+                    struct bytes name, const char *ending)
+{
+    char path[PATH_CAPACITY];
+
+    (void)bytes_skip(&name, text_bytes("./"));
+    (void)snprintf(path, sizeof path, "%.*s%.*s%s", (int)folder_size(by), by, (int)name.size,
+                   (const char *)name.data, ending);
+    if (name.size > 0 && !exists_at_all(search, path))
+        add_fault(search, err, path,
+                  "the file is missing although %s lists it; copy or download it too", by);
+}
+
+/* Detect a graph without the files in which its format keeps the weights. Some graphs contain
+ * their weights, or have none. */
+static void look_for_weights(struct search *search, const char *graph, const char *start)
+{
+    static const struct {
+        const char *end, *mark; /* of the graph's path; in its first bytes */
+        const char *weights;    /* replaces `end`, and begins the path of the weights */
+        bool optional;
+    } rows[] = {
+        {".xml", "<net name=", ".bin", false}, /* OpenVINO */
+        {"saved_model.pb", "", "variables/variables.index", true},
+        {"variables.index", "", "variables.data-", false},
+        {".ckpt.index", "", ".ckpt.data-", false},
+        {"com.apple.CoreML/model.mlmodel", "", "com.apple.CoreML/weights/", true},
+        {".pdmodel", "", ".pdiparams", true}, /* PaddlePaddle */
+    };
+    char path[PATH_CAPACITY];
+
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        if (!text_ends(graph, rows[i].end) || strstr(start, rows[i].mark) == NULL) continue;
+        (void)snprintf(path, sizeof path, "%.*s%s", (int)(strlen(graph) - strlen(rows[i].end)),
+                       graph, rows[i].weights);
+        if (!exists_start(search, path))
+            add_fault(search, rows[i].optional ? TALLY_OK : search->without_weights, path,
+                      "the weights of %s are missing%s; copy or download them too", graph,
+                      rows[i].optional ? ", unless that file contains them" : "");
+    }
+}
+
+/* A graph may be as large as its weights, so it is searched in parts that overlap. */
+static enum tally_err look_at_onnx(struct search *search, int fd,
+                                   const struct tally_manifest_file *file)
+{
+    enum { STEP = 1024 * 1024, PART_SIZE = STEP + 2 * MANIFEST_PATH_MAX };
+    uint8_t *part = malloc(PART_SIZE);
+    enum tally_err err = part == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (uint64_t at = 0; err == TALLY_OK && at < file->size; at += STEP) {
+        const size_t size = file->size - at < PART_SIZE ? (size_t)(file->size - at) : PART_SIZE;
+        struct bytes rest = bytes_of(part, size), name;
+
+        if (!file_read_at(fd, part, size, at))
+            err = fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
+        while (err == TALLY_OK && (name = onnx_next_location(&rest, true)).size > 0)
+            require(search, search->without_weights, file->path, name, "");
+    }
+    free(part);
+    return err;
+}
+
+/* MLflow writes the members of each flavour on lines of their own. */
+static void look_at_mlmodel(struct search *search, const char *path, const char *text)
+{
+    static const char keys[] = "code data model_binary model_data model_path peft_adaptor "
+                               "pickled_model python_model saved_model_dir";
+
+    while ((text = strstr(text, "\n    ")) != NULL) {
+        text += strlen("\n    ");
+        const size_t size = strcspn(text, ":\n");
+
+        if (!text_begins(text + size, ": ") || !text_word_in(keys, text, size)) continue;
+        const char *value = text + size + strlen(": ");
+
+        if (!text_begins(value, "null") && strchr("'\"/", *value) == NULL)
+            require(search, TALLY_OK, path, bytes_of(value, strcspn(value, "\r\n")), "");
+    }
+}
+
+/* Check the folders in modules.json of Sentence Transformers, whose module Normalize has no
+ * files; and the code in `auto_map`, MODULE.CLASS, unless it is in REPOSITORY--MODULE.CLASS. */
+static void look_at_modules(struct search *search, const char *path, struct bytes json)
+{
+    const bool is_list = strcmp(text_last_segment(path), "modules.json") == 0;
+    struct json_scan scan = object_scan(json);
+    struct json_item item;
+    int depth = 0; /* inside auto_map */
+
+    while (json_scan_next(&scan, &item) > JSON_KIND_DONE) {
+        if (item.kind == JSON_KIND_OBJECT || item.kind == JSON_KIND_ARRAY)
+            depth += depth > 0 || json_string_is(item.key, "auto_map") ? 1 : 0;
+        if (item.kind == JSON_KIND_END && depth > 0) depth--;
+        if (item.kind != JSON_KIND_STRING) continue;
+        const uint8_t *dot = memchr(item.text.data, '.', item.text.size);
+
+        if (is_list && json_string_is(item.key, "path") &&
+            !bytes_contain(item.text, "Normalize"))
+            require(search, TALLY_OK, path, item.text, "");
+        else if (depth > 0 && dot != NULL && !bytes_contain(item.text, "--"))
+            require(search, TALLY_OK, path,
+                    bytes_of(item.text.data, (size_t)(dot - item.text.data)), ".py");
+    }
+}
+
+/* Check the file if it is one of the small texts that name other files. */
+static enum tally_err look_at_list(struct search *search, int fd,
+                                   const struct tally_manifest_file *file)
+{
+    const char *name = text_last_segment(file->path);
+    const bool is_mlmodel = strcmp(name, "MLmodel") == 0;
+
+    if (file->size > CONFIG_SIZE_MAX ||
+        !(is_mlmodel || strcmp(name, "modules.json") == 0 || text_ends(name, "config.json")))
+        return TALLY_OK;
+    char *text = calloc(1, (size_t)file->size + 1);
+
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    const bool read = file_read_at(fd, (uint8_t *)text, (size_t)file->size, 0);
+
+    if (read && is_mlmodel) look_at_mlmodel(search, file->path, text);
+    if (read && !is_mlmodel) look_at_modules(search, file->path, text_bytes(text));
+    free(text);
+    return read ? TALLY_OK
+                : fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
 }
 
 /* ---- unfinished downloads -------------------------------------------------------------- */
@@ -197,20 +343,11 @@ static bool has_weights(const struct search *search, const char *beside, bool be
 /* The parts of a pipeline of diffusers: {"unet": ["diffusers", "UNet"], ...}. */
 static void look_for_parts(struct search *search, const char *index, const struct object *root)
 {
-    char path[PATH_CAPACITY];
-
     for (uint32_t i = 0; i < root->count; i++) {
         const struct member *member = &root->members[i];
 
-        if (member->kind != JSON_KIND_ARRAY ||
-            memmem(member->text.data, member->text.size, "null", 4) != NULL)
-            continue;
-        (void)snprintf(path, sizeof path, "%.*s%s", (int)folder_size(index), index,
-                       member->name);
-        if (!exists_at_all(search, path))
-            add_fault(search, TALLY_OK, path,
-                      "the file is missing although %s lists it; run 'hf download' to fetch it",
-                      index);
+        if (member->kind == JSON_KIND_ARRAY && !bytes_contain(member->text, "null"))
+            require(search, TALLY_OK, index, text_bytes(member->name), "");
     }
 }
 
@@ -572,7 +709,7 @@ static const char *server_error_kind(const char *start)
 static enum tally_err look_inside(struct search *search, int fd,
                                   const struct tally_manifest_file *file)
 {
-    uint8_t start[START_SIZE] = {0};
+    uint8_t start[START_SIZE + 1] = {0};
     const size_t size = file->size < START_SIZE ? (size_t)file->size : START_SIZE;
 
     if (!file_read_at(fd, start, size, 0))
@@ -598,13 +735,15 @@ static enum tally_err look_inside(struct search *search, int fd,
     }
     if (faults_ends(file->path, ".safetensors"))
         return look_at_safetensors(search, fd, file->path);
+    if (faults_ends(file->path, ".onnx")) return look_at_onnx(search, fd, file);
+    look_for_weights(search, file->path, (char *)start);
     if (gguf_magic(start) || faults_ends(file->path, ".gguf"))
         look_at_gguf(search, fd, file->size, file->path);
     else if (memcmp(start, "PK\3\4", 4) == 0)
         look_at_zip(search, fd, file->size, file->path);
     else
         look_at_end(search, fd, file->size, file->path, start);
-    return TALLY_OK;
+    return look_at_list(search, fd, file);
 }
 
 /* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
@@ -614,7 +753,8 @@ static enum tally_err look_at_file(struct search *search,
     char path[PATH_CAPACITY];
 
     if (file->size == 0) {
-        if (faults_are_weights(file->path))
+        if (faults_are_weights(file->path) || faults_ends(file->path, ".onnx.data") ||
+            faults_ends(file->path, ".onnx_data"))
             add_fault(search, TALLY_E_INVALID, file->path,
                       "the file is empty; download it again");
         return TALLY_OK;
@@ -743,9 +883,13 @@ enum tally_err faults_find(const char *directory, const struct tally_manifest *m
                            struct arena *arena, struct faults *ret_faults,
                            struct tally_diag *diag)
 {
-    struct search search = {directory, manifest, arena, ret_faults, diag};
+    struct search search = {directory, manifest, arena, ret_faults, diag, TALLY_E_INVALID};
     enum tally_err err = TALLY_OK;
 
+    /* A download may take the safetensors and leave out the weights of an exported copy. */
+    for (size_t i = 0; i < manifest->files_count; i++)
+        if (faults_ends(manifest->files[i].path, ".safetensors"))
+            search.without_weights = TALLY_OK;
     ret_faults->count = 0;
     look_for_cache(&search);
     look_for_downloads(&search);

@@ -1,7 +1,8 @@
 /* faults - Detects incomplete or damaged model, data set and code folders.
  *
- * It finds unfinished downloads, pointer files, missing or truncated shards, and weights that a
- * trainer did not gather. Each fault includes a remedy. Thread-safe: no shared state. */
+ * It finds unfinished downloads, pointer files, missing or truncated shards, other files that
+ * the folder names but lacks, and weights that a trainer did not gather. Each fault includes a
+ * remedy. Thread-safe: no shared state. */
 #ifndef ARTIFACT_FAULTS_H
 #define ARTIFACT_FAULTS_H
 

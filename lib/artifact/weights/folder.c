@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "artifact/file_names.h"
+#include "artifact/formats/onnx.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"
@@ -527,28 +528,6 @@ static bool may_name_data(const struct tally_manifest *manifest,
            file->size < manifest->size - file->size;
 }
 
-/* Returns the next location of external data in an ONNX graph, and advances *rest past it. The
- * result is a path relative to the graph, borrows from it, and is empty at the end.
- *
- * Tensors occur at any depth: in subgraphs, attributes and functions. Each names its file in a
- * protobuf message of the key "location" and a value, so this searches for that encoding. */
-static struct bytes onnx_next_location(struct bytes *rest)
-{
-    static const char key[] = "\x0a\x08location\x12";
-    const uint8_t *end = rest->data + rest->size;
-    const uint8_t *at = memmem(rest->data, rest->size, key, sizeof key - 1);
-
-    if (at == NULL || (size_t)(end - at) <= sizeof key) return bytes_of(NULL, 0);
-    at += sizeof key - 1;
-    size_t size = *at++;
-
-    if (size >= 0x80) size = size - 0x80 + ((size_t)*at++ << 7);
-    if (size > (size_t)(end - at)) return bytes_of(NULL, 0);
-    *rest = bytes_of(at + size, (size_t)(end - at) - size);
-    return size > 2 && memcmp(at, "./", 2) == 0 ? bytes_of(at + 2, size - 2)
-                                                : bytes_of(at, size);
-}
-
 /* Add the external data of an ONNX graph as one set. They replace the graph only if they are
  * larger, so that a token file cannot stand for weights that the graph holds. */
 static enum tally_err add_external_data(struct folder *folder, struct item *graph)
@@ -562,7 +541,7 @@ static enum tally_err add_external_data(struct folder *folder, struct item *grap
     struct bytes rest = bytes_of(data, size);
 
     while (err == TALLY_OK) {
-        const struct bytes place = onnx_next_location(&rest);
+        const struct bytes place = onnx_next_location(&rest, false);
 
         if (place.size == 0) break;
         (void)snprintf(path, sizeof path, "%.*s%.*s", folder_size(name), name, (int)place.size,

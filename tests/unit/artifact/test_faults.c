@@ -58,6 +58,15 @@ static void put(const char *name, const char *text)
 #define LFS "version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 9\n"
 #define INDEX(a, b)                                                                            \
     "{\"metadata\":{\"total_size\":24},\"weight_map\":{\"a\":\"" a "\",\"b\":\"" b "\"}}"
+/* An entry of a tensor's external_data (field 13) or of the model's metadata (field 14). */
+#define LOCATION(tag, name) "\x08\x08" tag "\x12\x0a\x08location\x12\x06" name
+#define EXTERNAL(name)      LOCATION("\x6a", name)
+#define NET                 "<?xml version=\"1.0\"?>\n<net name=\"m\" version=\"11\">"
+#define MODULES             "[{\"path\":\"\"},{\"path\":\"1_Pooling\"},{\"path\":\"2_Normalize\"}]"
+#define AUTO_MAP            "{\"auto_map\":{\"A\":\"o/r.1--m.A\",\"T\":[null,\"tok.T\"]},\"v\":\"4.1\"}"
+#define MLMODEL                                                                                \
+    "flavors:\n  sklearn:\n    code: null\n    pickled_model: m.pkl\r\n    sklearn_version: "  \
+    "1.5\n    data:"
 #define BROKEN  TALLY_E_MALFORMED
 #define REFUSED TALLY_E_INVALID
 
@@ -131,6 +140,53 @@ static const struct {
      "unet",
      "model_index.json lists it",
      TALLY_OK},
+    /* graphs */
+    {{{"o/m.onnx", EXTERNAL("w.data")}, {"w.data", "1"}},
+     "o/w.data",
+     "o/m.onnx lists",
+     REFUSED},
+    {{{"o/m.onnx", EXTERNAL("w.data") EXTERNAL("./w.da")}, {"o/w.data", "1"}, {"o/w.da", "1"}},
+     NULL,
+     NULL,
+     TALLY_OK},
+    {{{"m.onnx", EXTERNAL("w.data") EXTERNAL("../w.d")}, {"w.data", "1"}},
+     "../w.d",
+     "is missing",
+     REFUSED},
+    {{{"m.onnx", LOCATION("\x72", "Zurich")}}, NULL, NULL, TALLY_OK},
+    {{{"m.onnx", EXTERNAL("w")}}, NULL, NULL, TALLY_OK},
+    {{{"m.onnx", "graph"}, {"m.onnx.data", ""}}, "m.onnx.data", "is empty", REFUSED},
+    {{{"m.onnx", EXTERNAL("w.data")}, {"m.safetensors", "@whole"}},
+     "w.data",
+     "is missing",
+     TALLY_OK},
+    {{{"m.xml", NET}}, "m.bin", "weights of m.xml", REFUSED},
+    {{{"m.xml", NET}, {"m.bin", "1"}, {"pom.xml", "<project>"}}, NULL, NULL, TALLY_OK},
+    {{{"1/saved_model.pb", "g"}}, "1/variables/variables.index", "unless that file", TALLY_OK},
+    {{{"saved_model.pb", "g"}, {"variables/variables.index", "i"}},
+     "variables/variables.data-",
+     "are missing",
+     REFUSED},
+    {{{"saved_model.pb", "g"},
+      {"variables/variables.index", "i"},
+      {"variables/variables.data-00000-of-00001", "1"}},
+     NULL,
+     NULL,
+     TALLY_OK},
+    {{{"com.apple.CoreML/model.mlmodel", "g"}},
+     "com.apple.CoreML/weights/",
+     "are missing",
+     TALLY_OK},
+    /* other files that name files */
+    {{{"modules.json", MODULES}, {"1_Pooling.txt", "1"}},
+     "1_Pooling",
+     "modules.json lists",
+     TALLY_OK},
+    {{{"modules.json", MODULES}, {"1_Pooling/config.json", "{}"}}, NULL, NULL, TALLY_OK},
+    {{{"tokenizer_config.json", AUTO_MAP}}, "tok.py", "tokenizer_config.json lists", TALLY_OK},
+    {{{"config.json", AUTO_MAP}, {"tok.py", "pass"}}, NULL, NULL, TALLY_OK},
+    {{{"MLmodel", MLMODEL}}, "m.pkl", "MLmodel lists", TALLY_OK},
+    {{{"MLmodel", MLMODEL}, {"m.pkl", "1"}}, NULL, NULL, TALLY_OK},
     /* indexes */
     {{{"model.safetensors.index.json", INDEX("1.safetensors", "2.safetensors")},
       {"1.safetensors", "@whole"},
@@ -263,6 +319,32 @@ START_TEST(many)
 }
 END_TEST
 
+/* The name lies before, across and after the end of the first part that is searched. */
+START_TEST(large_graph)
+{
+    static const char entry[] = EXTERNAL("w.data");
+    const size_t size = 1024 * 1024 - 24 + 4 * (size_t)_i;
+    struct faults *faults = malloc(sizeof *faults);
+    char *graph = malloc(size + sizeof entry);
+    struct tally_manifest manifest;
+    struct arena *arena = NULL;
+
+    ck_assert(faults != NULL && graph != NULL);
+    memset(graph, 'x', size);
+    memcpy(graph + size, entry, sizeof entry);
+    put("m.onnx", graph);
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    ck_assert_int_eq(tally_manifest_read_model(folder, NULL, NULL, &manifest, NULL), TALLY_OK);
+    ck_assert_int_eq(faults_find(folder, &manifest, arena, faults, NULL), TALLY_OK);
+    ck_assert_uint_eq(faults->count, 1);
+    ck_assert_str_eq(faults->list[0].path, "w.data");
+    tally_manifest_free(&manifest);
+    arena_close(arena);
+    free(graph);
+    free(faults);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("faults");
@@ -271,6 +353,7 @@ int main(void)
     tcase_add_checked_fixture(all, begin, end);
     tcase_add_loop_test(all, row, 0, sizeof rows / sizeof rows[0]);
     tcase_add_test(all, many);
+    tcase_add_loop_test(all, large_graph, 0, 8);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }
