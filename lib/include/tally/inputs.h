@@ -1,5 +1,6 @@
 /* tally/inputs.h - Reads inputs of training that are not given as a directory: a model in the
- * local Hugging Face cache, and a data set that is one file.
+ * local Hugging Face cache, and a data set that is one file. It also compares a directory with
+ * the registered files of a base or a version.
  *
  * The functions are thread-safe while no thread changes the environment. */
 #ifndef TALLY_INPUTS_H
@@ -36,6 +37,24 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_hub_find(const char *id, char *to
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_manifest_read_file(const char *path, tally_manifest_progress *progress, void *context,
                          struct tally_manifest *ret_manifest, struct tally_diag *diag);
+
+struct tally_client;
+
+/* The size of the text of tally_client_differences(), with its NUL. */
+#define TALLY_DIFFERENCES_SIZE 1024
+
+/* Explains a refusal. It writes one line for people, such as "added: README.md; missing:
+ * config.json", that says how a directory differs from the registered files of `subject`, a
+ * base or a version. `manifest` was read from `directory`. No decision may depend on the text.
+ * The function asks a node, and waits up to two seconds for a server that stores documents.
+ * Like other calls, it needs the exclusive use of `client`.
+ *
+ * Errors: those of tally_client_subject(), and TALLY_E_NOT_FOUND for a subject of another kind.
+ * The text is then empty. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_client_differences(struct tally_client *client, const char *subject,
+                         const char *directory, const struct tally_manifest *manifest,
+                         char to[TALLY_DIFFERENCES_SIZE], struct tally_diag *diag);
 
 #ifdef __cplusplus
 }

@@ -6,6 +6,7 @@ import pytest
 from support import BIN, good
 
 import tally_ledger
+from tally_ledger import _loaded
 from tally_ledger.errors import (
     DeniedError,
     InvalidError,
@@ -48,8 +49,20 @@ def test_a_base_may_be_a_hub_id(adapter, ledger, tmp_path, monkeypatch):
     event = ledger.command("base register", "org/tiny", base="from-hub").record["event"]["event"]
     assert event["base_model_registered"] == {"name": "org/tiny", "revision": COMMIT}
     assert event["artifacts"][0]["manifest_root"] == tally_ledger.manifest_root(snapshot)
-    with pytest.raises(RefusedError):
+    with pytest.raises(RefusedError, match=r"added: model\.onnx.*remove those that were added"):
         ledger.approved(adapter.folder, environment="production", base="org/tiny")
+
+    draft = ledger.draft("register", adapter.folder, model="scorer", version="h", base="org/tiny")
+    assert draft["version_registered"]["base_model"] == "base/from-hub"
+    assert _loaded.registered(ledger, "org/tiny") == event["artifacts"][0]
+
+
+def test_a_refusal_compares_the_folder_with_the_named_version(adapter, ledger, tmp_path):
+    folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
+    (folder / "adapter_model.safetensors").unlink()
+    answer = ledger.check(folder, environment="production", version="scorer/1")
+    assert not answer.approved
+    assert answer.differences == "missing: adapter_model.safetensors"
 
 
 def test_a_data_set_may_name_its_sources(ledger, tmp_path):

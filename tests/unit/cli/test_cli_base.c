@@ -1,6 +1,7 @@
 /* Tests the forms of --base in `register` and `check`, and the base that follows from a
  * version's sources. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -137,6 +138,29 @@ START_TEST(check_reads_a_path_that_exists)
 }
 END_TEST
 
+/* Without a document store, the checksums in the registration still show what was added. */
+START_TEST(check_names_the_files_of_a_changed_base)
+{
+    team_approve("m/3");
+    cli_run_write_text("c/README.md", "# C");
+    ck_assert_int_eq(unlink("c/config.json"), 0);
+    if (_i == 1) ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "empty", 1), 0);
+    ck_assert_int_eq(cli_run(CHECK "--base=./c a3"), TALLY_E_NOT_APPROVED);
+    ck_assert_int_eq(unsetenv("TALLY_DOCUMENTS"), 0);
+    cli_must_print(_i == 0 ? "of the base: added: README.md; missing: config.json"
+                           : "of the base: added: README.md; 1 file is missing");
+    cli_must_say("exactly the registered files of base/c");
+}
+END_TEST
+
+START_TEST(check_compares_other_weights_with_the_named_version)
+{
+    ck_assert_int_ne(cli_run(CHECK "--version=m/1 new"), TALLY_OK);
+    cli_must_print("changed: adapter_model.safetensors");
+    cli_must_say("exactly the registered files of model/m/version/1");
+}
+END_TEST
+
 /* The directory is missing, and nothing may take its place. */
 static const char *const missing[] = {
     "--base=./b",
@@ -185,6 +209,8 @@ int main(void)
     tcase_add_test(all, check_says_that_it_compared_only_a_name);
     tcase_add_test(all, check_requires_that_the_answer_names_the_base);
     tcase_add_test(all, check_reads_a_path_that_exists);
+    tcase_add_loop_test(all, check_names_the_files_of_a_changed_base, 0, 2);
+    tcase_add_test(all, check_compares_other_weights_with_the_named_version);
     tcase_add_loop_test(all, check_fails_without_the_directory, 0, (int)COUNT(missing));
     tcase_add_test(all, check_does_not_read_a_broken_path_as_a_name);
     suite_add_tcase(suite, all);

@@ -89,7 +89,7 @@ START_TEST(every_command_takes_one_revision_only)
     (void)snprintf(line, sizeof line, "%sorg/two %s", naming[_i][0], naming[_i][1]);
     cli_as("ann", _i == 1 ? TALLY_E_NOT_FOUND : TALLY_E_INVALID, line);
     cli_must_say("as base/old (revision " FIRST "), base/new (revision " SECOND ")");
-    team_do("ann", "%sorg/two@main %s", naming[_i][0], naming[_i][1]);
+    team_do(_i == 3 ? "ria" : "ann", "%sorg/two@main %s", naming[_i][0], naming[_i][1]);
     cli_must_say("is registered as base/new");
 }
 END_TEST

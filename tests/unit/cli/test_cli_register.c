@@ -3,6 +3,7 @@
  * in memory. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -117,8 +118,13 @@ START_TEST(differing_files)
                      "added: ?[2Jmeta; changed: adapter_config.json");
     ck_assert_int_eq(unlink("adapter/adapter_config.json"), 0);
     add_files("", 6);
+    ck_assert_str_eq(
+        differences("model/m/version/1"),
+        "added: ?[2Jmeta, 000, 001, 002, 003 and 2 more; missing: adapter_config.json");
+    ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "empty", 1), 0);
     ck_assert_str_eq(differences("model/m/version/1"),
                      "added: ?[2Jmeta, 000, 001, 002, 003 and 2 more; 1 file is missing");
+    ck_assert_int_eq(unsetenv("TALLY_DOCUMENTS"), 0);
 }
 END_TEST
 
@@ -128,6 +134,8 @@ START_TEST(many_files)
     add_files("", DIFFERENCES_FILES_MAX - 2 + _i);
     cli_as("author", 0, REGISTER "--version=2 --out=second.tlog-proof adapter");
     cli_run_write_text("adapter/125", "changed");
+    ck_assert_str_eq(differences("model/m/version/2"), "changed: 125");
+    ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "empty", 1), 0);
     if (_i == 1) {
         ck_assert_ptr_nonnull(
             strstr(differences("model/m/version/2"), "it has 129 files with"));
@@ -135,6 +143,7 @@ START_TEST(many_files)
         ck_assert_int_eq(rename("second.tlog-proof.files", "adapter/b.tlog-proof.files"), 0);
     }
     ck_assert_str_eq(differences("model/m/version/2"), "changed: 125");
+    ck_assert_int_eq(unsetenv("TALLY_DOCUMENTS"), 0);
 }
 END_TEST
 

@@ -214,7 +214,10 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
                              answer->warnings[i].text);
     if (same->version[0] != '\0')
         out_line(output, "weights", "same as those of %s", same->version);
-    if (same->differences[0] != '\0') out_line(output, "files", "%s", same->differences);
+    if (same->differences[0] != '\0')
+        out_line(output, "files", "%s%s",
+                 strcmp(answer->reason, "other_base") == 0 ? "of the base: " : "",
+                 same->differences);
     out_line(output, "where", "environment/%s", result->environment);
     if (text_or_null(answer->hosted) != NULL) print_hosted(output, answer->hosted);
     if (asks_any_prompt(found->question))
@@ -293,9 +296,10 @@ const char *answer_remedy(const struct tally_answer *answer)
 }
 
 static void advise(struct output *output, const struct tally_gate_result *found,
-                   const struct tally_same_weights *same)
+                   const struct answer_extras *extras)
 {
     const struct tally_answer *answer = found->answer;
+    const struct tally_same_weights *same = same_of(extras);
 
     if (answer->check.answer == TALLY_E_ABSENT && asks_hosted(found->question)) {
         output_note(output,
@@ -313,7 +317,14 @@ static void advise(struct output *output, const struct tally_gate_result *found,
             same->version);
         return;
     }
-    if (answer_remedy(answer) != NULL) output_note(output, "%s", answer_remedy(answer));
+    if (extras->compared != NULL)
+        output_note(output,
+                    "an approval covers exactly the registered files of %s; use a directory "
+                    "with those files, or remove the added files and restore the others; "
+                    "different files require a new version and a new approval",
+                    extras->compared);
+    else if (answer_remedy(answer) != NULL)
+        output_note(output, "%s", answer_remedy(answer));
 }
 
 enum tally_err answer_print(struct output *output, const struct tally_gate_result *result,
@@ -349,7 +360,7 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
             out_line(output, "cached", "%s old; no node answered, so later records are unknown",
                      age);
     }
-    advise(output, result, same_of(extras));
+    advise(output, result, extras);
     return TALLY_OK;
 }
 

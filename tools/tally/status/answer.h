@@ -13,9 +13,11 @@ struct json_t;
 
 /* What a command knows about an answer beyond the gate's result. */
 struct answer_extras {
-    /* A registered version with the same weights as an unregistered directory, or NULL. */
+    /* A registered version with the same weights as a refused directory, or NULL. Its
+     * `differences` are those from that version, or else from `compared`. */
     const struct tally_same_weights *same;
-    bool base_by_name; /* the question identified the base by its name alone */
+    const char *compared; /* the version in the question, the approved base, or NULL */
+    bool base_by_name;    /* the question identified the base by its name alone */
     bool has_cache;
     /* The artifact and its base, whose ignored files the JSON lists; or NULL. */
     const struct tally_manifest *files, *base_files;

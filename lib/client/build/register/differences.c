@@ -1,7 +1,7 @@
-/* Explains why a folder is not a registered version.
+/* Explains why a folder is not a registered version or base.
  *
- * It compares the folder with the best description at hand: the checksums in the registration,
- * a file list that has the registered root, or else the counts and sizes. A checksum has only
+ * It compares the folder with the best description at hand: a file list that has the registered
+ * root, the checksums in the registration, or else the counts and sizes. A checksum has only
  * 32 bits, so the result is a hint for people, and no verdict may depend on it. */
 #include "client/build/register/differences.h"
 
@@ -12,12 +12,15 @@
 
 #include "artifact/file_list.h"
 #include "artifact/file_names.h"
+#include "artifact/manifest.h"
 #include "artifact/weights.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
+#include "client/build/register/contents.h"
+#include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 
@@ -29,6 +32,7 @@ enum {
     PER_ALIAS = 8, /* an alias holds 64 bytes */
     NAMES_SHOWN = 5,
     NAME_SHOWN_SIZE = 80,
+    STORE_TIMEOUT_MS = 2000,
 };
 
 struct checksum {
@@ -109,27 +113,21 @@ static enum tally_err read_aliases(const struct event *event,
     return failed ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* Reads the checksums from a file list in the folder, if one has the registered root. */
-static void read_list(const char *directory, const struct tally_manifest *manifest,
+/* Looks for a file list with the registered root among the folder's leftovers. */
+static bool read_list(const char *directory, const struct tally_manifest *manifest,
                       const struct tally_hash *root, struct arena *arena,
-                      struct checksums *checksums)
+                      struct tally_manifest *ret_list)
 {
     for (size_t i = 0; i < manifest->ignored_count; i++) {
-        const struct tally_manifest_file *files = NULL;
         char path[DISK_PATH_MAX];
-        size_t count = 0;
 
         (void)snprintf(path, sizeof path, "%s/%s", directory, manifest->ignored[i]);
-        if (!faults_ends(path, ".tlog-proof.files") ||
-            file_list_read(path, root->bytes, arena, &files, &count, NULL) != TALLY_OK)
-            continue;
-        struct checksum *items = arena_zalloc(arena, count, sizeof *items);
-
-        if (items == NULL) return;
-        for (size_t j = 0; j < count; j++) items[j] = checksum_of(root, &files[j]);
-        *checksums = (struct checksums){items, count};
-        return;
+        if (faults_ends(path, ".tlog-proof.files") &&
+            file_list_read(path, root->bytes, arena, &ret_list->files, &ret_list->files_count,
+                           NULL) == TALLY_OK)
+            return true;
     }
+    return false;
 }
 
 /* ---- the comparison ---------------------------------------------------------------------- */
@@ -178,8 +176,55 @@ static int compare_paths(const void *a, const void *b)
     return memcmp(x->path, y->path, sizeof x->path);
 }
 
-static void compare_files(struct checksums *registered, const struct tally_hash *root,
+static void compare_lists(const struct tally_manifest *list,
                           const struct tally_manifest *manifest, struct text *text)
+{
+    struct names added = {0}, changed = {0}, missing = {0};
+
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *here = &manifest->files[i];
+        const struct tally_manifest_file *there = manifest_find(list, here->path);
+
+        if (there == NULL || !hash_equal(&there->digest, &here->digest))
+            add_name(there == NULL ? &added : &changed, here->path);
+    }
+    for (size_t i = 0; i < list->files_count; i++)
+        if (manifest_find(manifest, list->files[i].path) == NULL)
+            add_name(&missing, list->files[i].path);
+    put_names(text, "added", &added);
+    put_names(text, "changed", &changed);
+    put_names(text, "missing", &missing);
+}
+
+/* Uses the list in the document store, unless it is erased. A refusal must not wait long for a
+ * server or ask for a passphrase, so no key is used. */
+static void compare_stored(struct cluster cluster, const struct event *event,
+                           const struct tally_manifest *manifest, struct arena *arena,
+                           struct text *text)
+{
+    static const enum event_type types[] = {EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, 0};
+    struct documents_client client = {.key_file = "", .timeout_ms = STORE_TIMEOUT_MS};
+    struct erasure_index erasures = {0};
+    struct tally_manifest list = {0};
+    struct contents *contents = NULL;
+    struct history history = {0};
+    struct documents store;
+    enum tally_err err = documents_choose(&client, NULL, &event->ledger_id, &store, NULL);
+
+    if (err == TALLY_OK)
+        err = history_read_types(cluster, event->subject, types, arena, &history, NULL);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        err = erasure_index_add(&erasures, history.events[i].index, &history.events[i].event);
+    if (err == TALLY_OK && contents_open(event, &store, &erasures, &contents) == TALLY_OK &&
+        contents_files(contents, &list.files, &list.files_count) == CONTENT_PRESENT)
+        compare_lists(&list, manifest, text);
+    contents_close(contents);
+    erasure_index_free(&erasures);
+    documents_client_close(&client);
+}
+
+static void compare_checksums(struct checksums *registered, const struct tally_hash *root,
+                              const struct tally_manifest *manifest, struct text *text)
 {
     struct names added = {0}, changed = {0};
 
@@ -216,16 +261,19 @@ static void compare_totals(const struct event_artifact *artifact,
                  manifest->files_count, (unsigned long long)manifest->size);
 }
 
-static enum tally_err describe_registration(const struct event *event, const char *directory,
+static enum tally_err describe_registration(struct cluster cluster, const struct event *event,
+                                            const char *directory,
                                             const struct tally_manifest *manifest,
                                             struct arena *arena, struct text *text,
                                             struct tally_diag *diag)
 {
-    const struct event_artifact *artifact = event_artifact(event, "adapter");
+    const struct event_artifact *artifact = event_artifact(
+        event, event->type == EVENT_BASE_MODEL_REGISTERED ? "weights" : "adapter");
+    struct tally_manifest list = {0};
     struct checksums registered = {0};
 
     if (artifact == NULL)
-        return fail(diag, TALLY_E_NOT_FOUND, "%s is not a version", event->subject);
+        return fail(diag, TALLY_E_NOT_FOUND, "%s is not a version or a base", event->subject);
     if (hash_equal(&artifact->files_root, &manifest->root)) {
         text_put(text, "no file differs");
         return TALLY_OK;
@@ -233,14 +281,17 @@ static enum tally_err describe_registration(const struct event *event, const cha
     const enum tally_err err = read_aliases(event, artifact, arena, &registered);
 
     if (err != TALLY_OK) return err;
-    if (registered.count == 0)
-        read_list(directory, manifest, &artifact->files_root, arena, &registered);
-    if (registered.count > 0) compare_files(&registered, &artifact->files_root, manifest, text);
+    if (read_list(directory, manifest, &artifact->files_root, arena, &list))
+        compare_lists(&list, manifest, text);
+    else
+        compare_stored(cluster, event, manifest, arena, text);
+    if (text->at == 0 && registered.count > 0)
+        compare_checksums(&registered, &artifact->files_root, manifest, text);
     if (text->at == 0) compare_totals(artifact, manifest, text);
     return TALLY_OK;
 }
 
-enum tally_err differences_describe(struct cluster cluster, const char *version,
+enum tally_err differences_describe(struct cluster cluster, const char *subject,
                                     const char *directory,
                                     const struct tally_manifest *manifest,
                                     char to[DIFFERENCES_TEXT_SIZE], struct tally_diag *diag)
@@ -249,16 +300,27 @@ enum tally_err differences_describe(struct cluster cluster, const char *version,
     struct history_event registration;
     struct found_subject found;
     struct arena *arena = NULL;
-    enum tally_err err = find_subject(cluster, version, &found, diag);
+    enum tally_err err = find_subject(cluster, subject, &found, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK)
         err = history_event(cluster, &found.registered, arena, &registration, diag);
     if (err == TALLY_OK)
-        err =
-            describe_registration(&registration.event, directory, manifest, arena, &text, diag);
+        err = describe_registration(cluster, &registration.event, directory, manifest, arena,
+                                    &text, diag);
     arena_close(arena);
     return err;
+}
+
+enum tally_err tally_client_differences(struct tally_client *client, const char *subject,
+                                        const char *directory,
+                                        const struct tally_manifest *manifest,
+                                        char to[TALLY_DIFFERENCES_SIZE],
+                                        struct tally_diag *diag)
+{
+    const struct cluster cluster = {&cluster_client_calls, client};
+
+    return differences_describe(cluster, subject, directory, manifest, to, diag);
 }
 
 /* ---- same weights ------------------------------------------------------------------------ */

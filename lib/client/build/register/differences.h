@@ -1,6 +1,6 @@
 /* differences - Lists the files in which a folder differs from a registered artifact.
  *
- * The ledger stores no file names. Instead, the registration of a version with at most
+ * The ledger stores no file names. Instead, the registration of a version or a base with at most
  * DIFFERENCES_FILES_MAX files carries short checksums of each path and content
  * (docs/reference/formats.md, "File checksums"). They only explain an answer; no verdict
  * depends on them. Thread-safe, except that a client belongs to one thread. */
@@ -10,22 +10,17 @@
 #include <stdbool.h>
 #include <tally/eligibility.h>
 #include <tally/err.h>
+#include <tally/inputs.h>
 #include <tally/manifest.h>
 
 #include "client/read/cluster.h"
 
 struct json_t;
 
-enum { DIFFERENCES_FILES_MAX = 128, DIFFERENCES_TEXT_SIZE = 1024 };
+enum { DIFFERENCES_FILES_MAX = 128, DIFFERENCES_TEXT_SIZE = TALLY_DIFFERENCES_SIZE };
 
-/* Describe how the folder differs from a version (model/<name>/version/<version>), in one line
- * without control characters or a full stop, such as
- *     added: registered_model_meta; changed: README.md; 1 file is missing
- * `manifest` was read from `directory`. If the registration has no checksums, the function uses
- * a list of files that 'tally register' left in `directory`, or else compares the counts and
- * sizes. It makes two requests. Errors: those of the client, TALLY_E_NOT_FOUND,
- * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY; `to` is "" then. */
-TALLY_NODISCARD enum tally_err differences_describe(struct cluster cluster, const char *version,
+/* Like tally_client_differences(). */
+TALLY_NODISCARD enum tally_err differences_describe(struct cluster cluster, const char *subject,
                                                     const char *directory,
                                                     const struct tally_manifest *manifest,
                                                     char to[DIFFERENCES_TEXT_SIZE],

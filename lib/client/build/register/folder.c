@@ -155,6 +155,12 @@ enum tally_err folder_check(const struct command_context *context, const char *d
 
 /* ---- the artifact of an event ------------------------------------------------------------ */
 
+static bool is_model(const struct workflow_run *run)
+{
+    return run->row->type == EVENT_VERSION_REGISTERED ||
+           run->row->type == EVENT_BASE_MODEL_REGISTERED;
+}
+
 json_t *workflow_alias(const char *kind, const struct tally_hash *digest)
 {
     return json_pack("{s:s, s:o}", "kind", kind, "digest",
@@ -179,8 +185,7 @@ json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
                        &weights->digests[i]);
     if (ok && !hash_is_zero(&weights->behaviour))
         ok = add_alias(aliases, EVENT_ALIAS_BEHAVIOUR, &weights->behaviour);
-    if (ok && run->row->type == EVENT_VERSION_REGISTERED)
-        ok = differences_add_aliases(manifest, aliases);
+    if (ok && is_model(run)) ok = differences_add_aliases(manifest, aliases);
     if (!ok) {
         json_decref(aliases);
         return NULL;
@@ -283,8 +288,7 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
 {
     const struct event_artifact *earlier =
         run->before != NULL ? event_artifact(run->before, role) : NULL;
-    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
-                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    const bool model = is_model(run);
     struct tensors *tensors = NULL;
 
     if (model && tensors_open_listed(&tensors) != TALLY_OK)
@@ -301,8 +305,7 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
 {
     const struct remote_artifact *artifact = run->context->remote->artifact;
     const bool listed = artifact->manifest.files_count > 0;
-    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
-                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    const bool model = is_model(run);
     struct weight_digests weights = artifact->weights;
     enum tally_err err = TALLY_OK;
 

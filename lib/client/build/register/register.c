@@ -123,7 +123,7 @@ static enum tally_err fail_with_hub_id(struct workflow_run *run, const char *fil
     if (base[0] != '\0')
         text_put(&advice, "if the version was trained on that model, give --base=%s", base);
     return context_failf(run->context, TALLY_E_INVALID,
-                         "--base is missing, and %s calls the base '%s': %s", file, id, why);
+                         "--base is missing; %s calls it '%s': %s", file, id, why);
 }
 
 /* Refuse a missing --base, or a value that identifies no artifact. The error suggests a

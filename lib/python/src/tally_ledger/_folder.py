@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 QUIET_S, EVERY_S = 0.3, 0.1
 PATH_SIZE = 4096
+DIFFERENCES_SIZE = 1024  # TALLY_DIFFERENCES_SIZE
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 
 
@@ -123,6 +124,14 @@ class Manifest:
         place, folder = chars(environment, keep), chars(self._folder, keep)
         call(lib.tally_client_same_weights, client, place, folder, self._manifest, same)
         return text(same.version), text(same.differences)
+
+    def differences(self, client: Any, subject: str) -> str:
+        """Return the files in which the folder differs from a registered base or version."""
+        keep: list[Any] = []
+        found = ffi.new("char[]", DIFFERENCES_SIZE)
+        name, folder = chars(subject, keep), chars(self._folder, keep)
+        call(lib.tally_client_differences, client, name, folder, self._manifest, found)
+        return text(found)
 
     def check_apart(
         self, to: str | os.PathLike[str], copy: str | os.PathLike[str] | None = None

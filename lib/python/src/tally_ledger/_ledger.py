@@ -17,7 +17,7 @@ from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
 from ._effects import Effects, refusals
 from ._files import rereadable
-from ._folder import Folder, Progress, Resolved, manifest_root
+from ._folder import Files, Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
 from ._options import Option, option
@@ -307,15 +307,16 @@ class Ledger:
     ) -> Decision:
         if bool(question.struct.check.environment) == bool(question.struct.check.endpoint):
             raise InvalidError("exactly one of environment and endpoint must be given")
-        decisions, unknown = [], []
+        decisions, unknown, bases = [], [], []
 
         def decide(_: Any) -> Answer:
             decisions.append(self._answer(gate, question))
+            bases.append(question.base)
             return decisions[-1].answer
 
         for manifest in question.manifests(folder):
             if question.ask(manifest, base, decide).code != lib.TALLY_E_ABSENT:
-                return decisions[-1]
+                return self._explain_base(decisions[-1], bases[0])
             unknown.append((decisions[-1], manifest))
         decision, manifest = unknown[0]
         answer = decision.answer
@@ -324,8 +325,22 @@ class Ledger:
         # The answer is no even if the search for an explanation fails.
         with contextlib.suppress(TallyError), self._client() as client:
             same, differences = manifest.same_weights(client, answer.environment)
+            if not same and question.struct.check.version:
+                found = manifest.differences(client, text(question.struct.check.version))
+                differences = "" if found == "no file differs" else found  # as for prompts
             answer = replace(answer, same_weights=same, differences=differences)
         return replace(decision, answer=answer)
+
+    def _explain_base(self, decision: Decision, base: Files | None) -> Decision:
+        """Add the files in which a refused base differs from the approved one."""
+        answer = decision.answer
+        if answer.reason != "other_base" or answer.cached or not answer.base:
+            return decision
+        if base and base.manifest:
+            with contextlib.suppress(TallyError), self._client() as client:
+                differences = base.manifest.differences(client, answer.base.subject)
+                return replace(decision, answer=replace(answer, differences=differences))
+        return decision
 
     # ---- record ----
 
@@ -460,8 +475,8 @@ class Ledger:
             version: The name of the new version.
             hosted: The identifier of a model that runs at a provider, as "PROVIDER:ID". The folder
                 is then optional, and holds its prompts and settings.
-            base: The registered base model, such as "base/tiny-llama", or the path of its folder,
-                such as "./tiny-llama". It may be omitted if all source versions have the same base.
+            base: The registered base model, as "base/tiny-llama", a hub id, or a path such as
+                "./tiny-llama". It may be omitted if all source versions have the same base.
             trained_on: The registered data sets that the version was trained on.
             merges: The versions that were merged, each as "MODEL/VERSION". The new version inherits
                 their findings and inputs.

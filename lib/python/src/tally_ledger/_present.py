@@ -34,6 +34,7 @@ REMEDIES = {
     "evidence_retracted": "record a newer pass of the same suite with ledger.evaluate()",
 }
 SAME_WEIGHTS = "restore the files of that version, or register a new version with ledger.register()"
+SAME_FILES = "load the registered files: remove those that were added, and restore the others"
 
 
 @dataclass(frozen=True)
@@ -90,7 +91,8 @@ class Answer:
         valid_until: When a yes expires, or None if no end is known.
         model: The model to which the question was limited, such as that of an endpoint; or "".
         same_weights: For an unregistered folder, a version that has the same weights; or "".
-        differences: The files in which the folder differs from that version.
+        differences: The files in which the folder differs from that version, or else from the
+            version in the question. For "other_base", those in which the base's folder differs.
         cached: True if no node answered, and the answer came from the cache.
         age: The age of the status proof if the question had a `cache`; otherwise None.
         recipe: The recipe, such as "recipe/customer-lora", if the version was approved
@@ -181,6 +183,8 @@ def refusal(folder: str | os.PathLike[str], answer: Answer) -> TallyError:
     why, remedy = f"{folder}: {answer.why}", REMEDIES.get(answer.reason, "")
     if answer.same_weights:
         why, remedy = f"{why}; it has the weights of {answer.same_weights}", SAME_WEIGHTS
+    elif answer.differences:
+        remedy = SAME_FILES
     if answer.differences:
         why += f" ({answer.differences})"
     problem = BY_CODE.get(answer.code, RefusedError)(why, remedy)

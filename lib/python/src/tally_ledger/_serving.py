@@ -284,8 +284,8 @@ class Gate:
             question = Question(environment=self.settings.environment, strict=False)
             decision = self._ledger._answer(gate, question.about(files, base), permits)
             if decision.answer.reason != "other_base":
-                break
-        return decision
+                return decision
+        return self._ledger._explain_base(decision, bases[0])
 
     def _ask(
         self, name: str, candidates: Sequence[Files], gate: _gate.Gate, *, is_model: bool = False

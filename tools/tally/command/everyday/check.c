@@ -208,8 +208,35 @@ enum tally_err check_write_proof(struct cli *cli, const struct tally_gate_result
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-/* Print the answer, and return it as the exit status. An unknown folder is read a second
- * time, for its weights. */
+/* Compares a refused folder with the approved base, the version of --version, or a version with
+ * the same weights, for which the folder is read a second time. The answer stays as it is. */
+static void find_differences(const struct check *check, struct tally_same_weights *same,
+                             struct answer_extras *extras)
+{
+    const struct question *question = &check->question;
+    const struct tally_answer *answer = check->result->answer;
+    const bool of_base = question_has_other_base(answer);
+    const struct question_artifact *folder = of_base ? &question->base : &question->artifact;
+    const char *subject = of_base ? answer->base.subject : question->asked.check.version;
+    const struct cluster cluster = cluster_of(check->client);
+
+    if (folder->directory == NULL || check->result->cached ||
+        (!of_base && (!is_unknown(answer) || question_is_hosted(question))))
+        return;
+    if (!of_base && answer->as_of_ms != 0)
+        (void)!same_weights_find(cluster, answer->check.environment, folder->directory,
+                                 &folder->manifest, same, NULL);
+    /* Prompts are also unknown on the wrong weights, so their files may not be the cause. */
+    if (!of_base && question->asked.base_root != NULL &&
+        prompts_weights_file(&folder->manifest) == NULL)
+        subject = NULL;
+    if (same->version[0] == '\0' && subject != NULL &&
+        differences_describe(cluster, subject, folder->directory, &folder->manifest,
+                             same->differences, NULL) == TALLY_OK)
+        extras->compared = subject;
+}
+
+/* Print the answer, and return it as the exit status. */
 static enum tally_err print_answer(const struct check *check)
 {
     struct cli *cli = check->cli;
@@ -218,16 +245,14 @@ static enum tally_err print_answer(const struct check *check)
     const struct question_artifact *artifact = &check->question.artifact;
     const bool explain = is_unknown(answer) && artifact->directory != NULL &&
                          !cli_flag(cli, "quiet") && !question_is_hosted(&check->question);
-    struct answer_extras extras = {.base_by_name = check->question.base_name[0] != '\0',
+    struct tally_same_weights same = {.version = ""};
+    struct answer_extras extras = {.same = &same,
+                                   .base_by_name = check->question.base_name[0] != '\0',
                                    .has_cache = check->gate.cache != NULL,
                                    .files = &artifact->manifest,
                                    .base_files = &check->question.base.manifest};
-    struct tally_same_weights same;
 
-    if (explain && answer->as_of_ms != 0 && !result->cached &&
-        same_weights_find(cluster_of(check->client), answer->check.environment,
-                          artifact->directory, &artifact->manifest, &same, NULL) == TALLY_OK)
-        extras.same = &same;
+    if (!cli_flag(cli, "quiet")) find_differences(check, &same, &extras);
     const enum tally_err err = answer_print(cli->output, result, &extras);
 
     if (err != TALLY_OK) return err;
