@@ -1,5 +1,5 @@
 /* Finds what makes a folder incomplete or damaged: in the names of its files, in their first
- * and last bytes, between configurations, graphs, indexes and the files that they name, and in the download records of
+ * and last bytes, between files and those that they name, and in the download records of
  * huggingface_hub.
  *
  * A path has at most one fault. A fault that prevents recording replaces a warning, both for
@@ -137,7 +137,7 @@ static size_t folder_size(const char *path)
 
 /* ---- files that other files name ------------------------------------------------------- */
 
-/* Add a fault unless the folder has the file or subfolder that `by` names relative to itself. */
+/* Add a fault unless the file or folder exists that `by` names, relative to itself. */
 static void require(struct search *search, enum tally_err err, const char *by,
                     struct bytes name, const char *ending)
 {

@@ -7,6 +7,7 @@
 #define TALLY_INPUTS_H
 
 #include <stddef.h>
+#include <tally/client.h>
 #include <tally/err.h>
 #include <tally/manifest.h>
 
@@ -37,8 +38,6 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_hub_find(const char *id, char *to
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_manifest_read_file(const char *path, tally_manifest_progress *progress, void *context,
                          struct tally_manifest *ret_manifest, struct tally_diag *diag);
-
-struct tally_client;
 
 /* The size of the text of tally_client_differences(), with its NUL. */
 #define TALLY_DIFFERENCES_SIZE 1024

@@ -1,7 +1,7 @@
 /* differences - Lists the files in which a folder differs from a registered artifact.
  *
- * The ledger stores no file names. Instead, the registration of a version or a base with at most
- * DIFFERENCES_FILES_MAX files carries short checksums of each path and content
+ * The ledger stores no file names. Instead, a registration with at most DIFFERENCES_FILES_MAX
+ * files carries short checksums of each path and content
  * (docs/reference/formats.md, "File checksums"). They only explain an answer; no verdict
  * depends on them. Thread-safe, except that a client belongs to one thread. */
 #ifndef REGISTER_DIFFERENCES_H

@@ -34,7 +34,7 @@ REMEDIES = {
     "evidence_retracted": "record a newer pass of the same suite with ledger.evaluate()",
 }
 SAME_WEIGHTS = "restore the files of that version, or register a new version with ledger.register()"
-SAME_FILES = "load the registered files: remove those that were added, and restore the others"
+SAME_FILES = "remove those that were added, and restore the others"
 
 
 @dataclass(frozen=True)
@@ -184,7 +184,7 @@ def refusal(folder: str | os.PathLike[str], answer: Answer) -> TallyError:
     if answer.same_weights:
         why, remedy = f"{why}; it has the weights of {answer.same_weights}", SAME_WEIGHTS
     elif answer.differences:
-        remedy = SAME_FILES
+        remedy = f"{remedy or 'load the registered version'}; if these are its files, {SAME_FILES}"
     if answer.differences:
         why += f" ({answer.differences})"
     problem = BY_CODE.get(answer.code, RefusedError)(why, remedy)
