@@ -62,10 +62,9 @@ static void put(const char *name, const char *text)
 #define LOCATION(tag, name) "\x08\x08" tag "\x12\x0a\x08location\x12\x06" name
 #define EXTERNAL(name)      LOCATION("\x6a", name)
 #define NET                 "<?xml version=\"1.0\"?>\n<net name=\"m\" version=\"11\">"
-
-#define MODULES             "[{\"path\":\"\"},{\"path\":\"1_Pooling\"},{\"path\":\"2_Normalize\"}]"
-
-#define AUTO_MAP            "{\"auto_map\":{\"A\":\"o/r.1--m.A\",\"T\":[null,\"tok.T\"]},\"v\":\"4.1\"}"
+#define MODULES                                                                                \
+    "[{\"idx\":0,\"path\":\"\"},{\"path\":\"1_Pooling\"},{\"path\":\"2_Normalize\"}]"
+#define AUTO_MAP "{\"auto_map\":{\"A\":\"o/r.1--m.A\",\"T\":[null,\"tok.T\"]},\"v\":\"4.1\"}"
 #define MLMODEL                                                                                \
     "flavors:\n  sklearn:\n    code: null\n    pickled_model: m.pkl\r\n"                       \
     "    sklearn_version: 1.5\n    data:"
