@@ -8,14 +8,13 @@ import logging
 import os
 import re
 import threading
-from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
+from . import _deployments, _recording
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
-from ._effects import Effects, refusals
 from ._files import rereadable
 from ._folder import Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
@@ -24,7 +23,7 @@ from ._options import Option, option
 from ._pages import Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, prove, trusted, verify
+from ._receipt import Receipt, denied, trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -35,12 +34,9 @@ from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from ._watch import Watch
 from .errors import (
-    DeadlineError,
     DeniedError,
     InvalidError,
     MalformedError,
-    MismatchError,
-    QuorumError,
     TallyError,
 )
 
@@ -53,8 +49,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 log = logging.getLogger("tally_ledger")
-MEMBERS_MAX = 23  # LIMIT_MEMBERS
-BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
 
 
 class Ledger:
@@ -353,8 +347,13 @@ class Ledger:
         """
         if dry_run:
             return self._dry_run(event)
-        return self._record(
-            event, None, self._documents, record_denial=record_denial, skip_effects=skip_effects
+        return _recording.record(
+            self,
+            event,
+            None,
+            self._documents,
+            record_denial=record_denial,
+            skip_effects=skip_effects,
         )
 
     @waits
@@ -365,59 +364,6 @@ class Ledger:
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
             return ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
-
-    @waits
-    def _record(
-        self,
-        event: Event,
-        staged: Any,
-        folder: str | os.PathLike[str] | None,
-        *,
-        record_denial: bool,
-        skip_effects: bool,
-    ) -> Receipt:
-        """Record an event. Its staged documents are stored first, unless a denial is expected."""
-        service, expected = self._service(), None
-        if record_denial and not staged:
-            if not skip_effects:
-                with contextlib.suppress(TallyError):  # the event must still reach an outbox
-                    expected = self._dry_run(event, brief=True)
-            receipt = service.record(event)
-        else:
-            batch = self._sign(event, service.trust)
-            expected = self._ask_first(
-                batch.events[0],
-                event.get("subject", ""),
-                record_denial=record_denial,
-                skip_effects=skip_effects,
-            )
-            allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
-            if allowed:
-                self._store(staged, folder)
-            try:
-                receipt = self._wait(service.post_batch(batch))
-            except DeniedError as denial:
-                raise _explained(denial, why) from None
-            if not allowed:
-                self._store(staged, folder)
-        effects = expected.effects if expected is not None and expected.allowed else Effects()
-        for refusal_text in refusals(effects):
-            log.warning("after record %d, %s", receipt.index, refusal_text)
-        if erasure := event.get("erasure_executed"):
-            with self._client() as client:
-                Store(folder, self._trust, client, self._signers).erase(erasure["commitments"])
-        return replace(receipt, effects=effects)
-
-    def _store(self, staged: Any, folder: str | os.PathLike[str] | None) -> None:
-        if staged:
-            with self._client() as client:
-                Store(folder, self._trust, client, self._signers).put(staged)
-
-    def _wait(self, posted: Posted) -> Receipt:
-        try:
-            return posted.result(self._timeout_s)
-        except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
-            raise DeadlineError(f"no receipt arrived within {self._timeout_s} s") from None
 
     @hides_seeds
     def post(self, event: Event) -> Posted:
@@ -597,20 +543,7 @@ class Ledger:
 
         A dry run can evaluate only the first event, so its effects are incomplete.
         """
-        if root is None and hosted is None:
-            raise InvalidError("no artifact was given", "pass root, or hosted=PROVIDER:ID")
-        started = self._command("deploy start", endpoint=endpoint, version=version, **more)
-        if isinstance(started, DryRun):
-            return replace(started, effects=replace(started.effects, complete=False))
-        skip = more.get("skip_effects")
-        return self._command(
-            "deploy activate",
-            endpoint=endpoint,
-            root=root,
-            hosted=hosted,
-            add=True,
-            skip_effects=skip,
-        )
+        return _deployments.add(self, version, endpoint, root, hosted, more)
 
     @records
     def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt | DryRun:
@@ -653,10 +586,12 @@ class Ledger:
         store = self._store_of(options)
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if "recorded" in event:
-            return self._earlier_receipt(event["recorded"], event["event_hash"])
+            return _recording.earlier_receipt(self, event["recorded"], event["event_hash"])
         if dry_run:
             return self._dry_run(event)
-        return self._record(event, staged, store, record_denial=record_denial, skip_effects=skip)
+        return _recording.record(
+            self, event, staged, store, record_denial=record_denial, skip_effects=skip
+        )
 
     @waits
     def draft(
@@ -677,31 +612,8 @@ class Ledger:
         _refuse_once(options, "a draft")
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if not dry_run:
-            self._store(staged, store)
+            _recording.store(self, staged, store)
         return event
-
-    @waits
-    def _earlier_receipt(self, index: int, event_hash: str) -> Receipt:
-        """Fetch and verify the receipt of an event that a node reports as recorded."""
-        trust, needed = trusted(self._trust), 1
-        while True:  # the node raises QuorumError once `needed` is too high
-            data = self._ask(
-                lambda result: bytes(ffi.buffer(result.proof.data, result.proof.size)),
-                lib.tally_client_prove,
-                index,
-                needed,
-                min(BRIEF_MS, self._timeout_ms // 2),
-            )
-            try:
-                receipt = prove(data, trust, members_suffice=True)
-            except QuorumError:
-                if needed == MEMBERS_MAX:
-                    raise
-                needed += 1
-                continue
-            if not receipt.allowed or receipt.event_hash != event_hash:
-                raise MismatchError(f"record {index} is not the event that a node reported")
-            return receipt
 
     def _store_of(self, options: Mapping[str, Option]) -> str | None:
         given = options.get("documents") or self._documents
@@ -864,7 +776,7 @@ class Ledger:
         keep: list[Any] = []
         options = self._options(keep, fresh=fresh)
         if brief:
-            options.timeout_ms = min(BRIEF_MS, 1 + self._timeout_ms // 3)
+            options.timeout_ms = min(_recording.BRIEF_MS, 1 + self._timeout_ms // 3)
         client = ffi.new("struct tally_client **")
         call(lib.tally_client_open_as, options, self._certificate(keep), client)
         return ffi.gc(client[0], closing(lib.tally_client_close))
@@ -928,7 +840,9 @@ class Ledger:
             log.warning("the event's effects are unknown, because its dry run failed: %s", failure)
             return None
         if expected.precondition and expected.failed_rules and not record_denial:
-            raise _explained(self._denied(expected.failed_rules, event, subject), expected.why)
+            raise _recording.explained(
+                self._denied(expected.failed_rules, event, subject), expected.why
+            )
         return expected
 
     def _denied(self, rules: tuple[int, ...], event: Any, subject: str) -> DeniedError:
@@ -972,13 +886,6 @@ def _copy(
 def _refuse_once(options: Mapping[str, Option], what: str) -> None:
     if options.get("once"):
         raise InvalidError(f"{what} cannot use once=True", "omit the argument")
-
-
-def _explained(denial: DeniedError, why: str) -> DeniedError:
-    """Add the facts that a dry run reported to a denial."""
-    if not why:
-        return denial
-    return DeniedError(f"{denial.why}: {why}", denial.remedy, denial.rules, denial.receipt)
 
 
 @ffi.def_extern()  # type: ignore[untyped-decorator]

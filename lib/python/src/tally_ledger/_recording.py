@@ -1,0 +1,113 @@
+"""The steps of recording an event: its dry run, its documents and its receipt."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from concurrent.futures import TimeoutError as FutureTimeoutError
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ._calls import waits
+from ._documents import Store
+from ._effects import Effects, refusals
+from ._receipt import Receipt, prove, trusted
+from ._tally import ffi, lib
+from .errors import DeadlineError, DeniedError, MismatchError, QuorumError, TallyError
+
+if TYPE_CHECKING:
+    import os
+
+    from ._ledger import Ledger
+    from ._service import Event, Posted
+
+log = logging.getLogger("tally_ledger")
+MEMBERS_MAX = 23  # LIMIT_MEMBERS
+BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
+
+
+@waits
+def record(
+    ledger: Ledger,
+    event: Event,
+    staged: Any,
+    folder: str | os.PathLike[str] | None,
+    *,
+    record_denial: bool,
+    skip_effects: bool,
+) -> Receipt:
+    """Record an event. Its staged documents are stored first, unless a denial is expected."""
+    service, expected = ledger._service(), None
+    if record_denial and not staged:
+        if not skip_effects:
+            with contextlib.suppress(TallyError):  # the event must still reach an outbox
+                expected = ledger._dry_run(event, brief=True)
+        receipt = service.record(event)
+    else:
+        batch = ledger._sign(event, service.trust)
+        expected = ledger._ask_first(
+            batch.events[0],
+            event.get("subject", ""),
+            record_denial=record_denial,
+            skip_effects=skip_effects,
+        )
+        allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
+        if allowed:
+            store(ledger, staged, folder)
+        try:
+            receipt = _wait(ledger, service.post_batch(batch))
+        except DeniedError as denial:
+            raise explained(denial, why) from None
+        if not allowed:
+            store(ledger, staged, folder)
+    effects = expected.effects if expected is not None and expected.allowed else Effects()
+    for refusal_text in refusals(effects):
+        log.warning("after record %d, %s", receipt.index, refusal_text)
+    if erasure := event.get("erasure_executed"):
+        with ledger._client() as client:
+            Store(folder, ledger._trust, client, ledger._signers).erase(erasure["commitments"])
+    return replace(receipt, effects=effects)
+
+
+def store(ledger: Ledger, staged: Any, folder: str | os.PathLike[str] | None) -> None:
+    if staged:
+        with ledger._client() as client:
+            Store(folder, ledger._trust, client, ledger._signers).put(staged)
+
+
+def _wait(ledger: Ledger, posted: Posted) -> Receipt:
+    try:
+        return posted.result(ledger._timeout_s)
+    except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
+        raise DeadlineError(f"no receipt arrived within {ledger._timeout_s} s") from None
+
+
+@waits
+def earlier_receipt(ledger: Ledger, index: int, event_hash: str) -> Receipt:
+    """Fetch and verify the receipt of an event that a node reports as recorded."""
+    trust, needed = trusted(ledger._trust), 1
+    while True:  # the node raises QuorumError once `needed` is too high
+        data = ledger._ask(
+            lambda result: bytes(ffi.buffer(result.proof.data, result.proof.size)),
+            lib.tally_client_prove,
+            index,
+            needed,
+            min(BRIEF_MS, ledger._timeout_ms // 2),
+        )
+        try:
+            receipt = prove(data, trust, members_suffice=True)
+        except QuorumError:
+            if needed == MEMBERS_MAX:
+                raise
+            needed += 1
+            continue
+        if not receipt.allowed or receipt.event_hash != event_hash:
+            raise MismatchError(f"record {index} is not the event that a node reported")
+        return receipt
+
+
+def explained(denial: DeniedError, why: str) -> DeniedError:
+    """Add the facts that a dry run reported to a denial."""
+    if not why:
+        return denial
+    return DeniedError(f"{denial.why}: {why}", denial.remedy, denial.rules, denial.receipt)
