@@ -22,7 +22,6 @@
 #include "client/build/register/contents.h"
 #include "client/build/register/model_card.h"
 #include "client/build/workflow_documents.h"
-#include "client/read/history.h"
 #include "crypto/hash.h"
 
 enum { KEPT_SHOWN = 10, NAMES_SIZE = 200 };
@@ -255,7 +254,7 @@ static enum tally_err delete_copies(struct sweep *sweep)
     json_t *suspects = sweep->suspects;
 
     sweep->suspects = json_object();
-    /* The first listing can miss the list of a registration that is being stored. */
+    /* A registration stores its list after its texts, so one listing can see only the texts. */
     if (err == TALLY_OK && json_object_size(suspects) > 0)
         err = documents_list(sweep->store, see_stored, sweep, sweep->diag);
     json_object_foreach(suspects, hex, found)
@@ -378,18 +377,12 @@ enum tally_err erase_stored(struct erasing *erasing, struct tally_diag *diag)
 
 /* ---- after an erasure was recorded ------------------------------------------------------- */
 
-static enum tally_err add_event(void *inventory, const struct history_event *event)
-{
-    return inventory_add(inventory, event->index, &event->event);
-}
-
 static enum tally_err erase_in_folders(struct workflow_run *run, struct erasing *erasing)
 {
     struct inventory inventory = {.current = true};
     struct tally_diag diag = {""};
-    enum tally_err err = history_scan(run->cluster, add_event, &inventory, &diag);
+    enum tally_err err = inventory_read(&inventory, run->cluster, 0, &diag);
 
-    inventory_finish(&inventory);
     erasing->inventory = &inventory;
     if (err != TALLY_OK)
         (void)cluster_refused(run->context, err, &diag);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/read/history.h"
 #include "crypto/hash.h"
 
 static bool is_wanted(const struct inventory *inventory, const struct tally_hash *hash)
@@ -96,6 +97,21 @@ void inventory_finish(struct inventory *inventory)
     }
     qsort(inventory->entries, inventory->count, sizeof *inventory->entries, by_id);
     merge_entries(inventory);
+}
+
+static enum tally_err add_event(void *inventory, const struct history_event *item)
+{
+    return inventory_add(inventory, item->index, &item->event);
+}
+
+enum tally_err inventory_read(struct inventory *inventory, struct cluster cluster, uint64_t to,
+                              struct tally_diag *diag)
+{
+    const struct tally_log_query query = {.to = to};
+    const enum tally_err err = history_scan_query(cluster, &query, add_event, inventory, diag);
+
+    inventory_finish(inventory);
+    return err;
 }
 
 const struct inventory_entry *inventory_find(const struct inventory *inventory,

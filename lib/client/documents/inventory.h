@@ -9,6 +9,7 @@
 #define DOCUMENTS_INVENTORY_H
 
 #include "client/documents/documents.h"
+#include "client/read/cluster.h"
 #include "formats/event/erasure_index.h"
 
 struct inventory_entry {
@@ -44,6 +45,10 @@ const char *inventory_notice_kind(const struct document_id *id, char to[INVENTOR
 TALLY_NODISCARD enum tally_err inventory_add(struct inventory *inventory, uint64_t index,
                                              const struct event *event);
 void inventory_finish(struct inventory *inventory);
+/* Adds a node's records before `to` (0: all), and finishes. Errors: as history_read(). */
+TALLY_NODISCARD enum tally_err inventory_read(struct inventory *inventory,
+                                              struct cluster cluster, uint64_t to,
+                                              struct tally_diag *diag);
 /* Returns the entry of a document, or NULL if no allowed event names it. */
 const struct inventory_entry *inventory_find(const struct inventory *inventory,
                                              const struct document_id *id);

@@ -132,12 +132,6 @@ enum tally_err history_query(struct cluster cluster, const struct tally_log_quer
                       &(struct reading){.arena = arena, .history = ret_history}, diag);
 }
 
-enum tally_err history_scan(struct cluster cluster, history_visit *visit, void *context,
-                            struct tally_diag *diag)
-{
-    return history_scan_type(cluster, 0, visit, context, diag);
-}
-
 enum tally_err history_scan_type(struct cluster cluster, uint32_t type, history_visit *visit,
                                  void *context, struct tally_diag *diag)
 {

@@ -52,16 +52,14 @@ TALLY_NODISCARD enum tally_err history_query(struct cluster cluster,
                                              struct arena *arena, struct history *ret_history,
                                              struct tally_diag *diag);
 typedef enum tally_err history_visit(void *context, const struct history_event *event);
-/* Pass every allowed event of the ledger to `visit`, in order and in constant memory. An event
- * is valid only during the call. Errors: as history_read, and the first error of `visit`. */
-TALLY_NODISCARD enum tally_err history_scan(struct cluster cluster, history_visit *visit,
-                                            void *context, struct tally_diag *diag);
-/* Like history_scan() for the events that match a query. The query's limit is ignored. */
+/* Pass the allowed events that match a query to `visit`, in order and in constant memory. The
+ * query's limit is ignored. An event is valid only during the call. Errors: as history_read,
+ * and the first error of `visit`. */
 TALLY_NODISCARD enum tally_err history_scan_query(struct cluster cluster,
                                                   const struct tally_log_query *query,
                                                   history_visit *visit, void *context,
                                                   struct tally_diag *diag);
-/* Like history_scan() for the events of one type. */
+/* Like history_scan_query() for the events of one type. */
 TALLY_NODISCARD enum tally_err history_scan_type(struct cluster cluster, uint32_t type,
                                                  history_visit *visit, void *context,
                                                  struct tally_diag *diag);

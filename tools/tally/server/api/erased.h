@@ -13,7 +13,7 @@
 struct erased *erased_open(void);
 void erased_close(struct erased *erased);
 /* Is the document erased for every event that names it? Errors: those of call_client() and
- * history_scan(). For a hash that an erasure lists also TALLY_E_BUSY (the mirror is not
+ * history_read(). For a hash that an erasure lists also TALLY_E_BUSY (the mirror is not
  * current), and TALLY_E_IO or TALLY_E_CORRUPT (its folder is unusable). */
 TALLY_NODISCARD enum tally_err erased_check(struct call *call, const struct document_id *id,
                                             bool *ret_erased);

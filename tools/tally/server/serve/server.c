@@ -8,7 +8,6 @@
 #include "base/text/text.h"
 #include "bucket/bucket.h"
 #include "client/documents/inventory.h"
-#include "client/read/history.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
 #include "server/api/api_mirror.h"
@@ -293,11 +292,6 @@ static enum tally_err refuse_any(void *context, const struct document_id *id)
     return TALLY_E_CONFLICT;
 }
 
-static enum tally_err add_event(void *inventory, const struct history_event *item)
-{
-    return inventory_add(inventory, item->index, &item->event);
-}
-
 /* Warns of versioning, and of an empty store. It can be slow, and the process may exit during
  * it, so it uses nothing that server_run() closes. */
 static enum tally_err check_store(void *context)
@@ -312,11 +306,8 @@ static enum tally_err check_store(void *context)
         bucket_warn_of_versions(api->settings.bucket, api->output);
     if (documents_list(api->documents, refuse_any, NULL, &diag) == TALLY_OK &&
         api_take_client(api, &client, &diag) == TALLY_OK)
-        (void)!history_scan_query(cluster_of(client),
-                                  &(struct tally_log_query){.to = SAMPLED_RECORDS}, add_event,
-                                  &named, &diag);
+        (void)!inventory_read(&named, cluster_of(client), SAMPLED_RECORDS, &diag);
     api_return_client(api, client);
-    inventory_finish(&named);
     for (uint32_t i = 0; i < named.count; i++) lacks |= !named.entries[i].erased;
     if (lacks)
         output_note(api->output,
