@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "artifact/file_list.h"
 #include "base/text/leak.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -231,10 +230,9 @@ enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struc
 }
 
 enum tally_err workflow_commit_derived(struct workflow_run *run, const char *kind,
-                                       struct bytes content, bool optional)
+                                       struct bytes content, struct bytes list, bool optional)
 {
-    return commit_content(run, kind, content, file_list_of(&run->manifest, run->arena),
-                          optional ? OPTIONAL : COPY);
+    return commit_content(run, kind, content, list, optional ? OPTIONAL : COPY);
 }
 
 enum tally_err workflow_screen_staged(struct workflow_run *run)
@@ -303,13 +301,13 @@ static void keep_privately(struct workflow_run *run, const struct workflow_stage
                          : "supply the file later with 'tally documents add'");
 }
 
-void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
+bool workflow_warn_of_store(const struct command_context *context, const struct documents *used,
                             const struct tally_hash *ledger_id, const struct document_id *id)
 {
     struct documents_client *client = context->documents;
     struct documents named;
 
-    if (!documents_open_named(client, used, ledger_id, &named) || client->told) return;
+    if (!documents_open_named(client, used, ledger_id, &named) || client->told) return false;
     /* Only the server can tell whether `used` is its folder, or itself under another URL. */
     const enum tally_err err = id == NULL ? TALLY_E_IO : documents_verify(&named, id, NULL);
     const bool served = client->own_url != NULL; /* callers must not learn a server's paths */
@@ -325,20 +323,20 @@ void workflow_warn_of_store(const struct command_context *context, const struct 
                      served ? "use that server or its store from now on"
                             : "set " DOCUMENTS_VARIABLE " to that URL from now on",
                      served || used->server != NULL ? "DIR" : used->path, named.path);
+    return client->told;
 }
 
 /* A stop waits for no other server. A server that is asked about an erased document deletes it,
- * although the new event names it, so the document is stored again after a warning. */
+ * although the new event names it, so the document that caused the warning is stored again. */
 static enum tally_err put(const struct workflow_run *run, const struct documents *store,
                           const struct document *document, bool stop, struct tally_diag *diag)
 {
     const enum tally_err err = documents_put(store, document, diag);
-    const struct command_context *context = run->context;
+    const struct document_id *id = stop ? NULL : &document->id;
 
-    if (err != TALLY_OK) return err;
-    workflow_warn_of_store(context, store, run->ledger_id, stop ? NULL : &document->id);
-    if (stop || store->server != NULL || context->documents == NULL) return TALLY_OK;
-    return context->documents->told ? documents_put(store, document, diag) : TALLY_OK;
+    if (err != TALLY_OK || !workflow_warn_of_store(run->context, store, run->ledger_id, id))
+        return err;
+    return stop || store->server != NULL ? TALLY_OK : documents_put(store, document, diag);
 }
 
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)

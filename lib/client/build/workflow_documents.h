@@ -43,15 +43,15 @@ bool workflow_may_commit(const struct workflow_run *run, const char *kind);
 TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
                                                struct bytes content);
 /* The same for a document made from the files of run->manifest. Its salt is derived from
- * their list, run->subject and run->now_ms (docs/reference/formats.md, "Derived salts"). With
+ * their `list`, run->subject and run->now_ms (docs/reference/formats.md, "Derived salts"). With
  * `optional`, a store that cannot take it causes only a warning. */
 TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,
                                                        const char *kind, struct bytes content,
-                                                       bool optional);
+                                                       struct bytes list, bool optional);
 
-/* Call it for a document that is in `used`. It warns, once for each command, if approvers read
- * another store that lacks the document. With a NULL `id`, it does not ask that store. */
-void workflow_warn_of_store(const struct command_context *context, const struct documents *used,
+/* Call it for a document that is in `used`. Once for each command, it warns and returns true
+ * if approvers read another store that lacks it. With a NULL `id`, it does not ask there. */
+bool workflow_warn_of_store(const struct command_context *context, const struct documents *used,
                             const struct tally_hash *ledger_id, const struct document_id *id);
 /* Without LEAK_OPTION, replaces each staged document that has a credential with a notice.
  * Errors, reported: TALLY_E_INVALID (it is the only copy, or the run has no event yet). */

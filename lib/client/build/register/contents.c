@@ -462,6 +462,7 @@ struct names {
 struct taking {
     struct workflow_run *run;
     const struct tally_manifest *manifest;
+    struct bytes list;                      /* of the manifest's files */
     bool *withheld;                         /* for each file of the manifest */
     const struct tally_manifest_file *card; /* the file that is the model card, or NULL */
     json_t *texts;                          /* path -> its entry */
@@ -612,8 +613,8 @@ static enum tally_err take_card(struct taking *taking)
     enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
     if (!has_credential(taking, card.data, card.size, &leak)) { /* see take_text() */
-        err = workflow_commit_derived(run, MODEL_CARD_KIND,
-                                      bytes_of(card.data, (size_t)card.size), false);
+        err = workflow_commit_derived(
+            run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), taking->list, false);
         taking->card = file;
         add_name(&taking->stored, file->path);
     }
@@ -695,12 +696,11 @@ char *contents_json(json_t *files)
     return text;
 }
 
-static enum tally_err commit_document(struct workflow_run *run, const char *kind,
+static enum tally_err commit_document(const struct taking *taking, const char *kind,
                                       const char *text)
 {
-    return text == NULL
-               ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-               : workflow_commit_derived(run, kind, bytes_of(text, strlen(text)), true);
+    if (text == NULL) return context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_commit_derived(taking->run, kind, text_bytes(text), taking->list, true);
 }
 
 static enum tally_err take_texts(struct taking *taking)
@@ -720,7 +720,7 @@ static enum tally_err take_texts(struct taking *taking)
     if (err == TALLY_OK && json_object_size(taking->texts) > 0) {
         char *text = contents_json(taking->texts);
 
-        err = commit_document(taking->run, CONTENTS_TEXTS, text);
+        err = commit_document(taking, CONTENTS_TEXTS, text);
         free(text);
     }
     json_decref(taking->texts);
@@ -791,9 +791,9 @@ static enum tally_err take_tensors(struct taking *taking, struct tensors *tensor
         context_note(taking->run->context, "the list of tensors is too large to be stored, so "
                                            "a review cannot show which of them change");
         taking->stored = before;
-        err = commit_document(taking->run, CONTENTS_TENSORS, too_large);
+        err = commit_document(taking, CONTENTS_TENSORS, too_large);
     } else if (text == NULL || json_object_size(files) > 0) {
-        err = commit_document(taking->run, CONTENTS_TENSORS, text);
+        err = commit_document(taking, CONTENTS_TENSORS, text);
     }
     free(text);
     json_decref(files);
@@ -813,8 +813,8 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
                                    "review cannot show which files change");
         return TALLY_OK;
     }
-    const struct bytes list = file_list_of(&run->manifest, run->arena);
-    const bool listed = list.data != NULL && list.size <= MODEL_CARD_SIZE_MAX;
+    taking.list = file_list_of(&run->manifest, run->arena);
+    const bool listed = taking.list.data != NULL && taking.list.size <= MODEL_CARD_SIZE_MAX;
     enum tally_err err = take_patterns(&taking);
 
     if (err == TALLY_OK) err = take_card(&taking);
@@ -824,7 +824,7 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
                      "a review cannot show which files change",
                      MODEL_CARD_SIZE_MAX);
     if (err == TALLY_OK && listed && workflow_may_commit(run, MODEL_CARD_FILES))
-        err = workflow_commit_derived(run, MODEL_CARD_FILES, list, true);
+        err = workflow_commit_derived(run, MODEL_CARD_FILES, taking.list, taking.list, true);
     if (err == TALLY_OK && listed && workflow_may_commit(run, CONTENTS_TEXTS))
         err = take_texts(&taking);
     if (err == TALLY_OK && listed && tensors != NULL &&

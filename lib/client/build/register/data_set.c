@@ -282,7 +282,7 @@ static enum tally_err commit_list(struct workflow_run *run)
     struct documents store;
 
     if (list.data != NULL && workflow_store(run, &store, NULL) == TALLY_OK)
-        return workflow_commit_derived(run, MODEL_CARD_FILES, list, false);
+        return workflow_commit_derived(run, MODEL_CARD_FILES, list, list, false);
     context_note(run->context,
                  "warning: the list of files cannot be stored, so later data sets are compared "
                  "with only %d of them",

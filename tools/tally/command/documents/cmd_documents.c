@@ -185,6 +185,7 @@ static enum tally_err add_folder(struct adding *adding)
     context.directory = adding->path;
     enum tally_err err = tensors_open_listed(&tensors);
     err = err == TALLY_OK ? folder_hash(&run, tensors) : context_fail(&context, err, NULL);
+    const struct bytes list = file_list_of(&run.manifest, run.arena);
     for (uint32_t i = 0; err == TALLY_OK && i < adding->inventory->count; i++) {
         const struct inventory_entry *entry = &adding->inventory->entries[i];
 
@@ -195,8 +196,7 @@ static enum tally_err add_folder(struct adding *adding)
         run.now_ms = entry->claimed_time_ms;
         (void)snprintf(run.subject, sizeof run.subject, "%s", entry->subject);
         err = row.type == EVENT_DATASET_REGISTERED
-                  ? workflow_commit_derived(&run, entry->role,
-                                            file_list_of(&run.manifest, run.arena), false)
+                  ? workflow_commit_derived(&run, entry->role, list, list, false)
                   : contents_take(&run, tensors);
         if (err == TALLY_OK) err = put_staged(adding, entry, &run);
         workflow_drop_staged(&run);
