@@ -13,6 +13,7 @@ import sys
 import tempfile
 import urllib.request
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -415,6 +416,23 @@ def test_a_failed_version_is_not_latest_and_retires_nothing(server, logged, adap
     refused("FAILED_REGISTRATION", client.transition_model_version_stage, name, "2", "Staging")
     client.delete_model_version(name, "2")
     assert len(recorded(f"model/{name}/version/2")) == 1
+
+
+def test_an_invalid_first_version_records_no_model(server, logged):
+    client, name, files = server.client, "mistyped", logged()
+    client.create_registered_model(name)
+    with pytest.raises(MlflowException, match="tally.base"):
+        client.create_model_version(name, files.uri, files.run, tags={"tally.base": "no-such"})
+    assert not recorded(f"model/{name}")
+
+
+def test_threads_change_one_model(server, logged):
+    client, name, aliases = server.client, "crowded", [f"a{number}" for number in range(8)]
+    add_version(client, name, logged())
+    with ThreadPoolExecutor(len(aliases)) as pool:
+        list(pool.map(lambda alias: client.set_registered_model_alias(name, alias, "1"), aliases))
+    assert set(client.get_registered_model(name).aliases) == set(aliases)
+    assert len(recorded(f"model/{name}")) >= 2 + len(aliases)
 
 
 def test_the_advice_for_a_number_that_is_taken_works(server, logged, adapter, ledger):

@@ -92,6 +92,7 @@ class Ledger:
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
         self._idle_brief: list[Any] = []  # the same with a short time limit
         self._lock = threading.Lock()
+        self._turns: dict[tuple[str, str], threading.Lock] = {}  # see _deployments.py
         self._opened: Service | None = None
         if outbox:
             self._service()  # sends the events that an earlier process left
@@ -360,7 +361,7 @@ class Ledger:
     def _dry_run(self, event: Event, *, brief: bool = False) -> DryRun:
         self._signers.demand()
         trust = self._opened.trust if self._opened else trusted(self._trust)
-        batch = self._batch(lib.tally_batch_prepare, event, trust)
+        batch = self._batch(lib.tally_batch_prepare, [event], trust)
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
             return ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
@@ -536,10 +537,14 @@ class Ledger:
     ) -> Receipt | DryRun:
         """Record that a version is live at an endpoint, in addition to those already there.
 
-        The method records two events: `tally deploy start`, which receives `more`, and then `tally
-        deploy activate --add`. `root` is the folder or the manifest root of the artifact that the
-        endpoint has loaded, and `hosted` the identifier of a hosted model. If the activation is
-        denied, the rollout stays in progress.
+        The method records two events in one batch: `tally deploy start`, which receives `more`, and
+        `tally deploy activate --add`. `root` is the folder or the manifest root of the artifact
+        that the endpoint has loaded, and `hosted` the identifier of a hosted model. The receipt is
+        that of the activation. If only the activation is denied, the method cancels the rollout.
+
+        The call may be repeated after any failure. It completes your own rollout of this version,
+        and returns your earlier receipt if the version is live and could still be added. Any other
+        rollout in progress causes a `DeniedError`.
 
         A dry run can evaluate only the first event, so its effects are incomplete.
         """
@@ -547,8 +552,12 @@ class Ledger:
 
     @records
     def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt | DryRun:
-        """Record that one version has left an endpoint, as `tally deploy retire --version` does."""
-        return self._command("deploy retire", endpoint=endpoint, version=version, **more)
+        """Record that one version has left an endpoint, as `tally deploy retire --version` does.
+
+        The method also cancels a rollout of this version, whoever has started it. If you have
+        already removed the version, it returns the receipt of that event.
+        """
+        return _deployments.remove(self, version, endpoint, more)
 
     @records
     def command(
@@ -562,7 +571,8 @@ class Ledger:
 
         If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
         With `once=True`, an event that you have already recorded is not sent again, and the method
-        returns its receipt.
+        returns its receipt. If another client changes the subject at the same moment, the method
+        tries again, provided that the command still describes the same change.
 
         Args:
             name: The command, such as "deploy start".
@@ -584,14 +594,21 @@ class Ledger:
         if dry_run:
             _refuse_once(options, "a dry run")
         store = self._store_of(options)
-        event, staged = self._stage(name, folder, {**options, "documents": store})
-        if "recorded" in event:
-            return _recording.earlier_receipt(self, event["recorded"], event["event_hash"])
-        if dry_run:
-            return self._dry_run(event)
-        return _recording.record(
-            self, event, staged, store, record_denial=record_denial, skip_effects=skip
-        )
+        options["documents"] = store
+        event, staged = self._stage(name, folder, options)
+        attempts = _recording.Attempts(self._timeout_s)
+        while "recorded" not in event:
+            if dry_run:
+                return self._dry_run(event)
+            try:
+                return _recording.record(
+                    self, event, staged, store, record_denial=record_denial, skip_effects=skip
+                )
+            except DeniedError as denial:
+                if not attempts.go_on(denial):
+                    raise
+                event = _recording.renewed(event, self._stage(name, folder, options)[0], denial)
+        return _recording.earlier_receipt(self, event["recorded"], event["event_hash"])
 
     @waits
     def draft(
@@ -808,15 +825,15 @@ class Ledger:
         with self._client(fresh=fresh) as client:
             return ask(then, function, client, *arguments)
 
-    def _sign(self, event: Event, trust: bytes) -> Any:
-        return self._batch(lib.tally_batch_sign, event, trust)
+    def _sign(self, events: Sequence[Event], trust: bytes) -> Any:
+        return self._batch(lib.tally_batch_sign, events, trust)
 
-    def _batch(self, function: Any, event: Event, trust: bytes) -> Any:
+    def _batch(self, function: Any, events: Sequence[Event], trust: bytes) -> Any:
         batch = ffi.new("struct tally_batch **")
         signers = self._signers
-        chars = ffi.new("char[]", json.dumps(event).encode())
-        events = ffi.new("char *[1]", [chars])
-        arguments = trust, len(trust), events, 1, signers.array, signers.count, batch
+        texts = [ffi.new("char[]", json.dumps(event).encode()) for event in events]
+        array = ffi.new("char *[]", texts)
+        arguments = trust, len(trust), array, len(texts), signers.array, signers.count, batch
         call(function, *arguments, warns=function == lib.tally_batch_sign)
         return ffi.gc(batch[0], lib.tally_batch_free)
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import random
+import time
 from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -24,6 +26,45 @@ if TYPE_CHECKING:
 log = logging.getLogger("tally_ledger")
 MEMBERS_MAX = 23  # LIMIT_MEMBERS
 BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
+PAUSE_S, PAUSE_MAX_S = 0.02, 1.0  # the first and the last limit of a pause between attempts
+
+
+class Attempts:
+    """Paces the attempts at an event whose subject other clients change at the same time.
+
+    As a context manager, it suppresses a denial if another attempt should follow.
+    """
+
+    def __init__(self, timeout_s: float, rule: str = "head_mismatch") -> None:
+        self._timeout_s, self._rule, self._pause_s = timeout_s, rule, PAUSE_S
+        self._deadline: float | None = None
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _kind: object, error: object, _trace: object) -> bool:
+        return isinstance(error, DeniedError) and self.go_on(error)
+
+    def go_on(self, denial: DeniedError) -> bool:
+        """Pause and return True if the event has lost a race, and there is time for another."""
+        self._deadline = self._deadline or time.monotonic() + self._timeout_s
+        if self._rule not in denial.rules or time.monotonic() > self._deadline:
+            return False
+        time.sleep(random.SystemRandom().uniform(0, self._pause_s))
+        self._pause_s = min(2 * self._pause_s, PAUSE_MAX_S)
+        return True
+
+
+def renewed(event: dict[str, Any], rebuilt: dict[str, Any], denial: DeniedError) -> dict[str, Any]:
+    """Return the event for the subject's new head, or raise its denial if the change now differs.
+
+    The payload names what the event replaces, so another client's change is never overwritten.
+    """
+    if "recorded" in rebuilt:
+        return rebuilt
+    if any(rebuilt.get(key) != value for key, value in event.items() if isinstance(value, dict)):
+        raise denial
+    return event | {key: rebuilt[key] for key in ("event_id", "expected_head")}
 
 
 @waits
@@ -35,16 +76,20 @@ def record(
     *,
     record_denial: bool,
     skip_effects: bool,
+    then: Event | None = None,
 ) -> Receipt:
-    """Record an event. Its staged documents are stored first, unless a denial is expected."""
+    """Record an event. Its staged documents are stored first, unless a denial is expected.
+
+    Unless a denial is expected, `then` follows in the same batch, and the receipt is its own.
+    """
     service, expected = ledger._service(), None
-    if record_denial and not staged:
+    if record_denial and not staged and then is None:
         if not skip_effects:
             with contextlib.suppress(TallyError):  # the event must still reach an outbox
                 expected = ledger._dry_run(event, brief=True)
         receipt = service.record(event)
     else:
-        batch = ledger._sign(event, service.trust)
+        batch = ledger._sign([event] if then is None else [event, then], service.trust)
         expected = ledger._ask_first(
             batch.events[0],
             event.get("subject", ""),
@@ -54,6 +99,8 @@ def record(
         allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
         if allowed:
             store(ledger, staged, folder)
+        elif then is not None:
+            batch = ledger._sign([event], service.trust)
         try:
             receipt = _wait(ledger, service.post_batch(batch))
         except DeniedError as denial:
@@ -83,7 +130,7 @@ def _wait(ledger: Ledger, posted: Posted) -> Receipt:
 
 
 @waits
-def earlier_receipt(ledger: Ledger, index: int, event_hash: str) -> Receipt:
+def earlier_receipt(ledger: Ledger, index: int, event_hash: str | None = None) -> Receipt:
     """Fetch and verify the receipt of an event that a node reports as recorded."""
     trust, needed = trusted(ledger._trust), 1
     while True:  # the node raises QuorumError once `needed` is too high
@@ -101,7 +148,11 @@ def earlier_receipt(ledger: Ledger, index: int, event_hash: str) -> Receipt:
                 raise
             needed += 1
             continue
-        if not receipt.allowed or receipt.event_hash != event_hash:
+        if (
+            not receipt.allowed
+            or receipt.index != index
+            or event_hash not in (None, receipt.event_hash)
+        ):
             raise MismatchError(f"record {index} is not the event that a node reported")
         return receipt
 

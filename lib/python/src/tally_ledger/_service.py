@@ -56,8 +56,10 @@ class Posted(Future[Receipt]):
 
     on_the_way: ClassVar[set[Posted]] = set()  # kept alive because libtally points to them
 
-    def __init__(self, service: Service) -> None:
+    def __init__(self, service: Service, events: int = 1) -> None:
         super().__init__()
+        self._events = events  # those that have no outcome yet
+        self._failure: BaseException | None = None
         self.event_hash = ""
         self.service = service
         self.context = ffi.new_handle(self)
@@ -75,8 +77,16 @@ class Posted(Future[Receipt]):
         return super().cancel()
 
     def arrived(self, recorded: Any) -> None:
+        one: Future[Receipt] = Future()
+        settle(one, recorded, self.service.trust)
+        self._failure, self._events = self._failure or one.exception(), self._events - 1
+        if self._events > 0:
+            return
         self.on_the_way.discard(self)
-        settle(self, recorded, self.service.trust)
+        if self._failure is None:
+            self.set_result(one.result())
+        else:
+            self.set_exception(self._failure)
 
 
 class Service:
@@ -131,14 +141,16 @@ class Service:
     def post(self, event: Event) -> Posted:
         event_hash = ffi.new("uint8_t[32]")
         chars = json.dumps(event).encode()
-        return self._post(event_hash, lib.tally_service_post, chars, event_hash)
+        return self._post(1, event_hash, lib.tally_service_post, chars, event_hash)
 
     def post_batch(self, batch: Any) -> Posted:
-        """Queue a signed batch that contains one event."""
-        return self._post(batch.events[0].hash, lib.tally_service_post_batch, batch)
+        """Queue a signed batch. Its outcome is the first failure, or else the last receipt."""
+        return self._post(
+            batch.events_count, batch.events[0].hash, lib.tally_service_post_batch, batch
+        )
 
-    def _post(self, event_hash: Any, function: Any, what: Any, *more: Any) -> Posted:
-        handle, posted = self.handle(), Posted(self)
+    def _post(self, events: int, event_hash: Any, function: Any, what: Any, *more: Any) -> Posted:
+        handle, posted = self.handle(), Posted(self, events)
         posted.on_the_way.add(posted)
         try:
             call(function, handle, what, lib.on_done, posted.context, *more, warns=True)

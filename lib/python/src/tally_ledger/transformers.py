@@ -21,7 +21,8 @@ from typing import TYPE_CHECKING, Any
 from transformers import TrainerCallback
 
 from . import _loaded, _runs
-from .errors import InvalidError, TallyError
+from ._recording import Attempts
+from .errors import DeniedError, InvalidError, TallyError
 
 if TYPE_CHECKING:
     import os
@@ -84,6 +85,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
         # "run" is the attempt's subject, "counted" the part of the Trainer's total_flos that
         # belongs to other runs, and "seconds" the attempt's duration so far.
         self._progress: dict[str, Any] = {}
+        self._took: dict[str, Option] = {}  # what an end that may have been recorded has stated
 
     def on_train_begin(
         self, args: Any, state: Any, _control: Any, model: Any = None, **_: Any
@@ -96,7 +98,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
             self._began = time.monotonic() - self._progress["seconds"]
         else:  # A further train() in the same run has its own TrainerState.
             self._progress["counted"] = state.total_flos - self._flop()
-        self._state, stored[PROGRESS] = state, self._progress
+        self._state, self._took, stored[PROGRESS] = state, {}, self._progress
 
     def on_step_end(self, *_: Any, **__: Any) -> None:
         self._progress["seconds"] = time.monotonic() - self._began
@@ -112,19 +114,29 @@ class Run(TrainerCallback):  # type: ignore[misc]
         if self._check_base:
             _loaded.check_base(ledger, self._base, model)
         progress = self._inherit(start, state, resumed)
-        found = _runs.attempts(ledger._history, start["subject"])
-        continues = bool(found) and _continues(found[-1], start, ledger.signers[0])
+        attempts = Attempts(ledger._timeout_s, "subject_exists")
+        while True:
+            with attempts:
+                subject = self._attempt(start, options, settings, args.output_dir)
+                return {**progress, "run": subject}
+
+    def _attempt(
+        self, start: dict[str, Any], options: dict[str, Option], settings: bytes, folder: str
+    ) -> str:
+        """Choose the attempt, start it unless it is open, and return its subject."""
+        found = _runs.attempts(self._ledger._history, start["subject"])
+        continues = bool(found) and _continues(found[-1], start, self._ledger.signers[0])
         number = len(found) + (0 if continues else 1)
         subject = _runs.subject_of(start["subject"], number)
         self.name = "/".join(subject.split("/")[1::2])
-        path = Path(args.output_dir, f"hyper-parameters{_runs.suffix(number)}.json")
+        path = Path(folder, f"hyper-parameters{_runs.suffix(number)}.json")
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(settings)
         if not continues:
-            ledger.command("run start", run=self.name, **options)
+            self._ledger.command("run start", run=self.name, **options)
+        path.write_bytes(settings)  # only now, because another job may have taken this number
         if found:
             log.warning("%s run %s", "continuing" if continues else "recording the new", self.name)
-        return {**progress, "run": subject}
+        return subject
 
     def _inherit(
         self, start: dict[str, Any], state: Any, resumed: dict[str, Any] | None
@@ -152,7 +164,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
 
         Pass the folder that `save_model()` wrote, not a checkpoint. The method returns None if this
         process has no run in progress. In distributed training, only the main process records the
-        run.
+        run. After a failure, the call may be repeated.
         """
         return self._end("run complete", output_root=folder, **_real(more))
 
@@ -176,11 +188,19 @@ class Run(TrainerCallback):  # type: ignore[misc]
     def _end(self, command: str, **options: Option) -> Receipt | None:
         if self._state is None:
             return None
-        took = {
+        once = bool(self._took) and command == "run complete" and not options.get("commit")
+        self._took = self._took or {
             "flop": f"{self._flop():.9g}",
             "duration": f"{time.monotonic() - self._began:.0f}s",
         }
-        receipt = self._ledger.command(command, run=self.name, **took, **options)
+        options = {"once": once, **self._took, **options}
+        try:
+            receipt = self._ledger.command(command, run=self.name, **options)
+        except DeniedError as denial:
+            if not once or "subject_ended" not in denial.rules:
+                raise
+            # The event of the earlier call may have arrived in the meantime.
+            receipt = self._ledger.command(command, run=self.name, **options)
         self._state = None
         return receipt
 

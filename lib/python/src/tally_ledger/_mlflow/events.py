@@ -64,10 +64,10 @@ def draft_version(
 ) -> dict[str, Any]:
     """Build a version's event, and record its model and the placeholder base if necessary."""
     options = version_options(folder, tags)
+    about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, "low")}
+    creation = ledger.draft("model create", model=model, owner=ledger.signers[-1], **about)
     if options["base"] == NO_BASE:
         _create(ledger, ledger.draft("base register", NO_BASE_ROOT, base=NO_BASE, name="no base"))
-    about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, "low")}
-    _create(ledger, ledger.draft("model create", model=model, owner=ledger.signers[-1], **about))
     try:
         event = ledger.draft(
             "register", folder, model=model, version=str(version.version), **options
@@ -75,6 +75,7 @@ def draft_version(
     except (InvalidError, NotFoundError) as error:
         how = "in MLflow, the version's or the model's tag tally.base names the base model"
         raise InvalidError(error.why, how) from error
+    _create(ledger, creation)  # only now, so that an invalid version leaves no model behind
     return behalf(ledger, event)
 
 

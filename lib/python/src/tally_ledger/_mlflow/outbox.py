@@ -32,6 +32,7 @@ from sqlalchemy.schema import CreateTable
 from .._calls import setting
 from .._effects import refusals
 from .._ledger import connect
+from .._recording import Attempts
 from ..errors import (
     DeniedError,
     InvalidError,
@@ -59,7 +60,6 @@ if TYPE_CHECKING:
 TESTED = "3.18"
 LEASE_MS = 120_000  # how long other workers leave a change alone
 AGAIN_MS = 2_000
-ATTEMPTS = 5  # when others change the model at the same time
 DOUBTS = (QuorumError, SplitViewError, StaleError)  # the event may have been recorded
 REGISTRATIONS = ("register", "import")  # an import registers a version that is already READY
 NOT_DELETED = SqlModelVersion.current_stage != "Deleted_Internal"
@@ -358,7 +358,8 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
     def _record(self, ledger: Ledger, change: Row[Any]) -> int | None:
         """Record a change and return its index, or None if there is nothing to record."""
         event = json.loads(change.event) if change.event else None
-        for _ in range(ATTEMPTS):
+        attempts = Attempts(self._timeout_s())
+        while True:
             event = event or self._keep(change, self._draft(ledger, change))
             if not event:
                 return None
@@ -372,11 +373,13 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                     return recorded_as(ledger, event, self._next_number(change.name))
                 if denial.rules != ("head_mismatch",):
                     raise
+                if not attempts.go_on(denial):
+                    why = "other clients kept changing the model concurrently"
+                    raise InvalidError(why, "try again") from denial
                 # Another client has changed the model, so the event must be built again.
                 stale = (CHANGES.c.id == change.id, CHANGES.c.event == json.dumps(event))
                 self._write(update(CHANGES).where(*stale).values(event=None))
                 event = None
-        raise InvalidError("other clients kept changing the model concurrently", "try again")
 
     def _keep(self, change: Row[Any], event: dict[str, Any] | None) -> dict[str, Any] | None:
         """Save the event before it is sent. Return the first one saved, or None without a row."""
