@@ -421,7 +421,7 @@ def test_a_failed_version_is_not_latest_and_retires_nothing(server, logged, adap
 def test_an_invalid_first_version_records_no_model(server, logged):
     client, name, files = server.client, "mistyped", logged()
     client.create_registered_model(name)
-    with pytest.raises(MlflowException, match="tally.base"):
+    with pytest.raises(MlflowException, match=r"tally\.base"):
         client.create_model_version(name, files.uri, files.run, tags={"tally.base": "no-such"})
     assert not recorded(f"model/{name}")
 

@@ -825,8 +825,8 @@ class Ledger:
         with self._client(fresh=fresh) as client:
             return ask(then, function, client, *arguments)
 
-    def _sign(self, events: Sequence[Event], trust: bytes) -> Any:
-        return self._batch(lib.tally_batch_sign, events, trust)
+    def _sign(self, event: Event, trust: bytes, then: Event | None = None) -> Any:
+        return self._batch(lib.tally_batch_sign, [event, then] if then else [event], trust)
 
     def _batch(self, function: Any, events: Sequence[Event], trust: bytes) -> Any:
         batch = ffi.new("struct tally_batch **")

@@ -89,7 +89,7 @@ def record(
                 expected = ledger._dry_run(event, brief=True)
         receipt = service.record(event)
     else:
-        batch = ledger._sign([event] if then is None else [event, then], service.trust)
+        batch = ledger._sign(event, service.trust, then)
         expected = ledger._ask_first(
             batch.events[0],
             event.get("subject", ""),
@@ -100,7 +100,7 @@ def record(
         if allowed:
             store(ledger, staged, folder)
         elif then is not None:
-            batch = ledger._sign([event], service.trust)
+            batch = ledger._sign(event, service.trust)
         try:
             receipt = _wait(ledger, service.post_batch(batch))
         except DeniedError as denial:
