@@ -23,7 +23,7 @@ from ._options import Option, option
 from ._pages import Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, trusted, verify
+from ._receipt import Receipt, trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -34,7 +34,6 @@ from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from ._watch import Watch
 from .errors import (
-    DeniedError,
     InvalidError,
     MalformedError,
     TallyError,
@@ -175,7 +174,7 @@ class Ledger:
         gate = Gate(self._trust, cache, max_age)
         source, target = Resolved(folder), None if copy is None else Resolved(copy).path
         self._demand(question, source.path, base, gate, copy, copy_base)
-        _copy(question, target, copy_base)
+        question.copy(target, copy_base)
         return source.to_load() if target is None else target
 
     @waits
@@ -225,7 +224,7 @@ class Ledger:
         yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
         with contextlib.ExitStack() as on_error:
             watch = on_error.enter_context(Watch(self, yes, question.name(folder), max_age))
-            _copy(question, copy, copy_base)
+            question.copy(copy, copy_base)
             watch.wait(0)  # a copy can take minutes
             watch.folder = source.to_load() if copy is None else copy
             if on_stop is not None:
@@ -588,27 +587,7 @@ class Ledger:
     def _command(
         self, name: str, folder: str | os.PathLike[str] | None = None, /, **options: Option
     ) -> Receipt | DryRun:
-        self._signers.demand()
-        record_denial = bool(options.pop("record_denial", False))
-        dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
-        if dry_run:
-            _refuse_once(options, "a dry run")
-        store = self._store_of(options)
-        options["documents"] = store
-        event, staged = self._stage(name, folder, options)
-        attempts = _recording.Attempts(self._timeout_s)
-        while "recorded" not in event:
-            if dry_run:
-                return self._dry_run(event)
-            try:
-                return _recording.record(
-                    self, event, staged, store, record_denial=record_denial, skip_effects=skip
-                )
-            except DeniedError as denial:
-                if not attempts.go_on(denial):
-                    raise
-                event = _recording.renewed(event, self._stage(name, folder, options)[0], denial)
-        return _recording.earlier_receipt(self, event["recorded"], event["event_hash"])
+        return _recording.command(self, name, folder, options)
 
     @waits
     def draft(
@@ -626,7 +605,7 @@ class Ledger:
         """
         dry_run, store = options.pop("dry_run", False), self._store_of(options)
         options.pop("skip_effects", None)
-        _refuse_once(options, "a draft")
+        _recording.refuse_once(options, "a draft")
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if not dry_run:
             _recording.store(self, staged, store)
@@ -857,18 +836,8 @@ class Ledger:
             log.warning("the event's effects are unknown, because its dry run failed: %s", failure)
             return None
         if expected.precondition and expected.failed_rules and not record_denial:
-            raise _recording.explained(
-                self._denied(expected.failed_rules, event, subject), expected.why
-            )
+            raise _recording.foreseen(self, expected, event, subject)
         return expected
-
-    def _denied(self, rules: tuple[int, ...], event: Any, subject: str) -> DeniedError:
-        """Return the denial, with the reason why no delegation covers the event."""
-        denial = denied(rules, subject=subject)
-        if "responsibility" not in denial.rules:
-            return denial
-        causes = self._json(lib.tally_delegations_explain, event.data, event.size)
-        return denied(rules, advice=causes, subject=subject)
 
     def _json(self, function: Any, *arguments: Any) -> Any:
         """Call a function of tally/workflow.h, and parse the JSON that it returns."""
@@ -879,30 +848,6 @@ class Ledger:
             return json.loads(text(made[0]))
         finally:
             lib.tally_event_free(made[0])
-
-
-def _copy(
-    question: Question, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
-) -> None:
-    """Copy the files that were checked last. A server never finds an adapter without its base."""
-    base, artifact = (files and files.manifest for files in (question.base, question.artifact))
-    if base_to is not None:
-        assert base
-        if artifact:
-            artifact.check_apart(base_to)
-        base.copy(base_to)
-    if to is not None:
-        assert artifact
-        if base:
-            base.check_apart(to)
-            if base_to is not None:
-                base.check_apart(to, copy=base_to)
-        artifact.copy(to)
-
-
-def _refuse_once(options: Mapping[str, Option], what: str) -> None:
-    if options.get("once"):
-        raise InvalidError(f"{what} cannot use once=True", "omit the argument")
 
 
 @ffi.def_extern()  # type: ignore[untyped-decorator]

@@ -237,6 +237,24 @@ class Question:
         self._any_prompt = False
         self._hosted_digests = b""
 
+    def copy(
+        self, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
+    ) -> None:
+        """Copy the files checked last. A server never finds an adapter without its base."""
+        base, artifact = (files and files.manifest for files in (self.base, self.artifact))
+        if base_to is not None:
+            assert base
+            if artifact:
+                artifact.check_apart(base_to)
+            base.copy(base_to)
+        if to is not None:
+            assert artifact
+            if base:
+                base.check_apart(to)
+                if base_to is not None:
+                    base.check_apart(to, copy=base_to)
+            artifact.copy(to)
+
     def name(self, folder: str | os.PathLike[str] | None) -> str | os.PathLike[str]:
         """Return what messages call the artifact."""
         return self.hosted or folder or ""

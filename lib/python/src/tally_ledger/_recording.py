@@ -13,14 +13,17 @@ from typing import TYPE_CHECKING, Any
 from ._calls import waits
 from ._documents import Store
 from ._effects import Effects, refusals
-from ._receipt import Receipt, prove, trusted
+from ._receipt import Receipt, denied, prove, trusted
 from ._tally import ffi, lib
-from .errors import DeadlineError, DeniedError, MismatchError, QuorumError, TallyError
+from .errors import DeadlineError, DeniedError, InvalidError, MismatchError, QuorumError, TallyError
 
 if TYPE_CHECKING:
     import os
+    from collections.abc import Mapping
 
+    from ._dry_run import DryRun
     from ._ledger import Ledger
+    from ._options import Option
     from ._service import Event, Posted
 
 log = logging.getLogger("tally_ledger")
@@ -67,6 +70,38 @@ def renewed(event: dict[str, Any], rebuilt: dict[str, Any], denial: DeniedError)
     return event | {key: rebuilt[key] for key in ("event_id", "expected_head")}
 
 
+def command(
+    ledger: Ledger, name: str, folder: str | os.PathLike[str] | None, options: dict[str, Option]
+) -> Receipt | DryRun:
+    """Build the event of a command and record it, again if it loses a race."""
+    ledger._signers.demand()
+    record_denial = bool(options.pop("record_denial", False))
+    dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
+    if dry_run:
+        refuse_once(options, "a dry run")
+    store = ledger._store_of(options)
+    options["documents"] = store
+    event, staged = ledger._stage(name, folder, options)
+    attempts = Attempts(ledger._timeout_s)
+    while "recorded" not in event:
+        if dry_run:
+            return ledger._dry_run(event)
+        try:
+            return record(
+                ledger, event, staged, store, record_denial=record_denial, skip_effects=skip
+            )
+        except DeniedError as denial:
+            if not attempts.go_on(denial):
+                raise
+            event = renewed(event, ledger._stage(name, folder, options)[0], denial)
+    return earlier_receipt(ledger, event["recorded"], event["event_hash"])
+
+
+def refuse_once(options: Mapping[str, Option], what: str) -> None:
+    if options.get("once"):
+        raise InvalidError(f"{what} cannot use once=True", "omit the argument")
+
+
 @waits
 def record(
     ledger: Ledger,
@@ -104,7 +139,7 @@ def record(
         try:
             receipt = _wait(ledger, service.post_batch(batch))
         except DeniedError as denial:
-            raise explained(denial, why) from None
+            raise _explained(denial, why) from None
         if not allowed:
             store(ledger, staged, folder)
     effects = expected.effects if expected is not None and expected.allowed else Effects()
@@ -157,7 +192,15 @@ def earlier_receipt(ledger: Ledger, index: int, event_hash: str | None = None) -
         return receipt
 
 
-def explained(denial: DeniedError, why: str) -> DeniedError:
+def foreseen(ledger: Ledger, expected: DryRun, event: Any, subject: str) -> DeniedError:
+    """Return the denial of a dry run, with the reason why no delegation covers the event."""
+    causes = None
+    if "responsibility" in expected.rules:
+        causes = ledger._json(lib.tally_delegations_explain, event.data, event.size)
+    return _explained(denied(expected.failed_rules, advice=causes, subject=subject), expected.why)
+
+
+def _explained(denial: DeniedError, why: str) -> DeniedError:
     """Add the facts that a dry run reported to a denial."""
     if not why:
         return denial
