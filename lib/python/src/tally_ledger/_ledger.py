@@ -8,14 +8,13 @@ import logging
 import os
 import re
 import threading
-from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
+from . import _deployments, _recording
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
-from ._effects import Effects, refusals
 from ._files import rereadable
 from ._folder import Files, Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
@@ -24,7 +23,7 @@ from ._options import Option, option
 from ._pages import Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, prove, trusted, verify
+from ._receipt import Receipt, trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -35,12 +34,8 @@ from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from ._watch import Watch
 from .errors import (
-    DeadlineError,
-    DeniedError,
     InvalidError,
     MalformedError,
-    MismatchError,
-    QuorumError,
     TallyError,
 )
 
@@ -53,8 +48,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 log = logging.getLogger("tally_ledger")
-MEMBERS_MAX = 23  # LIMIT_MEMBERS
-BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
 
 
 class Ledger:
@@ -98,6 +91,7 @@ class Ledger:
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
         self._idle_brief: list[Any] = []  # the same with a short time limit
         self._lock = threading.Lock()
+        self._turns: dict[tuple[str, str], threading.Lock] = {}  # see _deployments.py
         self._opened: Service | None = None
         if outbox:
             self._service()  # sends the events that an earlier process left
@@ -180,7 +174,7 @@ class Ledger:
         gate = Gate(self._trust, cache, max_age)
         source, target = Resolved(folder), None if copy is None else Resolved(copy).path
         self._demand(question, source.path, base, gate, copy, copy_base)
-        _copy(question, target, copy_base)
+        question.copy(target, copy_base)
         return source.to_load() if target is None else target
 
     @waits
@@ -230,7 +224,7 @@ class Ledger:
         yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
         with contextlib.ExitStack() as on_error:
             watch = on_error.enter_context(Watch(self, yes, question.name(folder), max_age))
-            _copy(question, copy, copy_base)
+            question.copy(copy, copy_base)
             watch.wait(0)  # a copy can take minutes
             watch.folder = source.to_load() if copy is None else copy
             if on_stop is not None:
@@ -368,71 +362,23 @@ class Ledger:
         """
         if dry_run:
             return self._dry_run(event)
-        return self._record(
-            event, None, self._documents, record_denial=record_denial, skip_effects=skip_effects
+        return _recording.record(
+            self,
+            event,
+            None,
+            self._documents,
+            record_denial=record_denial,
+            skip_effects=skip_effects,
         )
 
     @waits
     def _dry_run(self, event: Event, *, brief: bool = False) -> DryRun:
         self._signers.demand()
         trust = self._opened.trust if self._opened else trusted(self._trust)
-        batch = self._batch(lib.tally_batch_prepare, event, trust)
+        batch = self._batch(lib.tally_batch_prepare, [event], trust)
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
             return ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
-
-    @waits
-    def _record(
-        self,
-        event: Event,
-        staged: Any,
-        folder: str | os.PathLike[str] | None,
-        *,
-        record_denial: bool,
-        skip_effects: bool,
-    ) -> Receipt:
-        """Record an event. Its staged documents are stored first, unless a denial is expected."""
-        service, expected = self._service(), None
-        if record_denial and not staged:
-            if not skip_effects:
-                with contextlib.suppress(TallyError):  # the event must still reach an outbox
-                    expected = self._dry_run(event, brief=True)
-            receipt = service.record(event)
-        else:
-            batch = self._sign(event, service.trust)
-            expected = self._ask_first(
-                batch.events[0],
-                event.get("subject", ""),
-                record_denial=record_denial,
-                skip_effects=skip_effects,
-            )
-            allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
-            if allowed:
-                self._store(staged, folder)
-            try:
-                receipt = self._wait(service.post_batch(batch))
-            except DeniedError as denial:
-                raise _explained(denial, why) from None
-            if not allowed:
-                self._store(staged, folder)
-        effects = expected.effects if expected is not None and expected.allowed else Effects()
-        for refusal_text in refusals(effects):
-            log.warning("after record %d, %s", receipt.index, refusal_text)
-        if erasure := event.get("erasure_executed"):
-            with self._client() as client:
-                Store(folder, self._trust, client, self._signers).erase(erasure["commitments"])
-        return replace(receipt, effects=effects)
-
-    def _store(self, staged: Any, folder: str | os.PathLike[str] | None) -> None:
-        if staged:
-            with self._client() as client:
-                Store(folder, self._trust, client, self._signers).put(staged)
-
-    def _wait(self, posted: Posted) -> Receipt:
-        try:
-            return posted.result(self._timeout_s)
-        except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
-            raise DeadlineError(f"no receipt arrived within {self._timeout_s} s") from None
 
     @hides_seeds
     def post(self, event: Event) -> Posted:
@@ -605,32 +551,27 @@ class Ledger:
     ) -> Receipt | DryRun:
         """Record that a version is live at an endpoint, in addition to those already there.
 
-        The method records two events: `tally deploy start`, which receives `more`, and then `tally
-        deploy activate --add`. `root` is the folder or the manifest root of the artifact that the
-        endpoint has loaded, and `hosted` the identifier of a hosted model. If the activation is
-        denied, the rollout stays in progress.
+        The method records two events in one batch: `tally deploy start`, which receives `more`, and
+        `tally deploy activate --add`. `root` is the folder or the manifest root of the artifact
+        that the endpoint has loaded, and `hosted` the identifier of a hosted model. The receipt is
+        that of the activation. If only the activation is denied, the method cancels the rollout.
+
+        The call may be repeated after any failure. It completes your own rollout of this version,
+        and returns your earlier receipt if the version is live and could still be added. Any other
+        rollout in progress causes a `DeniedError`.
 
         A dry run can evaluate only the first event, so its effects are incomplete.
         """
-        if root is None and hosted is None:
-            raise InvalidError("no artifact was given", "pass root, or hosted=PROVIDER:ID")
-        started = self._command("deploy start", endpoint=endpoint, version=version, **more)
-        if isinstance(started, DryRun):
-            return replace(started, effects=replace(started.effects, complete=False))
-        skip = more.get("skip_effects")
-        return self._command(
-            "deploy activate",
-            endpoint=endpoint,
-            root=root,
-            hosted=hosted,
-            add=True,
-            skip_effects=skip,
-        )
+        return _deployments.add(self, version, endpoint, root, hosted, more)
 
     @records
     def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt | DryRun:
-        """Record that one version has left an endpoint, as `tally deploy retire --version` does."""
-        return self._command("deploy retire", endpoint=endpoint, version=version, **more)
+        """Record that one version has left an endpoint, as `tally deploy retire --version` does.
+
+        The method also cancels a rollout of this version, whoever has started it. If you have
+        already removed the version, it returns the receipt of that event.
+        """
+        return _deployments.remove(self, version, endpoint, more)
 
     @records
     def command(
@@ -644,7 +585,8 @@ class Ledger:
 
         If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
         With `once=True`, an event that you have already recorded is not sent again, and the method
-        returns its receipt.
+        returns its receipt. If another client changes the subject at the same moment, the method
+        tries again, provided that the command still describes the same change.
 
         Args:
             name: The command, such as "deploy start".
@@ -660,18 +602,7 @@ class Ledger:
     def _command(
         self, name: str, folder: str | os.PathLike[str] | None = None, /, **options: Option
     ) -> Receipt | DryRun:
-        self._signers.demand()
-        record_denial = bool(options.pop("record_denial", False))
-        dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
-        if dry_run:
-            _refuse_once(options, "a dry run")
-        store = self._store_of(options)
-        event, staged = self._stage(name, folder, {**options, "documents": store})
-        if "recorded" in event:
-            return self._earlier_receipt(event["recorded"], event["event_hash"])
-        if dry_run:
-            return self._dry_run(event)
-        return self._record(event, staged, store, record_denial=record_denial, skip_effects=skip)
+        return _recording.command(self, name, folder, options)
 
     @waits
     def draft(
@@ -689,34 +620,11 @@ class Ledger:
         """
         dry_run, store = options.pop("dry_run", False), self._store_of(options)
         options.pop("skip_effects", None)
-        _refuse_once(options, "a draft")
+        _recording.refuse_once(options, "a draft")
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if not dry_run:
-            self._store(staged, store)
+            _recording.store(self, staged, store)
         return event
-
-    @waits
-    def _earlier_receipt(self, index: int, event_hash: str) -> Receipt:
-        """Fetch and verify the receipt of an event that a node reports as recorded."""
-        trust, needed = trusted(self._trust), 1
-        while True:  # the node raises QuorumError once `needed` is too high
-            data = self._ask(
-                lambda result: bytes(ffi.buffer(result.proof.data, result.proof.size)),
-                lib.tally_client_prove,
-                index,
-                needed,
-                min(BRIEF_MS, self._timeout_ms // 2),
-            )
-            try:
-                receipt = prove(data, trust, members_suffice=True)
-            except QuorumError:
-                if needed == MEMBERS_MAX:
-                    raise
-                needed += 1
-                continue
-            if not receipt.allowed or receipt.event_hash != event_hash:
-                raise MismatchError(f"record {index} is not the event that a node reported")
-            return receipt
 
     def _store_of(self, options: Mapping[str, Option]) -> str | None:
         given = options.get("documents") or self._documents
@@ -879,7 +787,7 @@ class Ledger:
         keep: list[Any] = []
         options = self._options(keep, fresh=fresh)
         if brief:
-            options.timeout_ms = min(BRIEF_MS, 1 + self._timeout_ms // 3)
+            options.timeout_ms = min(_recording.BRIEF_MS, 1 + self._timeout_ms // 3)
         client = ffi.new("struct tally_client **")
         call(lib.tally_client_open_as, options, self._certificate(keep), client)
         return ffi.gc(client[0], closing(lib.tally_client_close))
@@ -911,15 +819,15 @@ class Ledger:
         with self._client(fresh=fresh) as client:
             return ask(then, function, client, *arguments)
 
-    def _sign(self, event: Event, trust: bytes) -> Any:
-        return self._batch(lib.tally_batch_sign, event, trust)
+    def _sign(self, event: Event, trust: bytes, then: Event | None = None) -> Any:
+        return self._batch(lib.tally_batch_sign, [event, then] if then else [event], trust)
 
-    def _batch(self, function: Any, event: Event, trust: bytes) -> Any:
+    def _batch(self, function: Any, events: Sequence[Event], trust: bytes) -> Any:
         batch = ffi.new("struct tally_batch **")
         signers = self._signers
-        chars = ffi.new("char[]", json.dumps(event).encode())
-        events = ffi.new("char *[1]", [chars])
-        arguments = trust, len(trust), events, 1, signers.array, signers.count, batch
+        texts = [ffi.new("char[]", json.dumps(event).encode()) for event in events]
+        array = ffi.new("char *[]", texts)
+        arguments = trust, len(trust), array, len(texts), signers.array, signers.count, batch
         call(function, *arguments, warns=function == lib.tally_batch_sign)
         return ffi.gc(batch[0], lib.tally_batch_free)
 
@@ -943,16 +851,8 @@ class Ledger:
             log.warning("the event's effects are unknown, because its dry run failed: %s", failure)
             return None
         if expected.precondition and expected.failed_rules and not record_denial:
-            raise _explained(self._denied(expected.failed_rules, event, subject), expected.why)
+            raise _recording.foreseen(self, expected, event, subject)
         return expected
-
-    def _denied(self, rules: tuple[int, ...], event: Any, subject: str) -> DeniedError:
-        """Return the denial, with the reason why no delegation covers the event."""
-        denial = denied(rules, subject=subject)
-        if "responsibility" not in denial.rules:
-            return denial
-        causes = self._json(lib.tally_delegations_explain, event.data, event.size)
-        return denied(rules, advice=causes, subject=subject)
 
     def _json(self, function: Any, *arguments: Any) -> Any:
         """Call a function of tally/workflow.h, and parse the JSON that it returns."""
@@ -963,37 +863,6 @@ class Ledger:
             return json.loads(text(made[0]))
         finally:
             lib.tally_event_free(made[0])
-
-
-def _copy(
-    question: Question, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
-) -> None:
-    """Copy the files that were checked last. A server never finds an adapter without its base."""
-    base, artifact = (files and files.manifest for files in (question.base, question.artifact))
-    if base_to is not None:
-        assert base
-        if artifact:
-            artifact.check_apart(base_to)
-        base.copy(base_to)
-    if to is not None:
-        assert artifact
-        if base:
-            base.check_apart(to)
-            if base_to is not None:
-                base.check_apart(to, copy=base_to)
-        artifact.copy(to)
-
-
-def _refuse_once(options: Mapping[str, Option], what: str) -> None:
-    if options.get("once"):
-        raise InvalidError(f"{what} cannot use once=True", "omit the argument")
-
-
-def _explained(denial: DeniedError, why: str) -> DeniedError:
-    """Add the facts that a dry run reported to a denial."""
-    if not why:
-        return denial
-    return DeniedError(f"{denial.why}: {why}", denial.remedy, denial.rules, denial.receipt)
 
 
 @ffi.def_extern()  # type: ignore[untyped-decorator]
