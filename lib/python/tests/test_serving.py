@@ -14,7 +14,7 @@ from test_eligibility import PRODUCTION, approved_version, people, promote  # no
 from test_gate import revoke_version, root_only_copy
 
 import tally_ledger
-from tally_ledger import _gate, _serving, errors
+from tally_ledger import _gate, _scratch, _serving, errors
 from tally_ledger._serving import Gate, Moment, Settings, verify_copy
 
 pytestmark = pytest.mark.usefixtures("adapter")
@@ -276,9 +276,9 @@ def test_weights_without_registered_digests_are_read_once(gates, people, cluster
 
 def test_only_the_copies_of_a_killed_server_are_deleted(tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    (live, lock), (killed, released) = _serving._new_folder(), _serving._new_folder()
+    (live, lock), (killed, released) = (_scratch.new_folder(_serving.COPIES) for _ in range(2))
     os.close(released)
-    os.close(_serving._new_folder()[1])
+    os.close(_scratch.new_folder(_serving.COPIES)[1])
     assert (Path(live).exists(), Path(killed).exists()) == (True, False)
     os.close(lock)
 

@@ -8,12 +8,9 @@ A thread repeats the questions that no watch follows, and begins each round at a
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import logging
 import math
 import os
-import shutil
-import tempfile
 import threading
 import time
 import weakref
@@ -22,7 +19,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from . import _gate
+from . import _gate, _scratch
 from ._calls import setting, waits
 from ._folder import Files, manifests
 from ._ledger import connect
@@ -213,29 +210,6 @@ def _is_unknown(answer: Answer) -> bool:
     return answer.code == AbsentError.code
 
 
-def _new_folder() -> tuple[str, int]:
-    """Delete the copies of killed servers, and return a new folder and its lock's descriptor."""
-    name = f"lock-{os.uname().nodename}"  # a shared file system may not share locks between hosts
-    for folder in Path(tempfile.gettempdir()).glob(COPIES + "*"):
-        with contextlib.suppress(OSError):
-            if folder.lstat().st_uid == os.getuid():
-                with (folder / name).open("r+b") as old:
-                    fcntl.flock(old, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                    shutil.rmtree(folder)
-    new = tempfile.mkdtemp(prefix=COPIES)
-    lock, path = tempfile.mkstemp(dir=new)
-    with contextlib.suppress(OSError):  # without a lock file, no other process deletes the folder
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        Path(path).rename(Path(new, name))
-    return new, lock
-
-
-def _remove(folder: str, lock: int, owner: int) -> None:
-    if os.getpid() == owner:  # a forked worker must leave its parent's copies
-        shutil.rmtree(folder, ignore_errors=True)
-    os.close(lock)
-
-
 class Gate:
     """Admits approved adapters for one base model, and keeps their leases.
 
@@ -247,8 +221,10 @@ class Gate:
         self.settings, self._bases = settings, bases
         self._ledger = connect(timeout=min(TIMEOUT_S, settings.stop_within / RENEWALS))
         self._new_gate()  # reports a missing trust file at start-up
-        self._copies, lock = _new_folder()
-        self._remove_copies = weakref.finalize(self, _remove, self._copies, lock, os.getpid())
+        self._copies, lock = _scratch.new_folder(COPIES)
+        self._remove_copies = weakref.finalize(
+            self, _scratch.remove, self._copies, lock, os.getpid()
+        )
         self._adapters: dict[str, Artifact] = {}  # by manifest root
         self._model: Artifact | None = None
         self._unregistered_model = False
