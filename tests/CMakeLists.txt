@@ -236,7 +236,7 @@ tally_test(peers/verifier_page 1800 THOROUGH FIRST RELEASE
 
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
 tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)
-foreach(peer litellm mlflow)
+foreach(peer hub litellm locations mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py ${peer})
 endforeach()
 foreach(peer examples minio_bucket open_log witnesses)

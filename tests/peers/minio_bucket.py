@@ -25,9 +25,8 @@ from runner.mock_s3 import REGION, ROOT, Key, Service
 from runner.process_tree import unshare
 from support import check, good, until
 
-from peer_cache import conda_package
+from peer_cache import MINIO, conda_package
 
-MINIO = "minio-server=2025.01.20.14.49.07"
 PAGE = 1000
 
 

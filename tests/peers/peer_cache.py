@@ -19,6 +19,7 @@ CACHE = Path(
     os.environ.get("TALLY_PEERS")
     or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tally-peers"
 )
+MINIO = "minio-server=2025.01.20.14.49.07"
 
 
 def skip(reason: str) -> NoReturn:
@@ -96,6 +97,16 @@ def conda_package(requirement: str) -> Path:
             _install("micromamba", "create", "--yes", f"--prefix={folder / 'env'}", *channel, requirement)
             (folder / "complete").touch()
         return folder / "env" / "bin"
+
+
+def debian_package(name: str) -> Path:
+    """Return the bin folder of a Debian package, which is only unpacked so that no service starts."""
+    with _entry("debian", name) as folder:
+        if not (folder / "complete").exists():
+            _install("apt-get", "download", name, cwd=folder)
+            _install("dpkg", "--extract", max(folder.glob("*.deb")), folder)
+            (folder / "complete").touch()
+        return folder / "usr" / "bin"
 
 
 def generated_file(script: Path, *requirements: str) -> Path:

@@ -6,6 +6,7 @@ registry nothing is tested, which is said.
 `test_python.py sdist` installs an sdist instead, which compiles libtally, checks the types and the style, and runs all tests.
 `test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
+`test_python.py locations` starts MinIO and a Docker registry in such a namespace, and `test_python.py hub` reads the Hugging Face Hub.
 `test_python.py pipeline` runs only the test of recipes; TALLY_ADAPTERS sets its size."""
 import fcntl
 import hashlib
@@ -21,8 +22,10 @@ from support import BIN, SOURCE, check, good
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "conformance", "files", "gate", "ledger", "litellm", "pages", "reports", "serving", "trainer", "transformers", "truth", "vllm", "watch")]
+    "conformance", "files", "gate", "ledger", "litellm", "locations", "pages", "reports", "serving", "trainer", "transformers",
+    "truth", "vllm", "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
+LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 BUILD = pathlib.Path(BIN).resolve().parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tally")
 PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
@@ -55,6 +58,14 @@ def isolation() -> list[str]:
     return ISOLATED
 
 
+def install_servers() -> None:
+    """Put the programs that hold and fill locations on the PATH."""
+    sys.path.append(os.path.join(SOURCE, "tests/peers"))
+    from peer_cache import MINIO, conda_package, debian_package
+    folders = conda_package(MINIO), conda_package("oras=1.2.3"), debian_package("docker-registry")
+    os.environ["PATH"] = os.pathsep.join([os.environ["PATH"], *map(str, folders)])
+
+
 def make_sdist(programs, folder):
     """Return the unpacked sdist. It is always in the same place, so that only what changed is compiled."""
     shutil.rmtree(folder, ignore_errors=True)
@@ -75,8 +86,11 @@ def install(programs, source, folder, *settings):
 
 def main():
     part = sys.argv[1] if len(sys.argv) > 1 else "package"
-    isolated = isolation() if part == "litellm" else []
-    programs = tools(TESTS / ("requirements.txt" if part in ("package", "pipeline") else "requirements-%s.txt" % part))
+    isolated = isolation() if part in ("litellm", "locations") else []
+    if part == "locations":
+        install_servers()
+    requirements = "requirements.txt" if part in ("package", "pipeline") else "requirements-%s.txt" % part
+    programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements))
     folder = BUILD / "python" / part
     if part == "sdist":
         install(programs, make_sdist(programs, folder / "source"), folder)
@@ -85,9 +99,11 @@ def main():
         good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
     else:
         install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", ""))
-    files = FILES.get(part, ["test_%s.py" % part])
+    files = (FILES | LOCATIONS).get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
+    if tests.returncode == 77:
+        sys.exit(77)
     check(tests.returncode == 0, "the tests of lib/python")
 
 

@@ -20,6 +20,7 @@ from ._files import rereadable
 from ._folder import Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
+from ._locations import localised, set_source
 from ._options import Option, option
 from ._pages import Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
@@ -447,6 +448,7 @@ class Ledger:
         quantises: str | None = None,
         prompts_for: str | None = None,
         run: str | None = None,
+        source: str | None = None,
         **more: Option,
     ) -> Receipt | DryRun:
         """Register a folder as a version of a model, as `tally register` does.
@@ -455,7 +457,9 @@ class Ledger:
         some out, pass their paths or patterns, as in `withhold=["prompts/*"]`.
 
         Args:
-            folder: The folder that contains the artifact, one .gguf file, or "ollama:NAME".
+            folder: The folder that contains the artifact, one .gguf file, "ollama:NAME", or a
+                location such as "s3://BUCKET/PREFIX", "hf://ORG/NAME@REVISION" or
+                "oci://REGISTRY/REPOSITORY:TAG". Its files are then downloaded and removed again.
             model: The name of the model.
             version: The name of the new version.
             hosted: The identifier of a model that runs at a provider, as "PROVIDER:ID". The folder
@@ -471,28 +475,32 @@ class Ledger:
                 with the prompts and settings in `folder`. `check()` takes those weights as `base`.
             run: The training run that produced the artifact. If the run was repeated, the version
                 names the attempt whose output is `folder`.
+            source: Where the files came from. By default, a location is recorded with its commit or
+                digest and without credentials, and a path is not recorded.
         """
 
         def root() -> str:
             files = "" if folder is None else manifest_root(folder)
             return files if hosted is None else hosted_root(hosted, files)
 
-        if run is not None:
-            run = producer(self._history, model, run, root)
-        return self._command(
-            "register",
-            folder,
-            model=model,
-            version=version,
-            hosted=hosted,
-            base=base,
-            trained_on=trained_on,
-            merges=merges or None,
-            quantises=quantises,
-            prompts_for=prompts_for,
-            run=run,
-            **more,
-        )
+        self._signers.demand()
+        with localised("register", folder, {**more, "source": source}) as (folder, more):
+            if run is not None:
+                run = producer(self._history, model, run, root)
+            return self._command(
+                "register",
+                folder,
+                model=model,
+                version=version,
+                hosted=hosted,
+                base=base,
+                trained_on=trained_on,
+                merges=merges or None,
+                quantises=quantises,
+                prompts_for=prompts_for,
+                run=run,
+                **more,
+            )
 
     @records
     def evaluate(
@@ -633,7 +641,8 @@ class Ledger:
 
         Args:
             name: The command, such as "deploy start".
-            folder: The folder argument, for commands that have one.
+            folder: The folder argument, for commands that have one. It may be a location, as in
+                `register()`, which a base, a data set or code records as its source.
             options: The options that `tally help COMMAND` lists, with underscores for dashes. A
                 trailing underscore is dropped, for names that are Python keywords.
 
@@ -707,11 +716,21 @@ class Ledger:
         given = options.get("documents") or self._documents
         return option(given) if given else setting("TALLY_DOCUMENTS")
 
-    @waits
     def _stage(
         self, name: str, folder: str | os.PathLike[str] | None, options: Mapping[str, Option]
     ) -> tuple[dict[str, Any], Any]:
         """Build an event, and return it with its documents, or with None if it has none."""
+        with localised(name, folder, options) as (local, given):
+            source = given.pop("source", None) if name == "register" else None
+            event, staged = self._build(name, local, given)
+        if source and "recorded" not in event:
+            set_source(event, option(source))
+        return event, staged
+
+    @waits
+    def _build(
+        self, name: str, folder: str | os.PathLike[str] | None, options: Mapping[str, Option]
+    ) -> tuple[dict[str, Any], Any]:
         keep: list[Any] = []
         given = [
             {
