@@ -118,8 +118,7 @@ def _reading(location: str) -> Iterator[None]:
 def _from_bucket(location: str, download: Download) -> str:
     extra = "s3" if location.startswith(("s3://", "s3a://")) else "fsspec"
     fsspec = library("fsspec", extra)
-    # For other protocols, fsspec's own error names the package that is missing.
-    with needs(extra) if extra == "s3" else contextlib.nullcontext():
+    with needs(extra):  # fsspec's error names the protocol's package
         store, top = fsspec.core.url_to_fs(location, skip_instance_cache=True)
     files = _objects(store, top)
     download.expect(sum(entry["size"] or 0 for entry in files.values()))
@@ -140,6 +139,8 @@ def _objects(store: Any, top: str) -> dict[str, dict[str, Any]]:
     """List the files at a path by their relative names, without the markers of directories."""
     store.invalidate_cache()
     found = store.info(top)
+    if found.get("mimetype") == "text/html":
+        raise InvalidError("it is a web page", "give the URL of a file, a bucket or a repository")
     if found["type"] == "file" and found["size"] != 0:
         return {PurePosixPath(top.partition("?")[0]).name: _facts(found) | {"name": top}}
     prefix = top.rstrip("/") + "/" if top else ""

@@ -20,9 +20,10 @@ def needs(extra: str) -> Iterator[None]:
     try:
         yield
     except ImportError as missing:
-        raise InvalidError(
-            f"a client library is missing ({missing})", f"run pip install 'tally-ledger[{extra}]'"
-        ) from None
+        remedy = f"run pip install 'tally-ledger[{extra}]'"
+        if extra == "fsspec":
+            remedy += ", and install the package of the URL's protocol"
+        raise InvalidError(f"a client library is missing ({missing})", remedy) from None
 
 
 def library(module: str, extra: str) -> Any:

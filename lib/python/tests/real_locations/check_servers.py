@@ -5,7 +5,9 @@ that has only loopback. All credentials are dummies.
 """
 
 import contextlib
+import functools
 import hashlib
+import http.server
 import json
 import os
 import shutil
@@ -16,6 +18,7 @@ import threading
 from pathlib import Path
 
 import pytest
+import requests
 import s3fs
 import zstandard
 from support import SOURCE, good, until
@@ -193,11 +196,59 @@ def test_a_registry_needs_credentials(home, model, tmp_path, monkeypatch):
                 assert names(files.folder) == ["empty"]
 
 
+class TokenFront(http.server.BaseHTTPRequestHandler):
+    """Puts the registry behind the bearer tokens that hosted registries use."""
+
+    def do_GET(self):
+        status, body = 401, b""
+        if self.path == "/token?service=test":
+            status, body = 200, b'{"token": "dummy-token"}'
+        elif self.headers["Authorization"] == "Bearer dummy-token":
+            url, accept = f"http://{REGISTRY}{self.path}", {"Accept": self.headers["Accept"]}
+            status, body = 200, requests.get(url, headers=accept, auth=(USER, PASSWORD)).content
+        self.send_response(status)
+        realm = f"http://{self.headers['Host']}/token"
+        self.send_header("WWW-Authenticate", f'Bearer realm="{realm}",service="test"')
+        self.end_headers()
+        self.wfile.write(body)
+
+    def handle(self):
+        if self.connection.recv(1, socket.MSG_PEEK) == b"G":
+            super().handle()
+        else:  # a TLS handshake
+            self.connection.recv(1 << 16)
+            self.wfile.write(b"HTTP/1.0 400 Bad Request\r\n\r\n")
+
+
+@pytest.mark.usefixtures("registry")
+def test_a_registry_may_demand_a_token(model):
+    origin = push("token", model, ".")
+    with http.server.HTTPServer(("127.0.0.1", 0), TokenFront) as front:
+        threading.Thread(target=front.serve_forever, daemon=True).start()
+        with fetched(origin.replace(REGISTRY, f"localhost:{front.server_port}")) as files:
+            assert manifest_root(files.folder) == manifest_root(model)
+        front.shutdown()
+
+
+def test_a_web_server_gives_files_but_no_folders(model):
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=model)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as web:
+        threading.Thread(target=web.serve_forever, daemon=True).start()
+        top = f"http://127.0.0.1:{web.server_port}/"
+        with fetched(f"{top}large.dat?signature={PASSWORD}") as files:
+            assert manifest_root(files.folder) == manifest_root(model / "large.dat")
+            assert files.origin == f"{top}large.dat"
+        with pytest.raises(errors.InvalidError, match="web page"), fetched(top):
+            pass
+        web.shutdown()
+
+
 @pytest.mark.usefixtures("bucket", "registry")
 @pytest.mark.parametrize(
     ("location", "kind"),
     [
         ("s3://models/v", errors.NotFoundError),
+        ("sftp://127.0.0.1/v1", errors.InvalidError),  # paramiko is not installed
         ("s3://absent/v1", errors.NotFoundError),
         (f"s3://{USER}:{PASSWORD}@models/v1", errors.TallyError),
         (f"oci://{REGISTRY}/acme/scorer:absent", errors.NotFoundError),
