@@ -23,7 +23,7 @@ static const struct cli_section sections[] = {
     {"Register models and their inputs", CLI_SECTION_OTHER,
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "
-     "run fail"},
+     "run fail, import"},
     {"Evaluate and review", CLI_SECTION_OTHER,
      "diff, evaluate, evaluate retract, assess, attest, annotate, ask, answer, reject, "
      "withdraw"},

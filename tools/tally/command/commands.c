@@ -8,7 +8,7 @@
 /* clang-format off */
 #define FIRST(X) \
     X(setup) X(keygen) X(genesis_new) X(genesis_sign) X(genesis_seal) X(adapter_root) \
-    X(adapter_show) X(register) X(attest)
+    X(adapter_show) X(register) X(import) X(attest)
 #define REST(X) \
     X(pending) X(diff) X(recipe_show) X(recipe_list) X(append) X(outbox) X(sign) \
     X(key_passphrase) X(key_invite) X(key_show) X(events_describe) X(events) X(schema) \

@@ -24,7 +24,8 @@ from ._calls import background
 from ._mlflow.gate import PROMPT_SOURCES, BannedError, Refused, Unavailable
 from ._mlflow.names import environments, segment, stages
 from ._mlflow.outbox import Outbox, log
-from ._mlflow.tables import BASE_TAG, CHANGES, ERROR_TAG, MODELS, RECORD_TAG, TIER_TAG
+from ._mlflow.tables import CHANGES, MODELS
+from ._mlflow.tags import BASE_TAG, ERROR_TAG, RECORD_TAG, TIER_TAG
 from .errors import TallyError
 
 if TYPE_CHECKING:

@@ -1,7 +1,8 @@
-"""A command that records an existing MLflow registry in a ledger.
+"""A command that prepares an existing MLflow registry for the registry store.
 
-Run `python -m tally_ledger.mlflow_import --help`. The import changes no alias, stage or READY
-status in MLflow. It may run while the server runs, and a second run continues an interrupted one.
+Run `python -m tally_ledger.mlflow_import --help`. It links the versions that `tally import` has
+recorded, and records the other versions and the aliases. It changes no alias, stage or READY status
+in MLflow. It may run while the server runs, and a second run continues an interrupted one.
 """
 
 from __future__ import annotations
@@ -20,11 +21,12 @@ from sqlalchemy import make_url, select
 from sqlalchemy.exc import SQLAlchemyError
 
 from ._folder import manifest_root
-from ._mlflow.events import NO_BASE, version_options
+from ._mlflow.events import DEFAULT_TIER, NO_BASE, named_base, version_options
 from ._mlflow.files import BACKEND, DESTINATION
 from ._mlflow.gate import PROMPT_SOURCES, Unavailable
-from ._mlflow.names import stages
+from ._mlflow.names import segment, stages
 from ._mlflow.outbox import NOT_DELETED, Outbox, is_recorded
+from ._mlflow.tags import TIER_TAG
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -36,6 +38,26 @@ Item = tuple[str, str, int, str]  # the kind, the model, the version, and an ali
 
 
 class _Import(Outbox):
+    def __init__(self, store_uri: str, tier: str | None) -> None:
+        super().__init__(store_uri)
+        self._stated = {TIER_TAG: tier} if tier else {}
+
+    def _tags(self, version: Any) -> dict[str, str]:
+        return self._stated | super()._tags(version)
+
+    def _model_name(self, name: str) -> str:
+        return self._subject(name) or segment(name)
+
+    def untiered(self, ledger: Ledger, items: Sequence[Item]) -> list[str]:
+        """List the models that would be created with the default tier."""
+        first = {name: number for kind, name, number, _ in reversed(items) if kind == "version"}
+        return [
+            name
+            for name, number in sorted(first.items())
+            if TIER_TAG not in self._tags(self._version(name, number))
+            and not ledger._history(f"model/{self._model_name(name)}")
+        ]
+
     def items(self, models: Sequence[str]) -> list[Item]:
         """List the versions, and then the aliases and stages, which depend on them."""
         for name in models:
@@ -80,7 +102,8 @@ class _Import(Outbox):
         if is_recorded(version):
             return "unchanged", ""
         with self._files.folder(self.get_model_version_download_uri(name, number)) as folder:
-            options = version_options(folder, self._model(name).tags | version.tags)
+            base = named_base(ledger, self._model_name(name), number, self._tags(version))
+            options = version_options(folder, base)
             if options["base"] == NO_BASE:  # a draft needs the placeholder, which may be missing
                 manifest_root(folder)
             else:
@@ -108,6 +131,8 @@ def _parser() -> argparse.ArgumentParser:
     add("--artifacts-destination", metavar="URI", help="as for the server, if it proxies artifacts")
     add("--user", help="act on behalf of this user in TALLY_USERS, if there is no delegation")
     add("--model", action="append", default=[], help="import only this model; may be repeated")
+    tiers = ("low", "medium", "high")
+    add("--risk-tier", choices=tiers, help=f"the tier of new models without the tag {TIER_TAG}")
     add("--dry-run", action="store_true", help="check the files and bases, and write nothing")
     add("--json", action="store_true", help="print one JSON object for each item")
     return parser
@@ -121,12 +146,18 @@ def _import(options: argparse.Namespace) -> Counter[str]:
     os.environ[BACKEND] = options.backend_store_uri or database
     if options.artifacts_destination:
         os.environ[DESTINATION] = options.artifacts_destination
-    registry = _Import(database)
+    registry = _Import(database, options.risk_tier)
     if not options.dry_run:
         registry._create_tables()
     items = registry.items(options.model)
     counts: Counter[str] = Counter()
     with registry._ledger(options.user) as ledger:
+        for name in registry.untiered(ledger, items):
+            print(
+                f"warning: nobody has stated the risk tier of {name}, so it gets the tier "
+                f"{DEFAULT_TIER}; pass --risk-tier, set its tag {TIER_TAG}, or use `tally import`",
+                file=sys.stderr,
+            )
         for done, item in enumerate(items, 1):
             try:
                 if options.dry_run:

@@ -6,11 +6,9 @@ import hashlib
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import yaml
-
 from .._present import subject
 from ..errors import DeniedError, InvalidError, NotFoundError, StaleError
-from .tables import BASE_TAG, TAKEN, TIER_TAG
+from .tags import BASE_TAG, TAKEN, TIER_TAG
 
 if TYPE_CHECKING:
     from .._ledger import Ledger
@@ -18,6 +16,7 @@ if TYPE_CHECKING:
 # Every version in a ledger has a base. This placeholder is the base of models that have none.
 NO_BASE = "base/none"
 NO_BASE_ROOT = hashlib.sha256(b"tally: no base model").hexdigest()  # no folder has this root
+DEFAULT_TIER = "low"
 # MLflow's flavours whose models have no base unless a tag names one.
 STANDALONE = {"catboost", "lightgbm", "onnx", "prophet", "sklearn", "statsmodels", "xgboost"}
 
@@ -35,18 +34,28 @@ def _create(ledger: Ledger, event: dict[str, Any]) -> None:
             raise
 
 
-def _flavours(folder: str) -> set[str]:
+def create_placeholder(ledger: Ledger) -> None:
+    """Register the base of the models that have none, unless it exists."""
+    _create(ledger, ledger.draft("base register", NO_BASE_ROOT, base=NO_BASE, name="no base"))
+
+
+def flavours_of(folder: str | Path) -> set[str]:
+    """Return the flavours in a folder's MLmodel file. Without PyYAML, they are unknown."""
+    try:
+        import yaml  # MLflow requires it, but the import of a folder tree does not
+    except ImportError:
+        return set()
     try:
         return set(yaml.safe_load(Path(folder, "MLmodel").read_bytes())["flavors"])
     except (OSError, yaml.YAMLError, LookupError, TypeError):
         return set()
 
 
-def version_options(folder: str, tags: dict[str, str]) -> dict[str, Any]:
-    """Return the options of `tally register` that follow from a version's files and tags."""
-    flavours = _flavours(folder)
+def version_options(folder: str | Path, named: str | None) -> dict[str, Any]:
+    """Return the options of `tally register` for a version's files and its base, if known."""
+    flavours = flavours_of(folder)
     standalone = bool(flavours & STANDALONE)
-    base = subject("base", tags.get(BASE_TAG)) or (NO_BASE if standalone else None)
+    base = subject("base", named) or (NO_BASE if standalone else None)
     if not base:
         raise InvalidError(
             "the version's base model is unknown",
@@ -59,14 +68,22 @@ def version_options(folder: str, tags: dict[str, str]) -> dict[str, Any]:
     return {"base": base}
 
 
+def named_base(ledger: Ledger, model: str, number: object, tags: dict[str, str]) -> str | None:
+    """Return the base in a version's tags, or else the one with which an import recorded it."""
+    if BASE_TAG in tags:
+        return tags[BASE_TAG]
+    found = registered(ledger, f"model/{model}/version/{number}")
+    return base_of(found[1]) if found else None
+
+
 def draft_version(
     ledger: Ledger, folder: str, model: str, version: Any, tags: dict[str, str]
 ) -> dict[str, Any]:
     """Build a version's event, and record its model and the placeholder base if necessary."""
-    options = version_options(folder, tags)
+    options = version_options(folder, named_base(ledger, model, version.version, tags))
     if options["base"] == NO_BASE:
-        _create(ledger, ledger.draft("base register", NO_BASE_ROOT, base=NO_BASE, name="no base"))
-    about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, "low")}
+        create_placeholder(ledger)
+    about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, DEFAULT_TIER)}
     _create(ledger, ledger.draft("model create", model=model, owner=ledger.signers[-1], **about))
     try:
         event = ledger.draft(

@@ -1,26 +1,20 @@
-"""Finds and hashes the files that MLflow serves for a version."""
+"""Hashes the files that MLflow serves for a version."""
 
 from __future__ import annotations
 
 import contextlib
 import hashlib
 import os
-import posixpath
-import tempfile
-import urllib.parse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import mlflow
-from mlflow.store.artifact.artifact_repository_registry import get_artifact_repository
 from mlflow.store.artifact.local_artifact_repo import LocalArtifactRepository
-from mlflow.store.artifact.runs_artifact_repo import RunsArtifactRepository
-from mlflow.utils.uri import append_to_uri_path
 from sqlalchemy import select
 from sqlalchemy.dialects import postgresql, sqlite
 
 from .._folder import manifest_root
-from ..errors import InvalidError, TallyError
+from .locate import downloaded, locate, reading
 from .tables import HASHES
 
 if TYPE_CHECKING:
@@ -39,12 +33,9 @@ class Files:
     @contextlib.contextmanager
     def folder(self, uri: str) -> Iterator[str]:
         """Yield the artifact's folder, or a temporary copy if its files are not local."""
-        with contextlib.ExitStack() as stack:
-            with _reading(uri):
-                repository, path = self._locate(uri)
-                local = isinstance(repository, LocalArtifactRepository)
-                copy = None if local else stack.enter_context(tempfile.TemporaryDirectory())
-                folder = repository.download_artifacts(path, copy)
+        with reading(uri):
+            repository, path = self._locate(uri)
+        with downloaded(uri, repository, path) as folder:
             yield folder
 
     def root(self, uri: str, *, again: bool) -> str:
@@ -74,7 +65,7 @@ class Files:
 
     def listing(self, uri: str) -> str:
         """Return a digest of the files' names and sizes, and of their times if they are local."""
-        with _reading(uri):
+        with reading(uri):
             repository, path = self._locate(uri)
             if isinstance(repository, LocalArtifactRepository):
                 top = Path(repository.download_artifacts(path))
@@ -84,48 +75,8 @@ class Files:
             return _digest((repository.artifact_uri, sorted(_sizes(repository, path))))
 
     def _locate(self, uri: str) -> tuple[Any, str]:
-        """Return an artifact repository and a path in it."""
-        if RunsArtifactRepository.is_runs_uri(uri):
-            return self._locate_in_run(uri)
-        parts = urllib.parse.urlparse(uri)
-        if parts.scheme == "mlflow-artifacts" and os.environ.get(DESTINATION):
-            # The server reads its own store without HTTP.
-            return get_artifact_repository(os.environ[DESTINATION]), parts.path.strip("/")
-        return get_artifact_repository(uri), ""
-
-    def _locate_in_run(self, uri: str) -> tuple[Any, str]:
-        """A runs:/ URI names artifacts of the run, or a model that the run has logged."""
         default = None if mlflow.is_tracking_uri_set() else self._database
-        client = mlflow.MlflowClient(os.environ.get(BACKEND) or default)
-        run_id, path = RunsArtifactRepository.parse_runs_uri(uri)
-        run = client.get_run(run_id).info
-        name, _, rest = (path or "").partition("/")
-        in_run = self._locate(append_to_uri_path(run.artifact_uri, path or ""))
-        logged = name and client.search_logged_models(
-            [run.experiment_id], f"name = {name!r} AND source_run_id = {run_id!r}"
-        )
-        if not logged:
-            return in_run
-        if len(logged) > 1 or in_run[0].list_artifacts(in_run[1]):  # MLflow would mix them
-            raise InvalidError(
-                f"{uri} is ambiguous, because the run has several models or folders named {name}",
-                "create the version from the logged model's URI, models:/MODEL_ID",
-            )
-        repository, top = self._locate(logged[0].artifact_location)
-        return repository, posixpath.join(top, rest).rstrip("/")
-
-
-@contextlib.contextmanager
-def _reading(uri: str) -> Iterator[None]:
-    try:
-        yield
-    except TallyError:
-        raise
-    except Exception as error:  # each kind of artifact store has its own exceptions
-        raise InvalidError(
-            f"cannot read the files at {uri}: {error}",
-            "check that they exist, and that the MLflow server may read them",
-        ) from error
+        return locate(uri, os.environ.get(BACKEND) or default, os.environ.get(DESTINATION))
 
 
 def _sizes(repository: Any, path: str) -> Iterator[tuple[str, int]]:

@@ -37,7 +37,7 @@ from ..errors import (
     WrongLedgerError,
 )
 from .names import environments, stages
-from .tables import TAKEN
+from .tags import TAKEN
 
 if TYPE_CHECKING:
     import os

@@ -45,7 +45,8 @@ from .events import behalf, draft_version, recorded_as, root_of
 from .files import Files
 from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable, only_ban
 from .names import environments, segment, stages
-from .tables import CHANGES, ERROR_TAG, MODELS, RECORD_TAG, TABLES
+from .tables import CHANGES, MODELS, TABLES
+from .tags import ERROR_TAG, RECORD_TAG
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -105,6 +106,10 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
 
     def _model(self, name: str) -> Any:
         return super().get_registered_model(name)
+
+    def _tags(self, version: Any) -> dict[str, str]:
+        """Return the tags of a version, and those that it inherits from its model."""
+        return dict(self._model(version.name).tags | version.tags)
 
     def _numbers(self, name: str, *conditions: Any) -> list[int]:
         """Return the numbers of a model's versions, in ascending order."""
@@ -439,7 +444,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
 
     def _draft_version(self, ledger: Ledger, name: str, number: int) -> dict[str, Any]:
         version = self._version(name, number)
-        tags = self._model(name).tags | version.tags
+        tags = self._tags(version)
         uri = self.get_model_version_download_uri(name, number)
         listing = self._files.listing(uri)
         with self._files.folder(uri) as folder:

@@ -1,10 +1,6 @@
-"""The tables and tags that the store keeps in MLflow's database."""
+"""The tables that the store keeps in MLflow's database."""
 
 from sqlalchemy import BigInteger, Column, Integer, MetaData, String, Table, Text
-
-BASE_TAG, TIER_TAG = "tally.base", "tally.risk-tier"  # written by users
-RECORD_TAG, ERROR_TAG = "tally.record", "tally.error"  # written only by the store
-TAKEN = "subject_exists"  # in a status message: the ledger has another version with this number
 
 TABLES = MetaData()
 MODELS = Table(

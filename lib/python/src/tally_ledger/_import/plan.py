@@ -1,0 +1,171 @@
+"""The rows of a plan, and their file."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from .._files import replace_file
+from ..errors import ConflictError, InvalidError
+from . import names
+from .table import Table, column, guarded, parse, unguarded
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+EDITED = ("version", "owner", "risk_tier", "base", "environment", "licence")
+COLUMNS = (*EDITED, "status", "note", "name", "live", "source", "manifest_root")
+
+
+@dataclass(eq=False)
+class Row:
+    """A version or a base. docs/guides/import.md describes the columns."""
+
+    version: str = ""
+    owner: str = ""
+    risk_tier: str = ""
+    base: str = ""
+    environment: str = ""
+    licence: str = ""
+    status: str = ""
+    note: str = ""
+    name: str = ""
+    live: str = ""
+    source: str = ""
+    manifest_root: str = ""  # set once the source's files were seen to be the registered ones
+    number: int = 0  # as a spreadsheet shows it
+    others: dict[int, str] = field(default_factory=dict)  # people's own cells, by position
+
+    @property
+    def subject(self) -> str:
+        return names.subject_of(self.version)
+
+    @property
+    def is_base(self) -> bool:
+        return self.subject.startswith("base/")
+
+    @property
+    def model(self) -> str:
+        """The name of the model in the ledger, or "" unless the row is a valid version."""
+        return self.subject.split("/")[1] if self.subject.startswith("model/") else ""
+
+    def remark(self, text: str, status: str | None = None) -> None:
+        self.note = f"{self.note}; {text}" if self.note else text
+        self.status = status or self.status
+
+
+@dataclass
+class Found:
+    """A version in a source: its row, and the valid names that the source proposes for it."""
+
+    row: Row
+    model: str
+    version: str
+
+
+class Plan:
+    """The rows of a file, which need not exist yet."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.rows: list[Row] = []
+        self._data = self._read()
+        self._table = parse(str(path), self._data, ["source"]) if self._data else Table([*COLUMNS])
+        present = [column(heading) for heading in self._table.headings]
+        if "version" not in present or "status" not in present:
+            raise InvalidError(
+                f"{path} is not a plan, because it lacks the column version or status",
+                "to import a list of locations, pass it as --from, and name a new file as the plan",
+            )
+        for number, cells in self._table.rows:
+            row = Row(number=number)
+            for position, (name, cell) in enumerate(zip(present, cells, strict=True)):
+                if name in COLUMNS:
+                    setattr(row, name, unguarded(cell.strip()))
+                else:
+                    row.others[position] = cell
+            self.rows.append(row)
+        self._table.headings += [name for name in COLUMNS if name not in present]
+
+    def _read(self) -> bytes:
+        return self.path.read_bytes() if self.path.exists() else b""
+
+    def save(self) -> None:
+        """Write the file, unless somebody else has changed it since it was read."""
+        columns = list(enumerate(map(column, self._table.headings)))
+        self._table.rows = []
+        for number, row in enumerate(self.rows, 2):
+            row.number = number
+            cells = [
+                guarded(getattr(row, name)) if name in COLUMNS else row.others.get(position, "")
+                for position, name in columns
+            ]
+            self._table.rows.append((number, cells))
+        if self._read() != self._data:
+            raise ConflictError(
+                f"{self.path} was edited during the import, and was left as it is",
+                "run the command again",
+            )
+        data = self._table.encode()
+        if data != self._data:
+            replace_file(self.path.resolve(), data)
+        self._data = data
+
+    def models(self) -> dict[str, list[Row]]:
+        """Return the rows of the versions, by model."""
+        grouped = defaultdict(list)
+        for row in self.rows:
+            if model := row.model:
+                grouped[model].append(row)
+        return grouped
+
+    def merge(self, found: Sequence[Found]) -> list[Row]:
+        """Add the versions that have no row yet, and return their rows.
+
+        An existing row keeps what people have entered. Its environment follows the source only if
+        the source has changed where the version is live.
+        """
+        by_source = defaultdict(list)
+        for row in sorted(self.rows, key=lambda row: row.is_base):
+            by_source[row.source].append(row)
+        model_of: dict[str, str] = {}  # by its name in the source
+        kept: set[str] = set()
+        new = []
+        for one in found:
+            if not by_source[one.row.source]:
+                new.append(one)
+                continue
+            row = by_source[one.row.source].pop(0)
+            if row.is_base:
+                continue
+            if row.live != one.row.live:
+                row.live, row.environment = one.row.live, one.row.environment
+            row.name = one.row.name
+            if row.version:
+                kept.add(row.name)
+            if row.model:
+                model_of[row.name] = row.model
+        left_out = {row.name for row in self.rows if not row.version} - kept
+        for row in self.rows:  # the source may have deleted all earlier versions of a model
+            if row.model:
+                model_of.setdefault(row.name, row.model)
+        self._name([one for one in new if one.row.name not in left_out], model_of)
+        self.rows += [one.row for one in new]
+        return [one.row for one in new]
+
+    def _name(self, new: Sequence[Found], model_of: dict[str, str]) -> None:
+        versions = {
+            model: {row.subject.rpartition("/")[2] for row in rows}
+            for model, rows in self.models().items()
+        }
+        # A name that is already valid takes precedence over one that was converted to it.
+        for one in sorted(new, key=lambda one: one.model != one.row.name):
+            if one.row.name not in model_of:
+                model_of[one.row.name] = names.unique(one.model, versions)
+            model = model_of[one.row.name]
+            taken = versions.setdefault(model, set())
+            version = names.unique(one.version, taken)
+            taken.add(version)
+            one.row.version = names.spell(model, version)

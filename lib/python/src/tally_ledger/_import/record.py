@@ -1,0 +1,118 @@
+"""Records the new rows of a plan that has been reviewed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from .._folder import manifest_root
+from .._mlflow.events import NO_BASE, NO_BASE_ROOT, create_placeholder, root_of, version_options
+from ..errors import InvalidError
+from . import sources
+from .bases import hub_name
+from .known import Base
+from .review import attempt
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .plan import Row
+    from .review import Review
+
+TEXT_MAX = 1024  # bytes in a text of an event
+
+
+class Recorder:
+    """Records bases, models and versions. The ledger alone holds the progress."""
+
+    def __init__(self, review: Review, withhold: str | None) -> None:
+        self._review, self._withhold = review, withhold
+        self._ledger, self._known = review.ledger, review.known
+
+    def rehearse(self) -> None:
+        """Mark the rows whose model the ledger would not create, such as for an unknown owner."""
+        grouped = self._review.plan.models()
+        first = {row.model: row for row in reversed(self._review.having("new")) if row.model}
+        absent = [row for row in first.values() if not self._known.model(row.model).owner]
+        for row in self._review.steps("checking models", absent):
+            with attempt(row, "incomplete"):
+                expected = self._ledger._dry_run(self._model_event(row))
+                if not expected.allowed:
+                    why = f"the ledger would not create the model ({', '.join(expected.rules)})"
+                    raise InvalidError(why, expected.why)
+            if row.status == "incomplete":
+                for other in grouped[row.model]:
+                    other.status, other.note = row.status, row.note
+
+    def run(self) -> Iterator[Row]:
+        """Yield each new row when it has been recorded or has failed."""
+        for row in sorted(self._review.having("new"), key=lambda row: not row.is_base):
+            with attempt(row, "failed"):
+                row.manifest_root = self._base(row) if row.is_base else self._version(row)
+                row.status = "recorded"
+            yield row
+
+    def _record(self, event: dict[str, Any]) -> None:
+        self._ledger.record(event, record_denial=False, skip_effects=True)
+
+    def _model_event(self, row: Row) -> dict[str, Any]:
+        return self._ledger.draft(
+            "model create",
+            model=row.model,
+            name=_text(row.name),
+            owner=row.owner,
+            risk_tier=row.risk_tier,
+        )
+
+    def _base(self, row: Row) -> str:
+        bases = self._known.bases
+        with sources.files(self._review.location(row)) as found:
+            root = manifest_root(found.folder)
+            if same := next((subject for subject in bases if bases[subject].root == root), None):
+                row.version = same
+                row.remark("these files were already registered under this name")
+                return root
+            name, revision = hub_name(row.name)[0], hub_name(found.origin)[1]
+            event = self._ledger.draft(
+                "base register",
+                found.folder,
+                base=row.subject,
+                name=_text(name),
+                source=found.origin if sources.is_url(row.source) else None,
+                revision=_text(revision.partition("/")[0]),
+                licence=row.licence or None,
+                withhold=self._withhold,
+            )
+        self._record(event)
+        bases[row.subject] = Base(root_of(event))
+        return root_of(event)
+
+    def _version(self, row: Row) -> str:
+        base, model = self._review.bases.subject(row.base), self._known.model(row.model)
+        of_base = self._review.bases.row(row.base)
+        if base == NO_BASE and base not in self._known.bases:
+            create_placeholder(self._ledger)
+            self._known.bases[base] = Base(NO_BASE_ROOT)
+        if base not in self._known.bases or (of_base and of_base.status != "recorded"):
+            raise InvalidError(f"its base {base} has not been recorded")
+        with sources.files(self._review.location(row)) as found:
+            if not model.owner:
+                self._record(self._model_event(row))
+                model.owner, model.risk_tier = row.owner, row.risk_tier
+            event = self._ledger.draft(
+                "register",
+                found.folder,
+                model=row.model,
+                version=row.subject.rpartition("/")[2],
+                source=found.origin if sources.is_url(row.source) else None,
+                withhold=self._withhold,
+                **version_options(found.folder, base),
+            )
+        self._record(event)
+        model.roots[row.subject] = root_of(event)
+        return root_of(event)
+
+
+def _text(text: str) -> str | None:
+    """Return a text in the form that an event accepts, or None if it is empty."""
+    printable = "".join(letter if letter.isprintable() else " " for letter in text)
+    return printable.encode()[:TEXT_MAX].decode(errors="ignore").strip() or None

@@ -1,0 +1,109 @@
+"""Reads and writes CSV files as spreadsheets save them."""
+
+from __future__ import annotations
+
+import codecs
+import csv
+import io
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ..errors import InvalidError
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+# A spreadsheet evaluates a cell that begins with one of =+-@. If it expects another delimiter than
+# the file has, a cell can also begin after a semicolon, a tab or a line break.
+_FORMULA = re.compile(r"""(^|[;\t\n])(?=[ "]*[-=+@'])""")
+_GUARD = re.compile(r"""(^|[;\t\n])'(?=[ "]*[-=+@'])""")
+_MONTHS = (
+    "january february march april may june july august september october november december "
+    "januar februar mrz mai juni juli oktober dezember"
+)
+_VALUE_WORDS = {"e", "t", "z", "am", "pm", "true", "false", "wahr", "falsch"} | {
+    month[:length] for month in _MONTHS.split() for length in (3, 4, None)
+}
+
+
+def is_converted(text: str) -> bool:
+    """Tell whether a spreadsheet might read a text as a formula, a number or a date."""
+    words = re.findall(r"[^\W\d_]+", text.lower())
+    return bool(text) and (bool(_FORMULA.match(text)) or _VALUE_WORDS.issuperset(words))
+
+
+def guarded(text: str) -> str:
+    """Add the apostrophes with which a spreadsheet keeps a text as it is."""
+    safe = _FORMULA.sub(r"\1'", text)
+    return f"'{safe}" if is_converted(text) and not _FORMULA.match(text) else safe
+
+
+def unguarded(cell: str) -> str:
+    """Undo `guarded()`. The spreadsheet may already have removed the first apostrophe."""
+    text = _GUARD.sub(r"\1", cell)
+    return text[1:] if text.startswith("'") and not _GUARD.match(cell) else text
+
+
+def column(heading: str) -> str:
+    """Return the name of a column, whatever the letter case and the spacing of its heading."""
+    return re.sub(r"[\s_-]+", "_", heading.strip().lower())
+
+
+@dataclass
+class Table:
+    """The headings of a file, and its rows with their numbers as a spreadsheet shows them."""
+
+    headings: list[str]
+    rows: list[tuple[int, list[str]]] = field(default_factory=list)
+    delimiter: str = ","
+
+    def encode(self) -> bytes:
+        """Return the file. Excel needs the byte order mark to recognise UTF-8."""
+        out = io.StringIO()
+        writer = csv.writer(out, delimiter=self.delimiter, quoting=csv.QUOTE_ALL)
+        writer.writerows([self.headings, *(cells for _, cells in self.rows)])
+        return out.getvalue().encode("utf-8-sig", "backslashreplace")
+
+
+def _decode(name: str, data: bytes) -> str:
+    if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
+        raise InvalidError(f"{name} is a workbook", "save it in the format CSV")
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", "replace")
+    try:
+        return data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        return data.decode("cp1252", "replace")
+
+
+def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
+    lines = io.StringIO(text, newline="")
+    rows = enumerate(csv.reader(lines, delimiter=delimiter, skipinitialspace=True), 1)
+    return ((number, cells) for number, cells in rows if "".join(cells).strip())
+
+
+def parse(name: str, data: bytes, keys: Collection[str]) -> Table:
+    """Parse a file. Its header is the first row that has one of the columns `keys`."""
+    text = re.sub(r'^"?sep=.?"?\s*?[\r\n]+', "", _decode(name, data))
+    try:
+        for delimiter in ",;\t|":
+            rows = _rows(text, delimiter)
+            for _, headings in rows:
+                if any(column(heading) in keys for heading in headings):
+                    return _table(name, headings, list(rows), delimiter)
+    except csv.Error as error:
+        raise InvalidError(f"{name} is not a CSV file: {error}") from None
+    raise InvalidError(f"{name} has no header row with the column {' or '.join(keys)}")
+
+
+def _table(
+    name: str, headings: list[str], rows: list[tuple[int, list[str]]], delimiter: str
+) -> Table:
+    columns = [column(heading) for heading in headings]
+    if twice := next((one for one in columns if one and columns.count(one) > 1), None):
+        raise InvalidError(f"{name} has the column {twice} twice", "remove or rename one")
+    width = max(len(cells) for _, cells in [(0, headings), *rows])
+    for _, cells in [(0, headings), *rows]:
+        cells += [""] * (width - len(cells))
+    return Table(headings, [row for row in rows if row[1] != headings], delimiter)

@@ -1,0 +1,5 @@
+"""The tags that the store reads and writes."""
+
+BASE_TAG, TIER_TAG = "tally.base", "tally.risk-tier"  # written by users
+RECORD_TAG, ERROR_TAG = "tally.record", "tally.error"  # written only by the store
+TAKEN = "subject_exists"  # in a status message: the ledger has another version with this number

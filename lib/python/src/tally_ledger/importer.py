@@ -1,0 +1,213 @@
+"""The command `tally import`, which brings existing models into a ledger.
+
+The package installs it as `tally-import`. [Import existing models](../guides/import.md) describes
+its use.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import logging
+import shlex
+import signal
+import sys
+from collections import Counter, defaultdict
+from pathlib import Path
+from typing import TYPE_CHECKING, NoReturn
+
+from ._calls import setting
+from ._import import sources
+from ._import.plan import COLUMNS, Plan
+from ._import.record import Recorder
+from ._import.review import TIERS, Review
+from ._ledger import connect
+from .errors import InvalidError, NotFoundError, SystemRefusedError, TallyError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from ._import.plan import Row
+
+_USAGE, _INTERRUPTED = 64, 130  # exit statuses
+_EXAMPLES = 3  # the rows that are named for a problem that many share
+
+
+class _Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        self.exit(_USAGE, f"{self.prog}: {message}\n")
+
+
+def _pairs(text: str) -> dict[str, str]:
+    pairs = [pair.strip().partition("=")[::2] for pair in text.split(",")]
+    if not all(name and environment for name, environment in pairs):
+        raise argparse.ArgumentTypeError("it must have the form NAME=ENVIRONMENT[,...]")
+    return dict(pairs)
+
+
+def _parser() -> argparse.ArgumentParser:
+    """`tally import` passes on its options, so cmd_import.c must list the same ones."""
+    parser = _Parser(
+        prog="tally import",
+        description="Import existing models. `tally help import` describes the options.",
+        allow_abbrev=False,
+    )
+    add = parser.add_argument
+    add("plan", metavar="PLAN", type=Path)
+    add("--from", dest="source")
+    add("--apply", action="store_true")
+    add("--risk-tier", choices=TIERS)
+    add("--live", type=_pairs, default={}, metavar="NAME=ENVIRONMENT[,...]")
+    for name in "owner base withhold key trust cluster ca cert cert-key documents".split():
+        add(f"--{name}")
+    add("--json", action="store_true")
+    return parser
+
+
+def _inert(text: str) -> str:
+    """Escape what a terminal would not show as text."""
+    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+
+
+def _say(text: str) -> None:
+    print(_inert(text), file=sys.stderr, flush=True)
+
+
+class _Notes(logging.Handler):
+    """Prints each note of the library once, however many versions it concerns."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._seen: set[str] = set()
+
+    def emit(self, record: logging.LogRecord) -> None:
+        if (text := record.getMessage()) not in self._seen:
+            self._seen.add(text)
+            _say(f"note: {text}")
+
+
+def _steps(what: str, rows: Sequence[Row]) -> Iterator[Row]:
+    """Yield the rows, and report every tenth part of a long step."""
+    for done, row in enumerate(rows):
+        if len(rows) > _EXAMPLES and done % max(10, len(rows) // 10) == 0:
+            _say(f"{what}: {done} of {len(rows)}")
+        yield row
+
+
+def _title(row: Row) -> str:
+    return f"row {row.number} ({row.version or row.source})"
+
+
+def _list(heading: str, notes: Iterable[tuple[Row, str]], *, brief: bool = False) -> None:
+    """Print the rows by their note. With `brief`, only the first few of each are named."""
+    grouped = defaultdict(list)
+    for row, note in notes:
+        grouped[note].append(_title(row))
+    if grouped:
+        print(f"\n{heading}:")
+    for note, titles in grouped.items():
+        shown = titles[:_EXAMPLES] if brief else titles
+        more = [f"and {len(titles) - len(shown)} more"] if len(shown) < len(titles) else []
+        print(_inert(f"  {note}"), *(_inert(f"    {one}") for one in shown + more), sep="\n")
+
+
+def _report(review: Review, unapproved: dict[Row, str]) -> None:
+    plan = shlex.quote(str(review.plan.path))
+    bases = (row for row in review.having("new") if row.is_base)
+    _list("Bases to register first", ((row, f"from {row.source}") for row in bases))
+    _list("Incomplete", ((row, row.note) for row in review.having("incomplete")), brief=True)
+    for status in ("failed", "changed", "missing"):
+        _list(status.capitalize(), ((row, row.note) for row in review.having(status)))
+    waiting = {row for row in unapproved if row.status in ("new", "incomplete")}
+    listed = [(row, why) for row, why in unapproved.items() if row not in waiting]
+    _list("Live in the source without an approval", listed)
+    counts = Counter(row.status for row in review.plan.rows)
+    summary = ", ".join(f"{count} {status}" for status, count in sorted(counts.items()))
+    print(_inert(f"{plan}: {summary}; {len(unapproved)} live without an approval").join("\n\n"))
+    if counts["incomplete"]:
+        step = f"complete {plan}; --owner, --risk-tier and --base fill all empty cells"
+    elif counts["new"]:
+        step = f"review {plan}, and run: tally import --apply {plan}"
+    elif any(row.status == "recorded" and row.environment for row in unapproved):
+        step = f"tally request --list={plan}"
+    else:
+        return
+    print(_inert(f"next: {step}"))
+
+
+def _report_json(review: Review, unapproved: dict[Row, str]) -> None:
+    rows = [
+        {"row": row.number}
+        | {name: getattr(row, name) for name in COLUMNS}
+        | {"unapproved": unapproved.get(row)}
+        for row in review.plan.rows
+    ]
+    counts = Counter(row.status for row in review.plan.rows)
+    print(json.dumps({"plan": str(review.plan.path), "counts": counts, "rows": rows}, indent=2))
+
+
+def _apply(review: Review, withhold: str | None) -> None:
+    recorder = Recorder(review, withhold)
+    recorder.rehearse()
+    if incomplete := review.having("incomplete"):
+        _say(f"nothing was recorded, because {len(incomplete)} of the rows are incomplete")
+        return
+    total = len(review.having("new"))
+    for done, row in enumerate(recorder.run(), 1):
+        _say(f"[{done}/{total}] {row.version}: {row.status}")
+
+
+def _import(options: argparse.Namespace) -> int:
+    plan = Plan(options.plan)
+    if not plan.rows and not options.source:
+        raise NotFoundError(f"{plan.path} is missing or has no rows", "create it with --from")
+    key = (options.key or setting("TALLY_KEY")) if options.apply else ()
+    if key is None:
+        raise InvalidError("--apply needs a key", "pass --key, or set TALLY_KEY")
+    given = {name: getattr(options, name) or "" for name in ("owner", "risk_tier", "base")}
+    given["owner"] = given["owner"].removeprefix("principal/")
+    if given["base"].startswith(("./", "../")):
+        given["base"] = sources.absolute(given["base"], Path())
+    access = ("ca", "trust", "documents", "cert", "cert_key")
+    with connect(options.cluster, key=key, **{n: getattr(options, n) for n in access}) as ledger:
+        review = Review(plan, ledger, _steps)
+        found = sources.find(options.source, options.live, plan.rows) if options.source else []
+        if not found and not plan.rows:
+            raise NotFoundError(f"no models were found in {options.source}")
+        review.run(set(plan.merge(found)), given, compare=bool(options.source))
+        plan.save()  # so that a repeated run uses the same names
+        try:
+            if options.apply:
+                _apply(review, options.withhold)
+            unapproved = review.unapproved()
+        finally:
+            plan.save()
+    (_report_json if options.json else _report)(review, unapproved)
+    refused = options.apply and review.having("incomplete")
+    return 1 if refused or review.having("failed", "changed") else 0
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run the command with these arguments, or those of the process, and return its exit status."""
+    options = _parser().parse_args(arguments)
+    notes, log = _Notes(), logging.getLogger("tally_ledger")
+    log.addHandler(notes)
+    if arguments is None:  # remove the downloads and save the plan, as after Ctrl-C
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        return _import(options)
+    except KeyboardInterrupt:
+        _say("tally import: interrupted; run the command again to continue")
+        return _INTERRUPTED
+    except TallyError as error:
+        _say(f"tally import: {error}")
+        return max(1, error.code)
+    except OSError as error:
+        _say(f"tally import: {error}")
+        return SystemRefusedError.code
+    finally:
+        log.removeHandler(notes)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
