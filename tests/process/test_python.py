@@ -22,7 +22,7 @@ from support import BIN, SOURCE, check, good
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "conformance", "files", "gate", "ledger", "litellm", "locations", "pages", "reports", "serving", "trainer", "transformers",
+    "conformance", "files", "gate", "import", "ledger", "litellm", "locations", "pages", "reports", "serving", "trainer", "transformers",
     "truth", "vllm", "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
@@ -82,6 +82,7 @@ def install(programs, source, folder, *settings):
     good(programs / "python", *PIP, "--no-build-isolation", *("--config-settings=" + each for each in settings),
          "--target", folder / "installed", source, timeout=900)
     os.environ["PYTHONPATH"] = str(folder / "installed")
+    os.environ["PATH"] = "%s:%s" % (folder / "installed/bin", os.environ["PATH"])
 
 
 def main():

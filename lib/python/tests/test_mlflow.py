@@ -20,6 +20,7 @@ import pytest
 from support import good, until
 from test_eligibility import people  # noqa: F401
 from test_gate import false_behaviour_copy, root_only_copy
+from test_import import read, write
 
 import tally_ledger
 
@@ -591,6 +592,43 @@ def test_an_existing_registry_is_imported_without_damage(
     assert "tally.error" not in client.get_model_version(name, "2").tags
     assert client.get_model_version_by_alias(name, "champion").version == "1"
     assert sum("version_registered" in event for event in recorded(f"model/{name}")) == 3
+
+
+def test_a_registry_is_imported_by_its_client_and_then_gated(
+    server, source, logged, cluster, capsys, monkeypatch, tmp_path
+):
+    name, plan = "Größe #1 (EU)", tmp_path / "plan.csv"
+    plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
+    monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)
+    plain.create_registered_model(name)
+    plain.create_model_version(name, f"runs:/{source.run}/adapter", source.run)
+    sklearn = logged()
+    plain.create_model_version(name, sklearn.uri, sklearn.run)
+    plain.set_registered_model_alias(name, "good", 1)
+    link = [f"--registry-store-uri={server.uri}", f"--model={name}", "--user=author"]
+    for more, warns in (([], True), (["--risk-tier=high"], False)):
+        main([*link, "--dry-run", *more])
+        assert ("nobody has stated the risk tier" in capsys.readouterr().err) == warns
+
+    good("tally", "import", f"--from=mlflow:{server.client.tracking_uri}", "--live=good=staging", plan)
+    rows = [row for row in read(plan) if row["name"] in (name, "TinyLlama-1.1B")]
+    assert [(row["base"], row["risk_tier"], row["environment"]) for row in rows] == [
+        ("", "", ""),
+        ("TinyLlama-1.1B", "", "staging"),
+        ("none", "", ""),
+    ]
+    rows[0]["version"] = "base/tiny-llama"
+    write(plan, rows)
+    key = f"--key={cluster.key('author')}"
+    good("tally", "import", "--apply", key, "--owner=author", "--risk-tier=high", plan)
+    assert read(plan)[1]["manifest_root"] == source.root
+
+    assert main(link) == 0
+    assert "nobody has stated" not in capsys.readouterr().err
+    assert "tally.record" in server.client.get_model_version(name, "1").tags
+    events = recorded(f"model/{segment(name)}")
+    assert events[0]["model_created"]["risk_tier"] == "RISK_TIER_HIGH"
+    assert sum("version_registered" in event for event in events) == 2
 
 
 class Dead(BaseException):

@@ -11,27 +11,28 @@ static enum tally_err run(struct cli *cli)
 {
     const char *words[CLI_OPTIONS_MAX + 4] = {"tally-import"};
     size_t count = 1;
-    char self[PATH_MAX];
+    char self[PATH_MAX + sizeof "/tally-import"];
 
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const struct cli_option *option = &cli->command->options[i];
         const char *value = cli->options[i].value;
 
         if (value == NULL) continue;
-        words[count++] = option->type == CLI_FLAG
-                             ? arena_printf(cli->arena, "--%s", option->name)
-                             : arena_printf(cli->arena, "--%s=%s", option->name, value);
+        words[count] = option->type == CLI_FLAG
+                           ? arena_printf(cli->arena, "--%s", option->name)
+                           : arena_printf(cli->arena, "--%s=%s", option->name, value);
+        if (words[count++] == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     }
     words[count++] = "--";
     words[count] = cli->arguments[0];
     /* A wheel installs both programs in one folder, which need not be on PATH. */
     if (realpath("/proc/self/exe", self) != NULL) {
-        *strrchr(self, '/') = '\0';
-        (void)execv(arena_printf(cli->arena, "%s/%s", self, words[0]), (char *const *)words);
+        memcpy(strrchr(self, '/'), "/tally-import", sizeof "/tally-import");
+        (void)execv(self, (char *const *)words);
     }
     (void)execvp(words[0], (char *const *)words);
     return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "cannot start %s: %s; install the Python package tally-ledger", words[0],
+                     "cannot start %s: %s; install Tally's Python package", words[0],
                      strerror(errno));
 }
 
@@ -43,8 +44,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("base", "BASE", "the base of every version whose files name none"),
     OPTION_TEXT("live", "NAME=ENVIRONMENT[,...]", "the environments of aliases and stages"),
     OPTION_TEXT("withhold", "PATTERN[,...]", "files to keep out of the document store"),
-    OPTION_TEXT("key", "FILE", "secret key of the author, for --apply",
-                .variable = "TALLY_KEY"),
+    OPTION_TEXT("key", "FILE", "key of the author, for --apply", .variable = "TALLY_KEY"),
     OPTION_TEXT("trust", "FILE", "trust file of the ledger", .variable = "TALLY_TRUST"),
     CLI_CLUSTER,
     CLI_CA,

@@ -28,6 +28,8 @@ def hub_name(text: str) -> tuple[str, str]:
     """Split a hub id or the path of a cached snapshot into a name and a revision, if it has one."""
     if cached := _SNAPSHOT.search(text):
         return f"{cached[1]}/{cached[2]}", cached[3]
+    if not text.startswith("hf://") and not _HUB_ID.fullmatch(text):
+        return text, ""
     name, _, revision = text.removeprefix("hf://").partition("@")
     return name, revision
 
@@ -72,7 +74,7 @@ class Bases:
         same = [
             subject
             for subject, base in self._known.bases.items()
-            if base.name == name and revision in ("", "main", base.revision)
+            if base.name.lower() == name.lower() and revision in ("", "main", base.revision)
         ]
         if len(same) == 1 and not row.source:
             row.version = same[0]

@@ -71,7 +71,9 @@ class Recorder:
                 row.version = same
                 row.remark("these files were already registered under this name")
                 return root
-            name, revision = hub_name(row.name)[0], hub_name(found.origin)[1]
+            name, revision = hub_name(found.origin)
+            if not revision:
+                name, revision = hub_name(row.name)[0], ""
             event = self._ledger.draft(
                 "base register",
                 found.folder,
@@ -95,9 +97,6 @@ class Recorder:
         if base not in self._known.bases or (of_base and of_base.status != "recorded"):
             raise InvalidError(f"its base {base} has not been recorded")
         with sources.files(self._review.location(row)) as found:
-            if not model.owner:
-                self._record(self._model_event(row))
-                model.owner, model.risk_tier = row.owner, row.risk_tier
             event = self._ledger.draft(
                 "register",
                 found.folder,
@@ -107,6 +106,9 @@ class Recorder:
                 withhold=self._withhold,
                 **version_options(found.folder, base),
             )
+        if not model.owner:  # only now, so that an invalid version leaves no model behind
+            self._record(self._model_event(row))
+            model.owner, model.risk_tier = row.owner, row.risk_tier
         self._record(event)
         model.roots[row.subject] = root_of(event)
         return root_of(event)

@@ -17,7 +17,6 @@ from .._locations import Fetched
 from .._mlflow.locate import downloaded, locate, reading
 from .._mlflow.names import environments, segment, stages
 from .._mlflow.tags import BASE_TAG, TIER_TAG
-from .._present import subject
 from ..errors import InvalidError, NotFoundError, SystemRefusedError
 from .plan import Found, Row
 from .sources import MLFLOW
@@ -102,7 +101,7 @@ def find(registry: str, live: Mapping[str, str], rows: Collection[Row]) -> Itera
             labels.append("latest")
         tags = model.tags | version.tags
         row = Row(name=model.name, source=f"{registry}#{model.name}/{number}")
-        row.base = subject("base", tags.get(BASE_TAG) or None) or ""
+        row.base = tags.get(BASE_TAG, "")
         row.risk_tier = tags.get(TIER_TAG, "")
         row.live = " ".join(f"{one}={governed[one]}" if one in governed else one for one in labels)
         row.environment = " ".join(sorted({governed[one] for one in labels if one in governed}))

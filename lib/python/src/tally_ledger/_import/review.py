@@ -137,10 +137,10 @@ class Review:
     def _check_model(self, model: str, rows: Sequence[Row], column: str, given: str) -> None:
         """Give the new versions of a model the one owner or tier that somebody has stated."""
         label, recorded = column.replace("_", " "), getattr(self.known.model(model), column)
-        pending = [row for row in rows if not self.known.root(row.subject)]
+        pending = {row for row in rows if not self.known.root(row.subject)}
         stated = {getattr(row, column) for row in pending} - {""}
         # A model that merely has the same name does not decide; one that this plan imported does.
-        if not stated and any(row.manifest_root == self.known.root(row.subject) != "" for row in rows):
+        if not stated and any(row.manifest_root for row in rows if row not in pending):
             stated = {recorded}
         stated = (stated or {getattr(row, column) for row in rows} - {""} or {given}) - {""}
         value, problem = min(stated, default=""), ""

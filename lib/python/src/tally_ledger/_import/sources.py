@@ -10,7 +10,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .._locations import Fetched, fetched, is_remote
+from .._locations import Fetched, fetched, is_remote, public
 from .._mlflow.events import STANDALONE, flavours_of
 from ..errors import InvalidError, NotFoundError
 from .names import natural, tidy
@@ -70,9 +70,10 @@ def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
 
 
 def _public(location: str) -> str:
-    if re.search(r"://[^/]*:[^/]*@", location):
+    url = location.removeprefix(MLFLOW)
+    if public(url) != url:
         raise InvalidError(
-            "a location contains a password, which the plan would disclose",
+            "a location contains credentials or a query, which the plan would disclose",
             "pass credentials in the environment, for example as MLFLOW_TRACKING_PASSWORD",
         )
     return location

@@ -55,7 +55,9 @@ def version_options(folder: str | Path, named: str | None) -> dict[str, Any]:
     """Return the options of `tally register` for a version's files and its base, if known."""
     flavours = flavours_of(folder)
     standalone = bool(flavours & STANDALONE)
-    base = subject("base", named) or (NO_BASE if standalone else None)
+    base = named or (NO_BASE if standalone else None)
+    if base and "/" not in base:  # a hub id is resolved when the version is registered
+        base = subject("base", base)
     if not base:
         raise InvalidError(
             "the version's base model is unknown",
