@@ -56,7 +56,9 @@ def site(cluster, adapter, tmp_path, capsys, monkeypatch):
         write(plan, [row | cells if row["version"] == version else row for row in read(plan)])
 
     source = f"--from={tree}"
-    return SimpleNamespace(tree=tree, plan=plan, team=team, source=source, add=add, run=command, edit=edit)
+    return SimpleNamespace(
+        tree=tree, plan=plan, team=team, source=source, add=add, run=command, edit=edit
+    )
 
 
 def statuses(rows):
@@ -107,12 +109,23 @@ def test_bases_are_found_and_registered_first(site, ledger):
     site.add(f"{site.team}/v2", f"acme/{site.team}-7b")
     site.add(f"{site.team}/v3", "/gone/base")
     rows = site.run(site.source, *FILL)
-    assert [row["source"] for row in rows.values()][:3] == [str(base), f"hf://acme/{site.team}-7b@main", ""]
+    assert [row["source"] for row in rows.values()][:3] == [
+        str(base),
+        f"hf://acme/{site.team}-7b@main",
+        "",
+    ]
     assert statuses(rows) == ["new", "new", "incomplete", "new", "new", "new"]
     site.edit(f"{site.team}/v2", version="")
     site.edit("base/base", version="base/tiny-llama")
     rows = site.run(site.source, "--apply")
-    assert statuses(rows) == ["recorded", "left out", "recorded", "recorded", "left out", "recorded"]
+    assert statuses(rows) == [
+        "recorded",
+        "left out",
+        "recorded",
+        "recorded",
+        "left out",
+        "recorded",
+    ]
     [event] = ledger._history(f"model/{site.team}/version/v1")
     assert event["version_registered"]["base_model"] == f"base/{site.team}"
 

@@ -610,7 +610,13 @@ def test_a_registry_is_imported_by_its_client_and_then_gated(
         main([*link, "--dry-run", *more])
         assert ("nobody has stated the risk tier" in capsys.readouterr().err) == warns
 
-    good("tally", "import", f"--from=mlflow:{server.client.tracking_uri}", "--live=good=staging", plan)
+    good(
+        "tally",
+        "import",
+        f"--from=mlflow:{server.client.tracking_uri}",
+        "--live=good=staging",
+        plan,
+    )
     rows = [row for row in read(plan) if row["name"] in (name, "TinyLlama-1.1B")]
     assert [(row["base"], row["risk_tier"], row["environment"]) for row in rows] == [
         ("", "", ""),

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ._import.plan import Row
 
 _USAGE, _INTERRUPTED = 64, 130  # exit statuses
+_ACCESS = ("ca", "trust", "documents", "cert", "cert_key")  # options for connect()
 _EXAMPLES = 3  # the rows that are named for a problem that many share
 
 
@@ -58,8 +59,8 @@ def _parser() -> argparse.ArgumentParser:
     add("--apply", action="store_true")
     add("--risk-tier", choices=TIERS)
     add("--live", type=_pairs, default={}, metavar="NAME=ENVIRONMENT[,...]")
-    for name in "owner base withhold key trust cluster ca cert cert-key documents".split():
-        add(f"--{name}")
+    for name in ("owner", "base", "withhold", "key", "cluster", *_ACCESS):
+        add("--" + name.replace("_", "-"))
     add("--json", action="store_true")
     return parser
 
@@ -168,8 +169,8 @@ def _import(options: argparse.Namespace) -> int:
     given["owner"] = given["owner"].removeprefix("principal/")
     if given["base"].startswith(("./", "../")):
         given["base"] = sources.absolute(given["base"], Path())
-    access = ("ca", "trust", "documents", "cert", "cert_key")
-    with connect(options.cluster, key=key, **{n: getattr(options, n) for n in access}) as ledger:
+    access = {name: getattr(options, name) for name in _ACCESS}
+    with connect(options.cluster, key=key, **access) as ledger:
         review = Review(plan, ledger, _steps)
         found = sources.find(options.source, options.live, plan.rows) if options.source else []
         if not found and not plan.rows:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 from pathlib import Path
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING
 from .._folder import base_folder
 from .._locations import is_remote
 from .._mlflow.events import NO_BASE
+from ..errors import TallyError
 from . import names
 from .plan import Row
 from .sources import absolute
@@ -111,5 +113,7 @@ def _on_hub(name: str, revision: str) -> str:
     hub_id = f"{name}@{revision or 'main'}"
     if not _HUB_ID.fullmatch(hub_id) or name.startswith("base/"):
         return ""
-    cached = os.fspath(base_folder(hub_id))
-    return f"hf://{hub_id}" if cached == hub_id else cached
+    with contextlib.suppress(TallyError):
+        if (cached := os.fspath(base_folder(hub_id))) != hub_id:
+            return cached
+    return f"hf://{hub_id}"

@@ -150,6 +150,9 @@ def _models_below(folder: Path, seen: set[Path]) -> list[Path]:
     if folder.resolve() in seen:
         return []
     seen.add(folder.resolve())
+    if not os.access(folder, os.R_OK | os.X_OK):
+        log.warning("%s was not searched, because you may not read it", folder)
+        return []
     entries = [path for path in folder.iterdir() if not path.name.startswith((".", "__"))]
     entries.sort(key=lambda path: (path.is_symlink(), natural(path.name)))
     present = {path.name for path in entries}
@@ -158,12 +161,9 @@ def _models_below(folder: Path, seen: set[Path]) -> list[Path]:
         return [folder]
     below = []
     for path in entries:
-        try:
-            # A link within the tree, such as `latest`, is only another name of a version.
-            if path.is_dir() and not (path.is_symlink() and seen & set(path.resolve().parents)):
-                below += _models_below(path, seen)
-        except PermissionError as error:
-            log.warning("%s was not searched: %s", path, error.strerror)
+        # A link within the tree, such as `latest`, is only another name of a version.
+        if path.is_dir() and not (path.is_symlink() and seen & set(path.resolve().parents)):
+            below += _models_below(path, seen)
     alone = [one for one in weights if one.suffix == ".gguf"]
     if any(_PART_OF_GGUF.search(one.name) for one in alone):
         alone = []
