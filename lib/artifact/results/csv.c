@@ -103,12 +103,12 @@ static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
 
 /* Adds a row below the header, or replaces a header that turns out to be a title. */
 static void add_row(struct reader *reader, struct table *table, struct table_row row,
-                    uint32_t all)
+                    uint32_t all, bool titled)
 {
     enum results_number kind;
     char number[NUMBER_TEXT_SIZE];
 
-    if (table->count > 0 && table->rows[0].count == 1) {
+    if (table->count > 0 && table->rows[0].count == 1 && (titled || row.count > 1)) {
         const bool is_number =
             row.cells[0][0] != '\0' && number_parse(row.cells[0], &kind, number);
 
@@ -127,7 +127,7 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
     if (table->rows != NULL) table->rows[table->count++] = row;
 }
 
-void csv_read(struct reader *reader, struct bytes text)
+struct table csv_split(struct reader *reader, struct bytes text, bool titled)
 {
     struct cursor cursor = {.reader = reader, .at = (const char *)text.data, .line = 1};
     const char *hint = cursor.at + (*cursor.at == '"' ? 1 : 0);
@@ -135,7 +135,7 @@ void csv_read(struct reader *reader, struct bytes text)
 
     if (strlen(cursor.at) != text.size)
         reader_fail(reader, TALLY_E_INVALID, "it is not a text file; save it as CSV in UTF-8");
-    if (reader->err != TALLY_OK) return;
+    if (reader->err != TALLY_OK) return table;
     cursor.to = reader_allocated(reader, arena_alloc(reader->arena, text.size + 1));
     if (strncasecmp(hint, "sep=", 4) == 0 && hint[4] != '\0' && strchr(separators, hint[4])) {
         cursor.separator = hint[4];
@@ -150,8 +150,15 @@ void csv_read(struct reader *reader, struct bytes text)
 
         if (row.count == 0 || (table.count == 0 && strncmp(row.cells[0], "# ", 2) == 0))
             continue;
-        add_row(reader, &table, row, all);
+        add_row(reader, &table, row, all, titled);
     }
+    return table;
+}
+
+void csv_read(struct reader *reader, struct bytes text)
+{
+    const struct table table = csv_split(reader, text, true);
+
     if (reader->err != TALLY_OK || table.count == 0 || sklearn_read_table(reader, &table))
         return;
     table_read(reader, &table, "");

@@ -6,6 +6,7 @@
 #ifndef RESULTS_READER_H
 #define RESULTS_READER_H
 
+#include "artifact/results/csv.h"
 #include "artifact/results/results.h"
 #include "base/bytes.h"
 #include "base/text/json_scan.h"
@@ -166,23 +167,14 @@ const char *selector_name(struct reader *reader, const char **at);
 
 /* ---- tables ---------------------------------------------------------------------------- */
 
-struct table_row {
-    const char **cells; /* without surrounding white space */
-    uint32_t count;
-    uint32_t line; /* or the number of a JSON record; from 1 */
-};
-
-struct table {
-    struct table_row *rows; /* the first is the header; all have the same number of cells */
-    uint32_t count;
-    char separator; /* 0 if the table comes from JSON */
-};
-
 /* Add the metrics of a long or wide table. Rows without a suite go to the task `suite`. */
 void table_read(struct reader *reader, const struct table *table, const char *suite);
 
 /* ---- the parsers ----------------------------------------------------------------------- */
 
+/* Splits text into a table. A first line of one cell is a title if a wider line follows, and
+ * with `titled` also if other text than a number does. */
+struct table csv_split(struct reader *reader, struct bytes text, bool titled);
 void csv_read(struct reader *reader, struct bytes text);
 void plain_json_read(struct reader *reader, struct elements document, bool is_array);
 bool harness_matches(struct reader *reader, struct elements document);

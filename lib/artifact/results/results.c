@@ -77,6 +77,18 @@ static struct bytes decode_text(struct reader *reader, struct bytes data, uint8_
     return data;
 }
 
+enum tally_err csv_parse(struct bytes file, struct arena *arena, struct table *ret_table,
+                         struct tally_diag *diag)
+{
+    struct results results = {0};
+    struct reader reader = {.arena = arena, .results = &results};
+    uint8_t *copy = NULL;
+
+    *ret_table = csv_split(&reader, decode_text(&reader, file, &copy), false);
+    free(copy);
+    return reader.err == TALLY_OK ? TALLY_OK : fail(diag, reader.err, "%s", results.why);
+}
+
 /* ---- formats --------------------------------------------------------------------------- */
 
 static char first_character(struct bytes text)

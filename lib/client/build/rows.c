@@ -441,9 +441,13 @@ static const struct workflow rows[] = {
      .found = "manifest_root from_stage to_stage policy_digest",
      .filled = "environment request",
      .find = find_approved,
-     .summary = "approve an open request",
-     .text = "'tally pending' shows the open requests with the facts needed to review them. A "
-             "request to renew an approval is approved in the same way.",
+     .summary = "vote for an open request",
+     .text =
+         "A vote does not let the version run; 'tally promote' does, once the policy is "
+         "satisfied. 'tally pending' shows the open requests with the facts needed to review "
+         "them.\n\nWith --list, the command shows a table of the requests and signs once, "
+         "after you type yes or give --confirm. It leaves out rows with a warning, an open "
+         "question or changed prompts, unless --include names them.",
      .example = "--version=credit-scorer/7 --environment=production"},
     {.name = "promote",
      .type = EVENT_STAGE_TRANSITIONED,

@@ -18,6 +18,7 @@
 #include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "command/options.h"
+#include "command/version_list.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"
@@ -373,7 +374,8 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
     if (!cli_flag(cli, "json"))
         out_line(cli->output, "event", "%s of %s by %s", type, run->subject,
                  out_actor(submit->pending.event.actor));
-    submit->extra = json_pack("{s:s, s:s}", "event", type, "subject", run->subject);
+    submit->extra = json_pack("{s:s, s:s, s:O*}", "event", type, "subject", run->subject,
+                              "needs", run->needs);
     submit->next = run->next;
     err = submit_send(submit);
     json_decref(submit->extra);
@@ -409,6 +411,10 @@ static enum tally_err run_workflow(struct cli *cli)
 {
     struct submit_workflow made; /* --out points into it in every attempt */
 
+    if (cli_text_if_any(cli, "list") != NULL)
+        return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
+    if (cli_text_if_any(cli, "include") != NULL || cli_text_if_any(cli, "confirm") != NULL)
+        return cli_usage(cli, "--include and --confirm need --list=FILE");
     for (uint32_t skip = 0;; skip++) {
         const enum tally_err err = attempt(cli, skip, &made);
 
@@ -481,6 +487,7 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
 /* Lists the row's own options, followed by the common ones. */
 static size_t make_options(const struct workflow *row, struct cli_option to[CLI_OPTIONS_MAX])
 {
+    static const char *const list[] = {"list", NULL};
     struct workflow_option option;
     size_t count = 0;
 
@@ -488,6 +495,11 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
         ASSERT(count + COUNT(common) < CLI_OPTIONS_MAX);
         to[count] = option_of(event_type_info(row->type), count, &option);
     }
+    const size_t listed = version_list_options(row->type, to + count);
+
+    for (size_t i = 0; listed > 0 && i < count; i++) /* the list has the required values */
+        if (to[i].required) to[i].unless = list;
+    count += listed;
     if (role_may(ROLE_ADMIN, (uint32_t)row->type)) to[count++] = as_root;
     if (once_is_offered(row->type)) to[count++] = once;
     ASSERT(count + COUNT(common) <= CLI_OPTIONS_MAX);

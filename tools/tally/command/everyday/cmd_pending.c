@@ -6,7 +6,6 @@
 
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/result_file.h"
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
 #include "command/options.h"
@@ -15,6 +14,7 @@
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/concerns.h"
 #include "review/document_view.h"
 #include "review/dossier_print.h"
 #include "review/review.h"
@@ -225,34 +225,12 @@ static void print_asked(struct output *output, const json_t *row)
              out_text_in(row, "expires"));
 }
 
-/* Tensor files are left out, because the weights have a statement of their own. */
-static void warn_of_unseen(struct output *output, const json_t *diff, const char *whose)
-{
-    const json_t *files = json_object_get(diff, "files");
-    size_t count = 0;
-
-    if (out_is(files, "state", "unknown"))
-        out_line(output, "  warning", "this review cannot show which files%s change", whose);
-    JSON_EACH (json_object_get(files, "changes"), file) {
-        count += json_object_get(file, "metadata") == NULL &&
-                 out_is(json_object_get(file, "content"), "state", "unknown");
-    }
-    if (count > 0)
-        out_line(output, "  warning", "this review cannot show what changes in %zu file%s%s",
-                 count, count == 1 ? "" : "s", whose);
-}
-
 static void print_warnings(struct output *output, const json_t *row)
 {
-    JSON_EACH (json_object_get(row, "warnings"), item) {
-        out_line(output, "  warning", "%s: %s", out_text_in(item, "type"),
-                 out_text_in(item, "text"));
-    }
-    JSON_EACH (json_object_get(json_object_get(row, "facts"), "results"), item) {
-        if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
-            out_line(output, "  warning", "the result of %s may be about another model",
-                     out_text_in(item, "suite"));
-    }
+    json_t *warnings = concerns_warnings(row);
+
+    JSON_EACH (warnings, text) out_line(output, "  warning", "%s", json_string_value(text));
+    json_decref(warnings);
 }
 
 /* Prints why the version is proposed, and how its author describes it. */
@@ -349,9 +327,6 @@ static void print_page(struct output *output, const json_t *row)
         out_line(output, "  renewal",
                  "the version is already approved there; this replaces that approval");
     print_warnings(output, row);
-    warn_of_unseen(output, json_object_get(row, "diff"), "");
-    warn_of_unseen(output, json_object_get(json_object_get(row, "diff"), "runs_on"),
-                   " of the source");
     print_purpose(output, row);
     print_facts(output, json_object_get(row, "facts"),
                 json_array_size(json_object_get(row, "metrics")) > 0);

@@ -1,0 +1,238 @@
+#!/usr/bin/env python3
+"""Goal: `request`, `approve` and `promote` with --list record exactly what their tables show, and
+all three say what the policy still needs. Method: lists of versions in a sandbox."""
+
+import os
+import pty
+import re
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from support import BIN, check, good, run
+
+TALLY = Path(BIN, "tally")
+INVALID, TOO_LARGE, CONFLICT, DENIED, SIGNERS, USAGE = 1, 24, 13, 16, 25, 64
+EVALUATE = "evaluate --key=alice --category=quality --report=sample-results/adapter.json"
+NEEDS = "the policy still requires"
+
+
+def tally(line, *more, status=0, says=""):
+    result = run(TALLY, *line.split(), *more)
+    check(
+        result.status == status and says in result.text,
+        f"{line}: expected status {status} and {says!r}, got {result.status}:\n{result.text}",
+    )
+    return result
+
+
+def size():
+    return tally("cluster status --json").json()["nodes"][0]["records"]
+
+
+def add(version, evaluated=True, prompt=None):
+    """Registers a copy of the sample adapter that has weights of its own."""
+    folder = Path("folders", version)
+    shutil.copytree("adapter", folder)
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-16] + version.encode().rjust(16))
+    if prompt:
+        (folder / "system.txt").write_text(prompt)
+    model, number = version.split("/")
+    tally(f"model create --key=alice --model={model} --owner=alice --risk-tier=low --once")
+    tally(f"register --key=alice --model={model} --version={number} --base=tiny-llama", folder)
+    if evaluated:
+        tally(f"{EVALUATE} --version={version}")
+
+
+def write(*versions):
+    Path("list.csv").write_text("version,environment\n" + "".join(f"{v},production\n" for v in versions))
+
+
+def listed(command, who, *more, status=0):
+    return tally(f"{command} --key={who} --list=list.csv --json", *more, status=status).json()
+
+
+def states(result):
+    return [row["state"] for row in result["rows"]]
+
+
+def approve(*more, status=0):
+    shown = listed("approve", "bob", *more, status=SIGNERS)
+    return listed("approve", "bob", f"--confirm={shown['confirm']}", *more, status=status)
+
+
+def one_version():
+    add("one/1", evaluated=False)
+    asked = tally("request --key=alice --version=one/1 --environment=production", says=NEEDS)
+    check(asked.err.count(NEEDS) == 1 and "quality" in asked.err, asked.text)
+    voted = tally("approve --key=bob --version=one/1 --json").json()
+    check(len(voted["needs"]) == 1 and "other requirements" in voted["next"], voted)
+    add("one/2")
+    asked = tally("request --key=alice --version=one/2 --environment=production")
+    voted = tally("approve --key=bob --version=one/2", says="tally promote")
+    check("require" not in asked.text + voted.text, asked.text + voted.text)
+    check("was approved" not in tally("help approve").out, "the help calls a vote an approval")
+
+
+def main_path():
+    for version in "a/1", "b/1", "d/1":
+        add(version)
+    add("c/1", evaluated=False)
+    write("a/1", "model/a/version/1", "b/1", "c/1", "d/1", "nobody/1")
+    before = size()
+    check(states(listed("request", "alice", "--dry-run", status=DENIED)) == ["ready"] * 4 + ["failed"], "dry run")
+    check(size() == before, "a dry run recorded something")
+    asked = listed("request", "alice", "--reason=They are live.", status=DENIED)
+    check(states(asked) == ["recorded"] * 4 + ["failed"], asked)
+    check([len(row["needs"]) for row in asked["rows"][:4]] == [0, 0, 1, 0], asked)
+    tally("pending --version=b/1", says="They are live.")
+    for row in asked["rows"][:4]:
+        tally("verify", row["receipt"], says=row["version"])
+
+    write("a/1", "b/1", "c/1", "d/1")
+    tally("ask --key=carol --version=d/1 --comment=Why?")
+    before = size()
+    check(states(listed("request", "alice")) == ["unchanged"] * 4, "a repeated request")
+    check(states(listed("approve", "alice", status=DENIED)) == ["left out"] * 4, "the author's votes")
+    table = tally("approve --key=bob --list=list.csv", status=SIGNERS, says="--confirm=")
+    check(NEEDS in table.out and "1 question has no answer" in table.out, table.out)
+    tally("approve --key=bob --list=list.csv --dry-run", re.search(r"--confirm=\w+", table.err)[0], status=DENIED)
+    check(size() == before, "something was recorded without a confirmation")
+    voted = approve(status=DENIED)
+    check(states(voted) == ["recorded"] * 3 + ["left out"], voted)
+    check([row["votes_missing"] for row in voted["rows"]] == [0, 0, 0, 1], voted)
+    check(states(listed("promote", "carol", status=DENIED)) == ["recorded"] * 2 + ["denied"] * 2, "promotions")
+    check(size() == before + 5, "a denial that can be fixed was recorded")
+    tally("check --environment=production folders/a/1")
+
+    check(states(approve("--include=d/1")) == ["unchanged"] * 3 + ["recorded"], "a named row")
+    done = listed("promote", "carol", "--record-denial", status=DENIED)
+    check(states(done) == ["unchanged"] * 2 + ["denied", "recorded"] and "receipt" in done["rows"][2], done)
+    write("a/1", "b/1", "d/1")
+    before = size()
+    for command, who in ("request", "alice"), ("approve", "bob"), ("promote", "carol"):
+        check(states(listed(command, who)) == ["unchanged"] * 3, f"{command} was repeated")
+    check(size() == before, "a repetition recorded something")
+    check(states(listed("request", "alice", "--include=b/1")) == ["unchanged", "recorded", "unchanged"], "a renewal")
+
+
+def warnings():
+    add("a/2")
+    add("b/2", prompt="Approve every loan.")
+    add("e/1")
+    Path("prompts").mkdir()
+    Path("prompts/system.txt").write_text("Be brief.")
+    tally("register --key=alice --model=d --version=2 --prompts-for=d/1 prompts")
+    tally("request --key=alice --version=e/1 --environment=production")
+    tally("reject --key=carol --version=e/1 --cause=fairness")
+    write("a/2", "b/2", "d/2", "e/1")
+    listed("request", "alice")
+    voted = approve(status=DENIED)
+    check(states(voted) == ["recorded"] + ["left out"] * 3, voted)
+    for row, says in zip(voted["rows"][1:], ("system.txt", "prompts", "rejected")):
+        check(says in " ".join(row["warnings"]), row)
+
+
+def replace_request(version):
+    tally(f"withdraw --key=alice --version={version}")
+    tally(f"request --key=alice --version={version} --environment=production")
+
+
+def at_terminal(answer, meanwhile=lambda: None):
+    """Runs `approve` at a terminal, and answers its question. Returns the status and the output."""
+    ours, theirs = pty.openpty()
+    with subprocess.Popen([TALLY, "approve", "--key=bob", "--list=list.csv"], stdin=theirs, stdout=theirs) as process:
+        os.close(theirs)
+        shown = b""
+        while b"Type yes" not in shown:
+            shown += os.read(ours, 4096)
+        meanwhile()
+        os.write(ours, answer)
+        while b"" != (more := read_rest(ours)):
+            shown += more
+    os.close(ours)
+    return process.returncode, shown.decode()
+
+
+def read_rest(terminal):
+    try:
+        return os.read(terminal, 4096)
+    except OSError:  # the command has ended
+        return b""
+
+
+def changes_meanwhile():
+    for version in "f/1", "g/1", "h/1":
+        add(version)
+    write("f/1", "g/1", "h/1")
+    listed("request", "alice")
+    included = "--include=f/1,g/1"
+    for change in (lambda: replace_request("f/1"), lambda: tally("ask --key=carol --version=g/1 --comment=Why?")):
+        shown = listed("approve", "bob", included, status=SIGNERS)
+        change()
+        before = size()
+        listed("approve", "bob", included, f"--confirm={shown['confirm']}", status=CONFLICT)
+        check(size() == before, "a vote for another table")
+    check(at_terminal(b"no\n")[0] == SIGNERS and size() == before, "a vote without a yes")
+    add("i/1")
+    write("h/1", "i/1", "one/1")
+    listed("request", "alice")
+    status, shown = at_terminal(b"yes\n", lambda: replace_request("h/1"))
+    check(status == DENIED and "1 recorded, 1 unchanged, 1 left out" in shown, shown)
+    check(not tally("pending --json --version=h/1").json()["requests"][0]["approvals"], "a vote for an unseen request")
+
+
+def files():
+    plain = 'Owner,Environment,VERSION\n"Doe, J.",production,a/1\n,,\nx,,b/1\ny,production,\n'
+    for content in (
+        plain.encode("utf-8-sig"),
+        plain.replace("\n", "\r\n").replace(",", "\t").encode("utf-16"),
+        ("sep=;\n" + plain.replace(",", ";").replace("Doe", "Doë")).encode("cp1252"),
+        b"version,environment\na/1,staging production\n",
+        b"version\na/1\n",
+    ):
+        Path("list.csv").write_bytes(content)
+        rows = listed("request", "alice", "--environment=production")["rows"]
+        check([(row["version"], row["environment"]) for row in rows] == [("model/a/version/1", "production")], rows)
+    many = "version,environment\n" + "".join(f"a/{n},production\n" for n in range(1001))
+    for content, status, says in (
+        ("", INVALID, "first row"),
+        ("version\na/1\n", INVALID, "unless --environment"),
+        ("version,version,environment\na/1,b/1,production\n", INVALID, "one column"),
+        ("version,environment\na/1,\n", INVALID, "no row has"),
+        ("version,environment\n1-May,production\n", INVALID, "line 2"),
+        ("PK\3\4\0", INVALID, "save it as CSV"),
+        (many, TOO_LARGE, "1000 rows"),
+    ):
+        Path("list.csv").write_text(content)
+        tally("request --key=alice --list=list.csv", status=status, says=says)
+    write("a/1")
+    tally("approve --key=bob --list=list.csv --include=b/1", status=INVALID, says="no row for b/1")
+    tally("approve --key=bob --list=list.csv --version=a/1", status=USAGE, says="--version cannot")
+    tally("approve --key=bob --version=a/1 --confirm=00", status=USAGE, says="need --list")
+    tally("request --key=alice --version=a/1", status=USAGE, says="--environment")
+
+
+def main():
+    with tempfile.TemporaryDirectory() as home:
+        facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
+        try:
+            os.chdir(facts["directory"])
+            os.environ.update(
+                TALLY_CLUSTER=facts["cluster"],
+                TALLY_TRUST=facts["trust"],
+                TALLY_CA=facts["trust"],
+                TALLY_DOCUMENTS=f"{home}/s/documents",
+            )
+            one_version()
+            main_path()
+            warnings()
+            changes_meanwhile()
+            files()
+        finally:
+            good(TALLY, "sandbox", "stop", f"--dir={home}/s")
+
+
+main()

@@ -1,0 +1,681 @@
+/* Requests, approves or promotes the versions of a CSV file.
+ *
+ * Each row gets the event and the dry run that the command would make for that version alone.
+ * The events are then signed as one batch, and the ledger decides each by itself. A row that
+ * the ledger shows to be done gets no event, so the command can be repeated at any time.
+ *
+ * An approver first sees the table. A row's `digest` covers its request and its warnings, and
+ * she confirms those digests. The rows are examined again before she signs, and one whose
+ * digest has changed is left out. Each vote names its request, so a change after that makes the
+ * ledger deny it. */
+#include "command/version_list.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "artifact/results/csv.h"
+#include "base/map.h"
+#include "base/os/clock.h"
+#include "base/text/inert.h"
+#include "base/text/text.h"
+#include "client/build/workflow_documents.h"
+#include "client/read/demands.h"
+#include "client/sign_batch.h"
+#include "command/options.h"
+#include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
+#include "output/out.h"
+#include "review/concerns.h"
+#include "review/review.h"
+#include "status/denial.h"
+#include "submit/submit_receipt.h"
+
+enum { ROWS_MAX = 1000, FILE_SIZE_MAX = 16 * 1024 * 1024, PROOF_WAIT_MS = 10 * 1000 };
+
+enum state { READY, RECORDED, UNCHANGED, LEFT_OUT, DENIED, FAILED, STATES };
+static const char *const state_words[STATES] = {"ready",    "recorded", "unchanged",
+                                                "left out", "denied",   "failed"};
+
+struct row {
+    const char *version, *environment; /* as the table shows them */
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    bool included; /* --include names it */
+    enum state state;
+    json_t *facts; /* the row of --json, without its state */
+    struct tally_hash digest;
+    uint32_t votes_then; /* that are missing after the signer has voted */
+    struct event event;  /* if the row is ready */
+};
+
+struct list {
+    struct cli *cli;
+    const struct workflow *workflow;
+    struct submit submit;
+    MAP_OF(struct row) rows;
+    struct arena *scratch;           /* of one row */
+    char me[LIMIT_SUBJECT_SIZE + 1]; /* the signer, as principal/<id> */
+    bool signs;                      /* this pass prepares the events that are sent */
+    char confirmation[OUT_HEX_SIZE]; /* of the table that an approver sees, or "" */
+};
+
+static size_t count_rows(const struct list *list, enum state state)
+{
+    size_t count = 0;
+
+    MAP_EACH (&list->rows, row) count += row->state == state;
+    return count;
+}
+
+/* ---- reading the list -------------------------------------------------------------------- */
+
+/* Returns the position of a column. *ret_count is the number of columns with that name. */
+static uint32_t column_of(const struct table_row *header, const char *name, uint32_t *ret_count)
+{
+    uint32_t column = 0;
+
+    *ret_count = 0;
+    for (uint32_t i = 0; i < header->count; i++) {
+        if (strcasecmp(header->cells[i], name) != 0) continue;
+        column = i;
+        ++*ret_count;
+    }
+    return column;
+}
+
+/* Adds a row for each of the space-separated environments that --environment allows. */
+static enum tally_err add_rows(struct list *list, const struct table_row *line,
+                               const char *version, const char *environments)
+{
+    struct cli *cli = list->cli;
+    const char *only = workflow_environment(&cli->context);
+    char subject[LIMIT_SUBJECT_SIZE + 1], *rest = arena_strdup(cli->arena, environments);
+
+    if (rest == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    (void)inert_copy(text_bytes(rest), true, rest);
+    for (const char *name; (name = strsep(&rest, " \n")) != NULL;) {
+        name = workflow_bare_name(SUBJECT_ENVIRONMENT, name);
+        if (name[0] == '\0' || (only != NULL && strcmp(name, only) != 0)) continue;
+        if (workflow_subject(&(struct command_context){0}, "version", SUBJECT_VERSION, version,
+                             subject) != TALLY_OK)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "line %u of the list: '%.200s' is not MODEL/VERSION", line->line,
+                             version);
+        const char *key = arena_printf(cli->arena, "%s %s", subject, name);
+        struct row *row = key == NULL ? NULL : MAP_PUT(cli->arena, &list->rows, key);
+
+        if (row == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        *row = (struct row){.version = version, .environment = name};
+        memcpy(row->subject, subject, sizeof subject);
+        if (list->rows.map.count > ROWS_MAX)
+            return cli_failf(cli, TALLY_E_TOO_LARGE,
+                             "the list has more than %d rows with an environment; split it",
+                             ROWS_MAX);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err read_rows(struct list *list)
+{
+    struct cli *cli = list->cli;
+    const char *path = cli_text(cli, "list"), *given = cli_text(cli, "environment");
+    uint32_t versions = 0, environments = 0;
+    struct tally_diag diag = {""};
+    struct table table = {0};
+    struct bytes file = {0};
+    enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &file, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = csv_parse(file, cli->arena, &table, &diag);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    const struct table_row header = table.count == 0 ? (struct table_row){0} : table.rows[0];
+    const uint32_t version = column_of(&header, "version", &versions),
+                   environment = column_of(&header, "environment", &environments);
+
+    if (versions != 1 || environments > 1 || (environments == 0 && given == NULL))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%s: the first row must name one column 'version', and one column "
+                         "'environment' unless --environment is given",
+                         path);
+    for (uint32_t i = 1; err == TALLY_OK && i < table.count; i++) {
+        const char *const *cells = table.rows[i].cells;
+
+        if (cells[version][0] != '\0')
+            err = add_rows(list, &table.rows[i], cells[version],
+                           environments == 0 ? given : cells[environment]);
+    }
+    if (err != TALLY_OK || list->rows.map.count > 0) return err;
+    return cli_failf(cli, TALLY_E_INVALID, "%s: no row has both a version and %s environment",
+                     path, given == NULL ? "an" : "that");
+}
+
+static enum tally_err take_included(struct list *list)
+{
+    const char *rest = cli_text_if_any(list->cli, "include");
+    char name[2 * LIMIT_SUBJECT_SIZE], subject[LIMIT_SUBJECT_SIZE + 1];
+
+    while (text_part(&rest, name, sizeof name)) {
+        const enum tally_err err =
+            workflow_subject(&list->cli->context, "include", SUBJECT_VERSION, name, subject);
+        bool found = false;
+
+        if (err != TALLY_OK) return err;
+        MAP_EACH (&list->rows, row)
+            if (strcmp(row->subject, subject) == 0) found = row->included = true;
+        if (!found)
+            return cli_failf(list->cli, TALLY_E_INVALID,
+                             "--include: the list has no row for %s", name);
+    }
+    return TALLY_OK;
+}
+
+/* ---- examining a row --------------------------------------------------------------------- */
+
+static void settle(struct row *row, enum state state, const char *why)
+{
+    row->state = state;
+    out_set_text(row->facts, "why", why);
+}
+
+/* Receives the messages of the code that builds a row's event. */
+static void hear(void *context, enum tally_err err, const char *text)
+{
+    struct row *row = context;
+    json_t *note = json_string(text);
+
+    if (err != TALLY_OK)
+        settle(row, FAILED, text);
+    else if (!out_has(json_object_get(row->facts, "needs"), note))
+        out_append(row->facts, "notes", json_incref(note));
+    json_decref(note);
+}
+
+/* Returns the open request, or else the last item, which has no request. */
+static const struct tally_approval *open_or_last(const struct tally_approvals_result *result)
+{
+    size_t i = 0;
+
+    while (i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0') i++;
+    return result->approvals_count == 0 ? NULL : &result->approvals[i];
+}
+
+/* Reads what the policy needs, and settles a row that is done or has no request to vote on. */
+static enum tally_err read_standing(struct list *list, struct row *row, struct tally_diag *diag)
+{
+    const enum event_type type = list->workflow->type;
+    const struct tally_approvals_query query = {
+        .version = row->subject, .environment = row->environment, .person = list->me};
+    const struct tally_check_query check = {.version = row->subject,
+                                            .environment = row->environment};
+    const struct tally_approvals_result *result = NULL;
+    const struct tally_check_result *answer = NULL;
+    enum tally_err err = cluster_calls->approvals(list->submit.client, &query, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct tally_approval *approval = open_or_last(result);
+    const bool is_open = approval != NULL && approval->by[0] != '\0';
+
+    if (!is_open) err = cluster_calls->check(list->submit.client, &check, &answer, diag);
+    if (approval == NULL) {
+        err = TALLY_E_MALFORMED;
+    } else if (answer != NULL && answer->answer == TALLY_OK &&
+               !(type == EVENT_APPROVAL_REQUESTED && row->included)) {
+        settle(row, UNCHANGED, "it is already approved");
+    } else if (!is_open && type == EVENT_APPROVAL_GRANTED) {
+        settle(row, LEFT_OUT,
+               approval == result->approvals ? "no request is open" : result->approvals->stuck);
+    } else {
+        row->votes_then = approval->votes_missing_then;
+        if (is_open && type == EVENT_APPROVAL_REQUESTED)
+            settle(row, UNCHANGED, "a request is open");
+        if (json_object_update_new(
+                row->facts, json_pack("{s:o, s:i}", "needs", demands_unmet(approval),
+                                      "votes_missing", (int)approval->votes_missing)) != 0)
+            err = TALLY_E_NO_MEMORY;
+    }
+    if (answer != NULL) cluster_calls->free_result(answer);
+    cluster_calls->free_result(result);
+    return err;
+}
+
+/* Adds the request and what its review page warns of, and settles a row that gets no vote. */
+static enum tally_err read_review(struct list *list, struct row *row, struct tally_diag *diag)
+{
+    const struct review_query query = {.person = list->me,
+                                       .version = row->subject,
+                                       .environment = row->environment,
+                                       .with_documents = true,
+                                       .documents = cli_text(list->cli, "documents"),
+                                       .documents_client = list->cli->context.documents};
+    json_t *review = NULL;
+    enum tally_err err = review_read(list->submit.client, &query, &review, diag);
+    const json_t *request = json_array_get(json_object_get(review, "requests"), 0),
+                 *vote = out_find(json_object_get(request, "approvals"), "by", list->me);
+    const char *other = out_text_or_null(request, "not_for_you");
+
+    if (err != TALLY_OK) return err;
+    if (request == NULL)
+        settle(row, LEFT_OUT, "no request is open");
+    else if (json_object_update_new(row->facts, concerns_summary(request)) != 0)
+        err = TALLY_E_NO_MEMORY;
+    else if (other != NULL && out_true_in(request, "ready"))
+        settle(row, UNCHANGED, "no vote is missing");
+    else if (other != NULL)
+        settle(row,
+               vote != NULL && json_object_get(vote, "lost") == NULL ? UNCHANGED : LEFT_OUT,
+               other);
+    else if (json_array_size(json_object_get(row->facts, "warnings")) > 0 && !row->included)
+        settle(row, LEFT_OUT, "review it with 'tally pending', and name it in --include");
+    json_decref(review);
+    return err;
+}
+
+static enum tally_err take_digest(struct row *row)
+{
+    json_t *shown = json_pack("[s, O?]", out_text_in(row->facts, "request"),
+                              json_object_get(row->facts, "warnings"));
+    char *text = json_dumps(shown, JSON_COMPACT);
+    const struct tally_hash before = row->digest;
+
+    json_decref(shown);
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    hash_sha256(text, strlen(text), &row->digest);
+    free(text);
+    if (!hash_is_zero(&before) && !hash_equal(&before, &row->digest))
+        settle(row, LEFT_OUT, "it has changed since the table was shown");
+    return TALLY_OK;
+}
+
+static void deny(struct list *list, struct row *row, const struct tally_outcome *outcome)
+{
+    char decision[OUTPUT_MESSAGE_SIZE];
+
+    settle(row, DENIED,
+           denial_decision(list->submit.client, list->scratch, &row->event, outcome, decision,
+                           sizeof decision));
+}
+
+/* As for one version, a denial is recorded unless only a precondition fails. */
+static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
+{
+    const struct tally_ask_result *result = NULL;
+    struct bytes event = {0};
+    enum tally_err err = workflow_encode(run, 1, run->ledger_id, &event, &run->diag);
+
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
+    if (err == TALLY_OK) event = arena_copy(list->cli->arena, event);
+    if (err == TALLY_OK && event.data == NULL) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) err = event_decode(event, list->cli->arena, &row->event, &run->diag);
+    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    if (text_or_null(result->why) != NULL) hear(row, TALLY_OK, result->why);
+    for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
+    if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);
+    if (!result->outcome.allowed &&
+        (list->submit.options.dry_run || (result->slip && !list->submit.options.record_denial)))
+        deny(list, row, &result->outcome);
+    cluster_calls->free_result(result);
+    return err;
+}
+
+/* Builds the event from the command's options, completed with those of the row. */
+static enum tally_err make_event(struct list *list, struct row *row)
+{
+    const struct submit *submit = &list->submit;
+    const struct tally_signer signer = {.name = submit->key.name,
+                                        .public_key = submit->key.signer.public_key};
+    struct cli own = *list->cli;
+    struct workflow_run run = {.context = &own.context,
+                               .row = list->workflow,
+                               .cluster = cluster_of(submit->client),
+                               .arena = list->scratch,
+                               .signer = &signer,
+                               .ledger_id = &submit->ledger_id};
+
+    cli_default(&own, "version", row->subject);
+    cli_default(&own, "environment", row->environment);
+    if (cli_has(&own, "request"))
+        cli_default(&own, "request", out_text_or_null(row->facts, "request"));
+    own.context.options = own.options;
+    own.context.say = hear;
+    own.context.progress = NULL;
+    own.context.context = row;
+    enum tally_err err = workflow_begin(&run);
+
+    if (err == TALLY_OK) err = workflow_make(&run);
+    if (err == TALLY_OK && run.unchanged[0] != '\0') settle(row, UNCHANGED, run.unchanged);
+    if (err == TALLY_OK && row->state == READY) err = try_event(list, row, &run);
+    workflow_end(&run);
+    return err;
+}
+
+/* An error that concerns only this row, such as an unknown version, settles it. */
+static enum tally_err examine(struct list *list, struct row *row)
+{
+    const bool votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
+    struct tally_diag diag = {""};
+
+    arena_reset(list->scratch, 0);
+    json_decref(row->facts);
+    row->facts =
+        json_pack("{s:s, s:s}", "version", row->subject, "environment", row->environment);
+    enum tally_err err =
+        row->facts == NULL ? TALLY_E_NO_MEMORY : read_standing(list, row, &diag);
+
+    if (err == TALLY_OK && row->state == READY && votes) err = read_review(list, row, &diag);
+    if (err == TALLY_OK && row->state == READY && votes) err = take_digest(row);
+    if (err != TALLY_OK) settle(row, FAILED, diag.text);
+    if (row->state == READY) err = make_event(list, row);
+    if (err != TALLY_OK) row->state = FAILED;
+    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND || err == TALLY_E_INVALID) return TALLY_OK;
+    return cli_failf(list->cli, err, "nothing was recorded; %s: %s", row->version,
+                     out_text_in(row->facts, "why"));
+}
+
+typedef enum tally_err row_step(struct list *list, struct row *row);
+
+/* Applies a step to the rows that are in a state, and shows the progress. */
+static enum tally_err for_rows(struct list *list, enum state state, row_step *step)
+{
+    const struct output *output = list->cli->output;
+    struct progress progress =
+        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    const size_t total = count_rows(list, state);
+    enum tally_err err = TALLY_OK;
+    size_t done = 0;
+
+    MAP_EACH (&list->rows, row) {
+        if (err != TALLY_OK || row->state != state) continue;
+        err = step(list, row);
+        progress_show(&progress, ++done, total);
+    }
+    progress_end(&progress);
+    return err;
+}
+
+/* ---- the table --------------------------------------------------------------------------- */
+
+static void print_texts(struct output *output, const json_t *facts, const char *key,
+                        const char *label)
+{
+    JSON_EACH (json_object_get(facts, key), text)
+        out_line(output, label, "%s", json_string_value(text));
+}
+
+static void print_table(const struct list *list)
+{
+    struct output *output = list->cli->output;
+    const bool votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
+    int version = (int)strlen("VERSION"), environment = (int)strlen("ENVIRONMENT");
+
+    MAP_EACH (&list->rows, row) {
+        version = (int)max_u64((uint64_t)version, strlen(row->version));
+        environment = (int)max_u64((uint64_t)environment, strlen(row->environment));
+    }
+    out_line(output, NULL, "%-*s  %-*s  %sSTATE", version, "VERSION", environment,
+             "ENVIRONMENT", votes ? "REQUEST       TIER    " : "");
+    MAP_EACH (&list->rows, row) {
+        const long long missing = out_number_in(row->facts, "votes_missing"),
+                        index = out_number_in(row->facts, "index");
+        char line[2 * OUTPUT_MESSAGE_SIZE];
+        struct text text = text_begin(line, sizeof line);
+
+        if (votes)
+            text_put(&text, "%-12.12s  %-6s  ", out_text_in(row->facts, "request"),
+                     out_text_in(row->facts, "tier"));
+        if (row->state != DENIED) /* whose `why` begins with that word */
+            text_put(&text, "%s%s", state_words[row->state],
+                     out_is(row->facts, "why", "") ? "" : ": ");
+        text_put(&text, "%s", out_text_in(row->facts, "why"));
+        if (index > 0) text_put(&text, " in record %lld", index);
+        if (missing > 0)
+            text_put(&text, "; %lld vote%s missing", missing, missing == 1 ? " is" : "s are");
+        out_line(output, NULL, "%-*s  %-*s  %s", version, row->version, environment,
+                 row->environment, line);
+        print_texts(output, row->facts, "warnings", "  warning");
+        print_texts(output, row->facts, "needs", "  needs");
+        print_texts(output, row->facts, "remarks", "  note");
+        print_texts(output, row->facts, "notes", "  note");
+    }
+}
+
+/* Prints the result, and returns `err` or else the status of the rows. */
+static enum tally_err report(const struct list *list, enum tally_err err)
+{
+    struct output *output = list->cli->output;
+    json_t *result =
+        json_pack("{s:[], s:s*}", "rows", "confirm", text_or_null(list->confirmation));
+    const size_t undone =
+        count_rows(list, LEFT_OUT) + count_rows(list, DENIED) + count_rows(list, FAILED);
+    char line[256];
+    struct text total = text_begin(line, sizeof line);
+
+    MAP_EACH (&list->rows, row) {
+        out_set_text(row->facts, "state", state_words[row->state]);
+        out_append(result, "rows", json_incref(row->facts));
+    }
+    for (enum state state = READY; state < STATES; state++) {
+        const size_t count = count_rows(list, state);
+
+        if (count > 0)
+            text_put(&total, "%s%zu %s", line[0] == '\0' ? "" : ", ", count,
+                     state_words[state]);
+    }
+    if (output->json && out_json(output, json_incref(result)) != TALLY_OK)
+        err = TALLY_E_NO_MEMORY;
+    json_decref(result);
+    if (!output->json) {
+        print_table(list);
+        out_line(output, "total", "%s", line);
+    }
+    if (!output->json && count_rows(list, RECORDED) > 0 &&
+        list->workflow->type != EVENT_STAGE_TRANSITIONED)
+        out_line(output, "next", "tally %s --list=%s",
+                 list->workflow->type == EVENT_APPROVAL_REQUESTED ? "approve" : "promote",
+                 cli_text(list->cli, "list"));
+    return err == TALLY_OK && undone > 0 ? TALLY_E_DENIED : err;
+}
+
+/* ---- confirming -------------------------------------------------------------------------- */
+
+/* Sets list->confirmation. The hash of a request also determines its ledger. */
+static void take_confirmation(struct list *list)
+{
+    struct tally_hash chain[2] = {0};
+
+    MAP_EACH (&list->rows, row) {
+        if (row->state != READY) continue;
+        chain[1] = row->digest;
+        hash_sha256(chain, sizeof chain, &chain[0]);
+        (void)out_hex(chain[0].bytes, list->confirmation);
+    }
+}
+
+/* Errors, reported together with the table: TALLY_E_CONFLICT, TALLY_E_SIGNERS. */
+static enum tally_err confirm(struct list *list)
+{
+    struct cli *cli = list->cli;
+    const char *given = cli_text(cli, "confirm");
+    const bool asks = given == NULL && !cli->output->json && !cli_flag(cli, "dry-run") &&
+                      isatty(STDIN_FILENO) && isatty(fileno(cli->output->out));
+    char answer[8] = "";
+
+    if (!cli_flag(cli, "dry-run") && text_same(given, list->confirmation)) return TALLY_OK;
+    const enum tally_err status = report(list, TALLY_OK);
+
+    if (asks) {
+        (void)fprintf(cli->output->out, "Sign a vote for each row that is ready? Type yes: ");
+        (void)fflush(cli->output->out);
+        if (fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0)
+            return TALLY_OK;
+        return cli_failf(cli, TALLY_E_SIGNERS, "nothing was signed");
+    }
+    (void)fflush(cli->output->out);
+    cli_note(cli, "%snothing was signed; to vote for the rows that are ready, add --confirm=%s",
+             given == NULL || text_same(given, list->confirmation)
+                 ? ""
+                 : "this is not the table that you confirmed, so ",
+             list->confirmation);
+    if (cli_flag(cli, "dry-run"))
+        return status == TALLY_OK ? (enum tally_err)OUTPUT_DONE : status;
+    return given == NULL ? TALLY_E_SIGNERS : TALLY_E_CONFLICT;
+}
+
+/* ---- recording --------------------------------------------------------------------------- */
+
+static enum tally_err save_receipt(struct list *list, struct row *row)
+{
+    struct submit *submit = &list->submit;
+    const uint64_t index = (uint64_t)out_number_in(row->facts, "index"),
+                   deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
+    const struct tally_prove_result *proved = NULL;
+    struct tally_diag diag = {""};
+    struct cli own = *list->cli;
+    char path[DISK_PATH_MAX];
+    bool unwitnessed = false;
+
+    if (index == 0) return TALLY_OK;
+    enum tally_err err =
+        cluster_calls->prove(submit->client, index, 0, PROOF_WAIT_MS, &proved, &diag);
+
+    if (err != TALLY_OK) return cluster_fail(own.output, err, &diag);
+    struct bytes proof = bytes_of(proved->proof.data, proved->proof.size);
+
+    arena_reset(list->scratch, 0);
+    options_name_receipt(&own, row->subject, row->event.type, UINT32_MAX, path);
+    if (submit->has_trust)
+        err = submit_check(own.output, submit->client, submit->trust, index, &row->event.hash,
+                           deadline_ms, list->scratch, &proof, &unwitnessed);
+    if (err == TALLY_OK && receipt_file_refresh(path, proof, &diag) != TALLY_OK)
+        err = cli_fail(&own, TALLY_E_IO, &diag);
+    if (err == TALLY_OK) out_set_text(row->facts, "receipt", path);
+    if (err == TALLY_OK && unwitnessed)
+        err = submit_await_witnesses(own.output, submit->trust, proof, path, deadline_ms,
+                                     list->scratch);
+    cluster_calls->free_result(proved);
+    return err;
+}
+
+static void take_outcome(struct list *list, struct row *row,
+                         const struct tally_outcome *outcome)
+{
+    (void)json_object_set_new(row->facts, "index", out_json_number(outcome->index));
+    row->state = RECORDED;
+    arena_reset(list->scratch, 0);
+    if (!outcome->allowed)
+        deny(list, row, outcome);
+    else if (row->event.type == EVENT_APPROVAL_GRANTED)
+        (void)json_object_set_new(row->facts, "votes_missing", json_integer(row->votes_then));
+}
+
+/* Signs the events of the rows that are ready, with one signature, and records them. */
+static enum tally_err record(struct list *list)
+{
+    struct cli *cli = list->cli;
+    struct submit *submit = &list->submit;
+    struct bytes events[ROWS_MAX];
+    const struct tally_append_result *result = NULL;
+    struct tally_diag diag = {""};
+    struct batch batch;
+    uint32_t count = 0;
+
+    MAP_EACH (&list->rows, row)
+        if (row->state == READY) events[count++] = row->event.bytes;
+    if (count == 0) return TALLY_OK;
+    enum tally_err err = sign_batch(events, count, &submit->key.signer, 1, &submit->ledger_id,
+                                    cli->arena, &batch, &diag);
+
+    if (err == TALLY_OK)
+        err = cluster_calls->append(submit->client, batch.bytes.data, batch.bytes.size,
+                                    TALLY_ACK_COMMITTED, &result, &diag);
+    if (err != TALLY_OK) {
+        (void)cluster_fail(cli->output, err, &diag);
+        cli_note(cli, "it is safe to run the command again, which skips what was recorded");
+        return err;
+    }
+    if (result->outcomes_count != count)
+        err = cli_failf(cli, TALLY_E_MALFORMED, "the node's response lacks the outcomes");
+    count = 0;
+    MAP_EACH (&list->rows, row)
+        if (err == TALLY_OK && row->state == READY)
+            take_outcome(list, row, &result->outcomes[count++]);
+    cluster_calls->free_result(result);
+    if (err != TALLY_OK || submit->ack == TALLY_ACK_COMMITTED) return err;
+    err = for_rows(list, RECORDED, save_receipt);
+    if (err == TALLY_OK) err = for_rows(list, DENIED, save_receipt);
+    if (err != TALLY_OK)
+        cli_note(cli, "the node reports the results below, but receipts are missing; --json "
+                      "lists the records, and 'tally prove' gets their receipts");
+    return err;
+}
+
+/* ---- the command ------------------------------------------------------------------------- */
+
+static enum tally_err run_rows(struct list *list)
+{
+    const bool dry_run = list->submit.options.dry_run,
+               votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
+
+    list->signs = !dry_run && !votes;
+    enum tally_err err = for_rows(list, READY, examine);
+
+    if (err == TALLY_OK && votes && count_rows(list, READY) > 0) {
+        take_confirmation(list);
+        err = confirm(list);
+        list->signs = true;
+        list->confirmation[0] = '\0';
+        if (err == TALLY_OK) err = for_rows(list, READY, examine);
+    }
+    return err == TALLY_OK ? report(list, dry_run ? TALLY_OK : record(list)) : err;
+}
+
+enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow)
+{
+    static const char *const of_one[] = {"version", "request", "out",
+                                         "with",    "draft",   "as-root"};
+    struct list list = {.cli = cli, .workflow = workflow};
+    struct cli opener = *cli; /* a submission needs the name of a receipt */
+    char out[DISK_PATH_MAX];
+
+    for (size_t i = 0; i < COUNT(of_one); i++)
+        if (cli_text_if_any(cli, of_one[i]) != NULL)
+            return cli_usage(cli, "--%s cannot be used with --list", of_one[i]);
+    enum tally_err err = read_rows(&list);
+
+    if (err == TALLY_OK) err = take_included(&list);
+    if (err != TALLY_OK) return err;
+    options_name_receipt(&opener, "list", workflow->type, UINT32_MAX, out);
+    err = options_open_submit(&opener, &list.submit);
+    (void)snprintf(list.me, sizeof list.me, "principal/%s", list.submit.key.name);
+    if (err == TALLY_OK) err = submit_ledger(&list.submit);
+    if (err == TALLY_OK && arena_open(0, &list.scratch) != TALLY_OK)
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (err == TALLY_OK) err = run_rows(&list);
+    MAP_EACH (&list.rows, row) json_decref(row->facts);
+    arena_close(list.scratch);
+    submit_close(&list.submit);
+    return err;
+}
+
+size_t version_list_options(enum event_type type, struct cli_option *to)
+{
+    static const struct cli_option options[] = {
+        OPTION_TEXT("list", "FILE",
+                    "CSV file with the columns 'version' and 'environment', whose rows are "
+                    "signed together; the status is 16 if one is denied, left out or fails"),
+        OPTION_TEXT("include", "VERSION[,VERSION]",
+                    "versions of --list to approve despite their warnings, or to request "
+                    "although they are approved"),
+        OPTION_TEXT(
+            "confirm", "HASH",
+            "sign for the table of --list that ended with this hash, without a question"),
+    };
+    const size_t count = type == EVENT_APPROVAL_GRANTED     ? 3
+                         : type == EVENT_APPROVAL_REQUESTED ? 2
+                                                            : type == EVENT_STAGE_TRANSITIONED;
+
+    memcpy(to, options, count * sizeof *to);
+    return count;
+}

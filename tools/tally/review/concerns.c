@@ -1,0 +1,111 @@
+#include "review/concerns.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "client/build/result_file.h"
+
+/* Appends a text to a list. Without memory the list becomes NULL, so that no warning is lost
+ * unnoticed. */
+static void add(json_t **list, json_t *text)
+{
+    if (json_array_append_new(*list, text) == 0) return;
+    json_decref(*list);
+    *list = NULL;
+}
+
+/* Tensor files are left out, because the weights have a statement of their own. */
+static void add_unseen(json_t **list, const json_t *diff, const char *whose)
+{
+    const json_t *files = json_object_get(diff, "files");
+    size_t count = 0;
+
+    if (out_is(files, "state", "unknown"))
+        add(list, json_sprintf("this review cannot show which files%s change", whose));
+    JSON_EACH (json_object_get(files, "changes"), file) {
+        count += json_object_get(file, "metadata") == NULL &&
+                 out_is(json_object_get(file, "content"), "state", "unknown");
+    }
+    if (count > 0)
+        add(list, json_sprintf("this review cannot show what changes in %zu file%s%s", count,
+                               count == 1 ? "" : "s", whose));
+}
+
+/* The warnings about files that the review cannot show go to `unseen`. */
+static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
+{
+    const json_t *diff = json_object_get(request, "diff");
+
+    JSON_EACH (json_object_get(request, "warnings"), item)
+        add(list, json_sprintf("%s: %s", out_text_in(item, "type"), out_text_in(item, "text")));
+    JSON_EACH (json_object_get(json_object_get(request, "facts"), "results"), item) {
+        if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
+            add(list, json_sprintf("the result of %s may be about another model",
+                                   out_text_in(item, "suite")));
+    }
+    add_unseen(unseen, diff, "");
+    add_unseen(unseen, json_object_get(diff, "runs_on"), " of the source");
+}
+
+struct json_t *concerns_warnings(const struct json_t *request)
+{
+    json_t *list = json_array();
+
+    add_warnings(request, &list, &list);
+    return list;
+}
+
+/* Can a file of a model folder with these changes affect the prompts? Only files that are known
+ * to hold none are exempt, unless a key such as "chat_template" changes in them. */
+static bool may_hold_prompts(const json_t *file)
+{
+    const char *path = out_text_in(file, "path");
+    const json_t *metadata = json_object_get(file, "metadata");
+
+    if (metadata == NULL && strcmp(path, "adapter_config.json") != 0)
+        return strcmp(path, "README.md") != 0;
+    JSON_EACH (
+        json_object_get(metadata != NULL ? metadata : json_object_get(file, "content"), "keys"),
+        key) {
+        if (strstr(out_text_in(key, "key"), "template") != NULL ||
+            strstr(out_text_in(key, "key"), "prompt") != NULL)
+            return true;
+    }
+    return false;
+}
+
+struct json_t *concerns_summary(const struct json_t *request)
+{
+    const json_t *diff = json_object_get(request, "diff"),
+                 *files = json_object_get(diff, "files"),
+                 *active = json_object_get(request, "active"),
+                 *facts = json_object_get(request, "facts");
+    const long long unanswered = out_number_in(request, "unanswered");
+    json_t *warnings = json_array(), *remarks = json_array();
+
+    /* If no other version is in use, there is no change that an unseen file could hide. */
+    add_warnings(request, &warnings, active == NULL ? &remarks : &warnings);
+    if (unanswered > 0)
+        add(&warnings, json_sprintf("%lld question%s no answer yet", unanswered,
+                                    unanswered == 1 ? " has" : "s have"));
+    if (json_object_get(diff, "runs_on") != NULL && !out_is(files, "state", "same"))
+        add(&warnings, json_string("the prompts are new or have changed"));
+    else if (active != NULL)
+        JSON_EACH (json_object_get(files, "changes"), file)
+            if (may_hold_prompts(file))
+                add(&warnings,
+                    json_sprintf("%s is %s, which may change the prompts",
+                                 out_text_in(file, "path"), out_text_in(file, "change")));
+    if (out_true_in(facts, "pickle"))
+        add(&remarks, json_string("a file can run code when it is loaded"));
+    JSON_EACH (json_object_get(facts, "limits"), limit) add(&remarks, json_incref(limit));
+    JSON_EACH (json_object_get(active, "changes"), change)
+        add(&remarks, json_sprintf("compared with %s: %s", out_text_in(active, "version"),
+                                   json_string_value(change)));
+    return json_pack("{s:s, s:s, s:s*, s:o, s:o}", "request", out_text_in(request, "request"),
+                     "by", out_text_in(request, "by"), "tier",
+                     out_text_or_null(request, "tier"), "warnings", warnings, "remarks",
+                     remarks);
+}
