@@ -1,7 +1,6 @@
 """The command `tally import`, which brings existing models into a ledger.
 
-The package installs it as `tally-import`. [Import existing models](../guides/import.md) describes
-its use.
+The package installs it as `tally-import`.
 """
 
 from __future__ import annotations
@@ -90,7 +89,7 @@ class _Notes(logging.Handler):
 def _steps(what: str, rows: Sequence[Row]) -> Iterator[Row]:
     """Yield the rows, and report every tenth part of a long step."""
     for done, row in enumerate(rows):
-        if len(rows) > _EXAMPLES and done % max(10, len(rows) // 10) == 0:
+        if len(rows) > 10 and done % max(10, len(rows) // 10) == 0:
             _say(f"{what}: {done} of {len(rows)}")
         yield row
 
@@ -124,7 +123,7 @@ def _report(review: Review, unapproved: dict[Row, str]) -> None:
     _list("Live in the source without an approval", listed)
     counts = Counter(row.status for row in review.plan.rows)
     summary = ", ".join(f"{count} {status}" for status, count in sorted(counts.items()))
-    print(_inert(f"{plan}: {summary}; {len(unapproved)} live without an approval").join("\n\n"))
+    print("\n" + _inert(f"{plan}: {summary}; {len(unapproved)} live without an approval"))
     if counts["incomplete"]:
         step = f"complete {plan}; --owner, --risk-tier and --base fill all empty cells"
     elif counts["new"]:
@@ -150,8 +149,8 @@ def _report_json(review: Review, unapproved: dict[Row, str]) -> None:
 def _apply(review: Review, withhold: str | None) -> None:
     recorder = Recorder(review, withhold)
     recorder.rehearse()
-    if incomplete := review.having("incomplete"):
-        _say(f"nothing was recorded, because {len(incomplete)} of the rows are incomplete")
+    if review.having("incomplete"):
+        _say("nothing was recorded, because the plan is incomplete")
         return
     total = len(review.having("new"))
     for done, row in enumerate(recorder.run(), 1):

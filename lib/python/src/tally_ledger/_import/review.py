@@ -60,8 +60,12 @@ class Review:
             given: The values for empty cells, by column.
             compare: Read the files of recorded versions again.
         """
+        suspect = set(self.having("changed", "missing", "failed"))
         for row in self.plan.rows:
             self._begin(row)
+            confirmed = row.subject and row.manifest_root == self.known.root(row.subject)
+            if not confirmed or (compare and row.model):
+                suspect.add(row)
         baseless = [row for row in self.having("new") if row.model and row.source and not row.base]
         for row in self.steps("finding bases", baseless):
             with attempt(row, "new"):
@@ -69,12 +73,7 @@ class Review:
         self.bases.add_rows(new)
         for row in self.having(""):
             self._begin(row)
-        doubtful = [
-            row
-            for row in self.having("recorded")
-            if row.source
-            and ((compare and row.model) or row.manifest_root != self.known.root(row.subject))
-        ]
+        doubtful = [row for row in self.having("recorded") if row.source and row in suspect]
         for row in self.steps("comparing files", doubtful):
             with attempt(row, "failed"):
                 self._compare(row)
@@ -110,7 +109,8 @@ class Review:
                 "changed",
             )
         else:
-            row.remark("the ledger has other files under this name; choose another", "incomplete")
+            why = "the ledger has other files under this name; choose another"
+            row.remark(why + (", or clear the source" if row.is_base else ""), "incomplete")
 
     def _check_rows(self) -> None:
         count = Counter(row.subject for row in self.plan.rows)
