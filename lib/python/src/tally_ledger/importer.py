@@ -66,7 +66,9 @@ def _parser() -> argparse.ArgumentParser:
 
 def _inert(text: str) -> str:
     """Escape what a terminal would not show as text."""
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+    shown = "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+    encoding = sys.stdout.encoding or "utf-8"
+    return shown.encode(encoding, "backslashreplace").decode(encoding)
 
 
 def _say(text: str) -> None:
