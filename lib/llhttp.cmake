@@ -1,8 +1,12 @@
-# Defines the target tally_llhttp, the static HTTP parser. Debian 13 has an archive in libllhttp-dev. Debian 12 has only
-# the C source, in node-llhttp, which is compiled in its strict mode.
+# Defines the target tally_llhttp, the static HTTP parser. Without the archive of libllhttp-dev, it compiles the C source
+# that tools/dev/install took from PyPI or from node-llhttp. Version 8 needs a definition to be strict.
 find_library(STATIC_llhttp libllhttp.a)
-find_path(LLHTTP_HEADERS llhttp.h PATHS /usr/share/include/llhttp)
-find_path(LLHTTP_SOURCES llhttp.c PATHS /usr/share/llhttp)
+if(STATIC_llhttp)
+  find_path(LLHTTP_HEADERS llhttp.h)
+else()
+  find_path(LLHTTP_SOURCES llhttp.c PATHS /usr/local/share/llhttp /usr/share/llhttp)
+  find_path(LLHTTP_HEADERS llhttp.h PATHS ${LLHTTP_SOURCES} /usr/share/include/llhttp NO_DEFAULT_PATH NO_CACHE)
+endif()
 if(LLHTTP_HEADERS AND STATIC_llhttp)
   add_library(tally_llhttp STATIC IMPORTED GLOBAL)
   set_target_properties(tally_llhttp PROPERTIES IMPORTED_LOCATION ${STATIC_llhttp})
