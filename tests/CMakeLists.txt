@@ -176,6 +176,8 @@ set(further
   story
   # the console's other pages and its verifier,
   console console_models console_review decide passkeys verifier witnessed_console
+  # other ways to install, which download from PyPI,
+  install_llhttp wheel
   # and more cases of a feature that another test has.
   bare_seed catch_up gateway_lists keys missing_links partitioned remote_log replicas sandbox serve_rolling supervisor
   tool_runs witness_members witness_resume)

@@ -78,7 +78,7 @@ tally_area(verification
 tally_area(everything
   TESTS process/test_everything)
 tally_area(python
-  TESTS process/test_python
+  TESTS process/test_python process/test_wheel
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(cli
   TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|signers|stops)"
@@ -97,7 +97,7 @@ tally_area(audit
   PROGRAMS parity)
 
 tally_area(gateway
-  TESTS unit/gateway/ fuzz/gateway_write "process/test_(curl_example|followers|gateway.*|http.*|passkey_api|serve.*)"
+  TESTS unit/gateway/ fuzz/gateway_write "process/test_(curl_example|followers|gateway.*|http.*|install_llhttp|passkey_api|serve.*)"
   PROGRAMS http_peer)
 tally_area(console
   TESTS "unit/test_(cli_console|console_link)" "process/test_(console|console_(demo|https|models)|witnessed_console)"

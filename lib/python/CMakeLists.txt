@@ -25,7 +25,7 @@ foreach(need ${needs})
   if(NOT ${need})
     list(JOIN packages " " packages)
     message(FATAL_ERROR "tally-ledger is made of C, and something is missing to build it (${need}). "
-      "On Debian, as root:\n  apt-get install ${packages}\nOr install a wheel that was built elsewhere.")
+      "On Debian, as root:\n  apt-get install ${packages}\nOr install a wheel that cluster/wheel built elsewhere.")
   endif()
 endforeach()
 
@@ -52,3 +52,10 @@ target_link_options(_tally PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURC
   LINKER:--wrap=stdin,--wrap=stdout,--wrap=stderr)
 set_target_properties(_tally PROPERTIES PREFIX "" SUFFIX .abi3.so LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/module.map)
 install(TARGETS _tally LIBRARY DESTINATION tally_ledger COMPONENT python)
+
+set(TALLY_PROGRAM "" CACHE FILEPATH "a tally of these sources, which pip installs as a command; see cluster/wheel")
+set(TALLY_NOTICES "" CACHE PATH "the folder that tools/dev/notices wrote for that program")
+if(TALLY_PROGRAM)
+  install(PROGRAMS ${TALLY_PROGRAM} DESTINATION ${SKBUILD_SCRIPTS_DIR} COMPONENT python)
+  install(DIRECTORY ${TALLY_NOTICES}/ DESTINATION ${SKBUILD_METADATA_DIR}/licenses COMPONENT python)
+endif()
