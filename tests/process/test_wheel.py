@@ -39,13 +39,17 @@ def check_licences(folder: Path) -> None:
 
 
 def check_use(programs: Path) -> None:
-    """The command and the package both answer."""
+    """Both parts answer, and `tally import` finds the importer of its environment without PATH."""
     with ledger(nodes=1):
         approve("kept")
         alone = ["env", "--unset=PYTHONPATH", f"PATH={programs}"]
         answer = good(*alone, "tally", "check", "--json", "--environment=live", "--timeout=100", "kept").json()
         check(answer["approved"] and answer["verified"], f"the command answers {answer}")
         check(good(*alone, "python", "-c", ASK).out == "True\n", "the package does not answer yes")
+        Path("models/scorer/1").mkdir(parents=True)
+        Path("models/scorer/1/model.onnx").write_text("weights")
+        good("env", "--unset=PYTHONPATH", "PATH=/absent", programs / "tally", "import", "--from=models", "plan.csv")
+        check("scorer/1" in Path("plan.csv").read_text(), "the plan lacks the version")
 
 
 def main() -> None:
