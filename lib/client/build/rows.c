@@ -239,7 +239,7 @@ static const struct workflow rows[] = {
      .more =
          OPTIONS(TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT)),
      .find = find_name,
-     .next = "tally register --model=MODEL --version=VERSION --base={subject} ADAPTER_DIR",
+     .next = "tally register MODEL/VERSION --base={subject} ADAPTER_DIR",
      .summary = "register a base model by its manifest root",
      .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
              "Face cache. The command downloads nothing, and refuses an unfinished download. "
@@ -268,7 +268,7 @@ static const struct workflow rows[] = {
      .type = EVENT_MODEL_CREATED,
      .filled = "name",
      .find = find_name,
-     .next = "tally register --model={model} --version=1 --base=NAME ADAPTER_DIR",
+     .next = "tally register {model}/1 --base=NAME ADAPTER_DIR",
      .summary = "create a model, with an owner and a risk tier",
      .example = "--model=credit-scorer --owner=p7f3 --risk-tier=high"},
     {.name = "model update",
@@ -342,7 +342,7 @@ static const struct workflow rows[] = {
          "--tests is the file or directory of tests that were run. Its hash distinguishes "
          "this suite from another one with the same name. Without a result file, --suite and "
          "--tests are required.",
-     .example = "--version=credit-scorer/7 --category=quality --report=results.json"},
+     .example = "credit-scorer/7 --category=quality --report=results.json"},
     {.name = "evaluate retract",
      .type = EVENT_EVALUATION_RETRACTED,
      .more = OPTIONS(
@@ -353,23 +353,23 @@ static const struct workflow rows[] = {
                      "record")),
      .find = find_retracted,
      .summary = "retract the result of an evaluation, so that it stops counting",
-     .example = "--version=credit-scorer/7 --suite=bias-1 --cause=contamination"},
+     .example = "credit-scorer/7 --suite=bias-1 --cause=contamination"},
     {.name = "assess",
      .type = EVENT_RISK_ASSESSED,
      .found = "manifest_root",
      .summary = "record a risk assessment of a version",
-     .example = "--version=credit-scorer/7 --tier=high --substantial-modification=no "
+     .example = "credit-scorer/7 --tier=high --substantial-modification=no "
                 "--report=risk.pdf"},
     {.name = "ask",
      .type = EVENT_APPROVAL_COMMENTED,
      .filled = "request",
      .more = environment,
      .find = find_asked,
-     .next = "the answer will appear in: tally pending --version={version}",
+     .next = "the answer will appear in: tally pending {version}",
      .summary = "ask a question about an open request, without a vote",
      .text = "A question neither delays nor changes the request. The text can be erased, but "
              "the path of --file stays in the ledger. It needs feature level 5.",
-     .example = "--version=credit-scorer/7 --comment-file=question.txt"},
+     .example = "credit-scorer/7 --comment-file=question.txt"},
     {.name = "answer",
      .type = EVENT_APPROVAL_COMMENTED,
      .filled = "request",
@@ -382,16 +382,16 @@ static const struct workflow rows[] = {
      .summary = "answer a question about an open request",
      .text = "Without --question, it answers the only unanswered question of another person. "
              "'tally pending' shows the questions with their numbers.",
-     .example = "--version=credit-scorer/7 --comment-file=answer.txt"},
+     .example = "credit-scorer/7 --comment-file=answer.txt"},
     {.name = "reject",
      .type = EVENT_APPROVAL_REJECTED,
      .found = "manifest_root",
      .filled = "request",
      .more = environment,
      .find = find_rejected,
-     .next = "once the cause is fixed, make a new request: tally request --version={version}",
+     .next = "once the cause is fixed, make a new request: tally request {version}",
      .summary = "reject an open request, which closes it",
-     .example = "--version=credit-scorer/7 --cause=fairness"},
+     .example = "credit-scorer/7 --cause=fairness"},
     {.name = "withdraw",
      .type = EVENT_APPROVAL_WITHDRAWN,
      .filled = "withdrawn",
@@ -410,7 +410,7 @@ static const struct workflow rows[] = {
          "one environment (from feature level 4 on). This is not a finding: other environments "
          "are not affected, and the version can be approved again with a new request. You need "
          "a role that the policy requires of approvers or promoters of this version.",
-     .example = "--version=credit-scorer/7"},
+     .example = "credit-scorer/7"},
     {.name = "annotate",
      .type = EVENT_ANNOTATION_ADDED,
      .summary = "record the hash of a note about a subject",
@@ -435,22 +435,22 @@ static const struct workflow rows[] = {
          "expires, run request, approve and promote again (from feature level 4 on). The "
          "old approval stays in force until the new one replaces it. A request that is "
          "older than the last promotion or withdrawal cannot be used.",
-     .example = "--version=credit-scorer/7 --environment=production --expires=14d"},
+     .example = "credit-scorer/7 --environment=production --expires=14d"},
     {.name = "approve",
      .type = EVENT_APPROVAL_GRANTED,
      .found = "manifest_root from_stage to_stage policy_digest",
      .filled = "environment request",
      .find = find_approved,
-     .summary = "approve an open request",
+     .summary = "vote for an open request",
      .text = "'tally pending' shows the open requests with the facts needed to review them. A "
              "request to renew an approval is approved in the same way.",
-     .example = "--version=credit-scorer/7 --environment=production"},
+     .example = "credit-scorer/7 --environment=production"},
     {.name = "promote",
      .type = EVENT_STAGE_TRANSITIONED,
      .found = "manifest_root from_stage to_stage approvals policy_digest",
      .filled = "request",
      .find = find_promoted,
-     .next = "tally deploy start --endpoint=ENDPOINT --version={version}",
+     .next = "tally deploy start {version} --endpoint=ENDPOINT",
      .summary = "complete a request, so that the version is approved for the environment",
      .text =
          "The policy in force decides whether the approvals, results and waiting time are "
@@ -459,7 +459,7 @@ static const struct workflow rows[] = {
          "level 4 on). The request must be newer than the last promotion or withdrawal."
          "\n\nWith --recipe, the recipe's service gets a version approved without a request, "
          "if the version matches the recipe and the policy accepts the recipe's approvals.",
-     .example = "--version=credit-scorer/7 --environment=production"},
+     .example = "credit-scorer/7 --environment=production"},
     {.name = "revoke",
      .type = EVENT_VERSION_REVOKED,
      .found = "manifest_root",
@@ -467,7 +467,7 @@ static const struct workflow rows[] = {
      .text = "Two people must sign; name the second with --with=FILE.pub. The version stays "
              "retired permanently. Only an override ('tally override') allows its weights to "
              "be used again.",
-     .example = "--version=credit-scorer/7 --cause=safety --with=bob.pub"},
+     .example = "credit-scorer/7 --cause=safety --with=bob.pub"},
 
     /* ---- Approve versions automatically ---- */
     {.name = "recipe propose",
@@ -533,7 +533,7 @@ static const struct workflow rows[] = {
      .next = "tally deploy activate --endpoint={endpoint} --root=DIR with the artifact that "
              "the endpoint serves, or tally deploy fail",
      .summary = "record the start of a version's deployment to an endpoint",
-     .example = "--endpoint=scoring-eu --version=credit-scorer/7"},
+     .example = "credit-scorer/7 --endpoint=scoring-eu"},
     {.name = "deploy activate",
      .type = EVENT_DEPLOYMENT_ACTIVATED,
      .filled = "deployment manifest_root",
@@ -659,14 +659,14 @@ static const struct workflow rows[] = {
     {.name = "quarantine",
      .type = EVENT_VERSION_QUARANTINED,
      .found = "manifest_root",
-     .next = "tally release --version={version} --report=FILE ends the quarantine; tally "
+     .next = "tally release {version} --report=FILE ends the quarantine; tally "
              "revoke makes it permanent",
      .more = emergency,
      .summary = "quarantine a version's weights until they are released",
      .text = "The quarantine follows the weights to every version that contains them or is "
              "built from them. It blocks new approvals of all of these, and ends the approvals "
              "of those that you could have quarantined yourself.",
-     .example = "--version=credit-scorer/7 --cause=safety --incident=2026-17"},
+     .example = "credit-scorer/7 --cause=safety --incident=2026-17"},
     {.name = "release",
      .type = EVENT_VERSION_RELEASED,
      .found = "manifest_root",
@@ -674,18 +674,18 @@ static const struct workflow rows[] = {
      .answers_field = "quarantine",
      .answers = EVENT_VERSION_QUARANTINED,
      .summary = "end the quarantine of a version's weights",
-     .example = "--version=credit-scorer/7 --report=review.pdf"},
+     .example = "credit-scorer/7 --report=review.pdf"},
     {.name = "deprecate",
      .type = EVENT_VERSION_DEPRECATED,
      .found = "manifest_root",
      .summary = "deprecate a version, to advise against new uses of it",
-     .example = "--version=credit-scorer/6 --cause=replaced --successor=credit-scorer/7"},
+     .example = "credit-scorer/6 --cause=replaced --successor=credit-scorer/7"},
     {.name = "retire",
      .type = EVENT_VERSION_RETIRED,
      .found = "manifest_root",
      .summary = "retire a version, which ends its use",
      .text = "This cannot be undone.",
-     .example = "--version=credit-scorer/6 --cause=age"},
+     .example = "credit-scorer/6 --cause=age"},
     {.name = "override",
      OVERRIDE,
      .summary = "override a finding, so that it no longer applies",

@@ -82,9 +82,9 @@ static size_t usual_options(const struct workflow *row, char *line, size_t size,
     struct workflow_option option;
     size_t count = 0;
     char *rest = line;
+    const char *example = row->example != NULL ? row->example : "--model=m --version=2 --base=b";
 
-    (void)snprintf(line, size, "%s",
-                   row->example != NULL ? row->example : "--model=m --version=2 --base=b");
+    (void)snprintf(line, size, "%s%s", example[0] == '-' ? "" : "--version=", example);
     for (char *word; (word = strsep(&rest, " ")) != NULL;) {
         const char *name = strncmp(word, "--", 2) == 0 ? strsep(&word, "=") + 2 : "";
 

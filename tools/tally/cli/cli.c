@@ -16,6 +16,7 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/redact.h"
@@ -23,6 +24,7 @@
 #include "cli/cli_help.h"
 #include "client/documents/documents_client.h"
 #include "crypto/sign.h"
+#include "formats/event/event.h"
 #include "output/expiring.h"
 
 enum {
@@ -67,7 +69,14 @@ static void shorten_hashes(const void *context, char *text)
     redact_shorten(text, memcpy(whole, text, sizeof whole), false);
 }
 
-/* Report an invalid command line. `command` is NULL if no command was recognised. */
+/* End the report of an invalid command line. `command` is NULL if none was recognised. */
+static int refer_to_help(FILE *err, const struct cli_command *command)
+{
+    (void)fprintf(err, "Try 'tally help%s%s'.\n", command == NULL ? "" : " ",
+                  command == NULL ? "" : command->name);
+    return CLI_USAGE;
+}
+
 __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
                                                        const struct cli_command *command,
                                                        const char *format, ...)
@@ -82,9 +91,7 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     output_note(&output, "%s", text);
-    (void)fprintf(err, "Try 'tally help%s%s'.\n", command == NULL ? "" : " ",
-                  command == NULL ? "" : command->name);
-    return CLI_USAGE;
+    return refer_to_help(err, command);
 }
 
 /* ---- parsing ------------------------------------------------------------------------- */
@@ -106,6 +113,15 @@ struct cli_arity cli_arity(const char *arguments)
         if (brackets == 0) arity.min++;
     }
     return arity;
+}
+
+const struct cli_option *cli_version_option(const struct cli_command *command)
+{
+    for (size_t i = 0; i < command->options_count; i++)
+        if (text_same(command->options[i].name, "version") ||
+            text_same(command->options[i].name, "subject"))
+            return &command->options[i];
+    return NULL;
 }
 
 /* Returns the number of words of argv that name `command`, or 0 if they do not. */
@@ -193,6 +209,7 @@ static int take_option(struct cli *cli, size_t position, const char *name, const
 struct texts {
     size_t count;
     char *items[WORDS_MAX + CLI_OPTIONS_MAX];
+    char subject[2 * LIMIT_SUBJECT_SIZE]; /* made from the argument MODEL/VERSION */
 };
 
 /* Keep a value until the command has run. */
@@ -214,6 +231,8 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
 
         ASSERT(variable == NULL || type == CLI_TEXT || type == CLI_URLS);
         if (cli->options[i].value != NULL || value == NULL) continue;
+        if (text_same(variable, "TALLY_KEY") && cli_text_if_any(cli, "as-root") != NULL)
+            continue;
         char *copy = strdup(value);
         if (copy == NULL) return TALLY_E_NO_MEMORY;
         text_cut_end(copy);
@@ -269,21 +288,57 @@ static bool is_required(const struct cli *cli, const struct cli_option *option)
 static int check_complete(struct cli *cli, struct texts *texts)
 {
     const struct cli_command *command = cli->command;
+    bool complete = true;
 
     if (!export_certificate(cli) || take_variables(cli, texts) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (check_variables(cli) != 0) return CLI_USAGE;
-    for (size_t i = 0; i < command->options_count; i++)
-        if (is_required(cli, &command->options[i]) && cli->options[i].value == NULL)
-            return usage(
-                cli->output->err, command, "--%s=%s is missing%s%s", command->options[i].name,
-                command->options[i].argument,
-                command->options[i].variable == NULL ? "" : "; give the option or set $",
-                command->options[i].variable == NULL ? "" : command->options[i].variable);
+    for (size_t i = 0; i < command->options_count; i++) {
+        const struct cli_option *option = &command->options[i];
+
+        if (!is_required(cli, option) || cli->options[i].value != NULL) continue;
+        cli_note(cli, "--%s=%s is missing%s%s", option->name, option->argument,
+                 option->variable != NULL ? "; give the option or set $"
+                 : option == cli_version_option(command)
+                     ? "; give the option, or MODEL/VERSION as the first argument"
+                     : "",
+                 option->variable != NULL ? option->variable : "");
+        complete = false;
+    }
     if (cli->arguments_count < cli_arity(command->arguments).min)
         return usage(cli->output->err, command, "the argument %s is missing",
                      command->arguments);
-    return 0;
+    return complete ? 0 : refer_to_help(cli->output->err, command);
+}
+
+/* Take the first argument as --version, --subject, or --model and --version, if it can mean
+ * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
+ * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
+static bool take_version(struct cli *cli, const char *word, bool alone, struct texts *texts)
+{
+    const struct cli_option *option = cli_version_option(cli->command);
+    const char *slash = strrchr(word, '/');
+
+    if (option == NULL || slash == NULL || cli_flag(cli, option->name)) return false;
+    if (alone && cli_arity(cli->command->arguments).max > 0 &&
+        (!option->required || disk_exists(word)))
+        return false;
+    const enum event_subject_kind kind = event_subject_kind(word, NULL);
+    const int model =
+        (int)(slash - word) - (kind == SUBJECT_VERSION ? (int)strlen("/version") : 0);
+
+    if (strcmp(option->argument, "V") == 0) {
+        if (cli_flag(cli, "model")) return false;
+        (void)snprintf(texts->subject, sizeof texts->subject, "%.*s", model, word);
+        cli_default(cli, "model", texts->subject);
+        word = slash + 1;
+    } else if (strcmp(option->name, "subject") == 0 && kind == SUBJECT_NONE) {
+        (void)snprintf(texts->subject, sizeof texts->subject, "model/%.*s/version%s", model,
+                       word, slash);
+        word = texts->subject;
+    }
+    cli_default(cli, option->name, word);
+    return true;
 }
 
 /* Returns 0, CLI_USAGE, TALLY_E_NO_MEMORY, or -1 after --help. */
@@ -316,14 +371,20 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         return usage(cli->output->err, cli->command,
                      "no command was given; end the line with -- COMMAND...");
     const char *argument = NULL;
-    while (status == 0 && (argument = poptGetArg(context)) != NULL) {
+    for (bool first = true; status == 0 && (argument = poptGetArg(context)) != NULL;
+         first = false) {
         char *copy = strdup(argument);
 
         if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
         argument = keep_text(texts, CLI_TEXT, copy);
+        if (first && take_version(cli, argument, poptPeekArg(context) == NULL, texts)) continue;
         if (cli->arguments_count == cli_arity(cli->command->arguments).max)
             status =
-                usage(cli->output->err, cli->command, "unexpected argument '%s'", argument);
+                usage(cli->output->err, cli->command, "unexpected argument '%s'%s", argument,
+                      first && cli_version_option(cli->command) != NULL &&
+                              strchr(argument, '/') == NULL
+                          ? "; a version is written MODEL/VERSION"
+                          : "");
         else if (argument[0] == '\0')
             status = usage(cli->output->err, cli->command, "an argument is empty");
         else
@@ -433,6 +494,7 @@ static int run_command(const struct cli_command *command, int all_count,
 
 int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
 {
+    char why[OUTPUT_MESSAGE_SIZE];
     int words = 0;
 
     if (argc < 2) {
@@ -450,16 +512,10 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     }
     if (strcmp(argv[1], "--version") == 0)
         return cli_main(2, (const char *[]){"tally", "version"}, out, err);
-    if (command == NULL && argc == 3 && cli_is_group(argv[1]) &&
-        strcmp(argv[2], "--help") == 0) {
-        cli_help_group(argv[1], out);
+    if (command == NULL && argc == 3 && strcmp(argv[2], "--help") == 0 &&
+        cli_help_group(argv[1], out))
         return 0;
-    }
-    if (command == NULL && cli_is_group(argv[1]))
-        return usage(err, NULL,
-                     "'%s%s%s' is not a command; 'tally help %s' lists the commands that start "
-                     "with '%s'",
-                     argv[1], argc > 2 ? " " : "", argc > 2 ? argv[2] : "", argv[1], argv[1]);
-    if (command == NULL) return usage(err, NULL, "'%s' is not a command", argv[1]);
+    if (command == NULL)
+        return usage(err, NULL, "%s", cli_unknown(argv[1], argc > 2 ? argv[2] : NULL, why));
     return run_command(command, argc - 1 - words, argv + 1 + words, out, err);
 }

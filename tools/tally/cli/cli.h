@@ -7,6 +7,7 @@
  *               under its alias), an empty value, a number outside its range and an unknown
  *               option make the command line invalid, with exit status 64. Any other exit
  *               status is an enum tally_err.
+ * Versions      A leading argument MODEL/VERSION may replace --version or --subject.
  * Output        Results go to `out`; errors and notes go to `err`.
  * Threads       Read-only commands may run concurrently after the first command lookup. */
 #ifndef CLI_CLI_H
@@ -160,11 +161,16 @@ bool cli_parse_duration(const struct cli_option *option, const char *text, uint6
 
 /* Options that several commands share. */
 #define CLI_JSON OPTION_FLAG("json", "print the result as JSON")
-#define CLI_CLUSTER                                                                            \
+#define CLI_CLUSTER_AS(...)                                                                    \
     OPTION_URLS("cluster", "URL[,URL]",                                                        \
                 "client addresses of one or more nodes, as tls+tcp://host:port",               \
-                .required = true, .variable = "TALLY_CLUSTER")
-#define CLI_KEY(whose) OPTION_TEXT("key", "FILE", (whose), .required = true)
+                .variable = "TALLY_CLUSTER", __VA_ARGS__)
+#define CLI_CLUSTER    CLI_CLUSTER_AS(.required = true)
+#define CLI_TRUST(...) OPTION_TEXT("trust", "FILE", __VA_ARGS__, .variable = "TALLY_TRUST")
+/* The key of a command that always signs. Where --key is optional, its absence has a meaning,
+ * which the variable must not change. */
+#define CLI_KEY                                                                                \
+    OPTION_TEXT("key", "FILE", "your secret key", .required = true, .variable = "TALLY_KEY")
 #define CLI_CERT                                                                               \
     OPTION_TEXT("cert", "FILE",                                                                \
                 "PEM file with your reader certificate, for nodes that restrict access",       \

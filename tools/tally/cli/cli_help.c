@@ -16,67 +16,56 @@
 /* ---- sections -------------------------------------------------------------------------- */
 
 static const struct cli_section sections[] = {
-    {"Try Tally", CLI_SECTION_EVERYDAY, "sandbox start, sandbox stop"},
-    {"Everyday commands", CLI_SECTION_EVERYDAY,
-     "register, request, pending, approve, promote, check, revoke, verify, status, get, "
-     "log, console"},
-    {"Register models and their inputs", CLI_SECTION_OTHER,
+    {NULL, "Try Tally", "sandbox start, sandbox stop"},
+    {NULL, "Everyday commands",
+     "register, evaluate, request, pending, approve, promote, check, exec, revoke, status, "
+     "verify, get, log, console"},
+    {"models", "Register models and their inputs",
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "
      "run fail"},
-    {"Evaluate and review", CLI_SECTION_OTHER,
-     "diff, evaluate, evaluate retract, assess, attest, annotate, ask, answer, reject, "
-     "withdraw"},
-    {"Approve versions automatically", CLI_SECTION_OTHER,
-     "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
-    {"Deploy and monitor", CLI_SECTION_OTHER,
-     "exec, environment register, endpoint register, deploy start, deploy activate, deploy "
-     "fail, "
+    {"review", "Review versions and their evidence",
+     "diff, evaluate retract, assess, attest, annotate, ask, answer, reject, withdraw"},
+    {"deployment", "Deploy and monitor",
+     "environment register, endpoint register, deploy start, deploy activate, deploy fail, "
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
-    {"Block or retire models and data", CLI_SECTION_OTHER,
+    {"blocking", "Block or retire models and data",
      "quarantine, release, deprecate, retire, base status, dataset quarantine, "
      "dataset release, dataset withdraw, override, correct"},
-    {"Handle incidents and emergencies", CLI_SECTION_OTHER,
+    {"incidents", "Handle incidents and emergencies",
      "incident open, incident update, incident close, breakglass open, breakglass close, "
      "breakglass review, notify"},
-    {"Read and maintain documents", CLI_SECTION_OTHER,
+    {"documents", "Read, retain and erase documents",
      "documents get, documents check, documents add, documents upload, documents restore, "
-     "documents purge"},
-    {"Retain and erase data", CLI_SECTION_OTHER,
-     "retention set, hold place, hold release, erase request, erase execute"},
-    {"Audit the log", CLI_SECTION_OTHER,
-     "audit, export, export record, prove, trust update, console link"},
-    {"Write reports", CLI_SECTION_OTHER,
-     "report inventory, "
-     "report pack, report bundle, report live, report changes, report denied, "
-     "report derived, report overdue, report access, report breakglass, report compromised, "
-     "report compute, report exports, report times"},
-    {"Manage people, keys and roles", CLI_SECTION_OTHER,
-     "keygen, key passphrase, principal register, principal update, principal name, principal "
-     "suspend, "
-     "principal reinstate, "
-     "organisation register, key invite, key show, key enrol, key rotate, key revoke, "
-     "role grant, role revoke, "
-     "delegation grant, delegation revoke, delegation list, root rotate"},
-    {"Write policies", CLI_SECTION_OTHER,
-     "policy check, policy test, policy explain, policy compile, policy publish"},
-    {"Set up a ledger", CLI_SECTION_OTHER,
+     "documents purge, retention set, hold place, hold release, erase request, erase execute"},
+    {"auditing", "Audit the log, and open it to auditors",
+     "audit, export, export record, prove, trust update, console link, tiles, witness init, "
+     "witness run, witness status, witness accept"},
+    {"reports", "Write reports",
+     "report inventory, report pack, report bundle, report live, report changes, "
+     "report denied, report derived, report overdue, report access, report breakglass, "
+     "report compromised, report compute, report exports, report times"},
+    {"people", "Manage people, keys and roles",
+     "keygen, key passphrase, principal register, principal update, principal name, "
+     "principal suspend, principal reinstate, organisation register, key invite, key show, "
+     "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
+     "delegation revoke, delegation list, root rotate"},
+    {"policies", "Write policies, and recipes that approve versions automatically",
+     "policy check, policy test, policy explain, policy compile, policy publish, "
+     "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
+    {"ledger", "Set up a ledger, and run its server",
      "setup, serve init, genesis new, genesis sign, genesis seal, trust, trust require, "
-     "trust witness, trust documents"},
-    {"Restrict who may read", CLI_SECTION_OTHER,
+     "trust witness, trust documents, serve, gateway, gateway token"},
+    {"readers", "Restrict who may read",
      "reader init, reader issue, reader renew, reader revoke, reader list, reader restrict, "
      "reader open"},
-    {"Operate a cluster", CLI_SECTION_OTHER,
+    {"nodes", "Operate, back up and recover a cluster",
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
      "snapshot drill, snapshot restore, cluster recover, cluster acknowledge, bench"},
-    {"Run the server", CLI_SECTION_OTHER, "serve, gateway, gateway token"},
-    {"Open the log to auditors", CLI_SECTION_OTHER,
-     "tiles, witness init, witness run, witness status, witness accept"},
-    {"Work with raw events", CLI_SECTION_OTHER,
-     "append, sign, outbox, events, events describe, schema"},
-    {"Get help", CLI_SECTION_OTHER, "help, man, version"},
-    {"Aliases", CLI_SECTION_ALIASES, "set aside"},
+    {"other", "Work with raw events, and get help",
+     "append, sign, outbox, events, events describe, schema, help, man, version"},
+    {"aliases", NULL, "set aside"},
 };
 
 const struct cli_section *cli_section_at(size_t n)
@@ -103,6 +92,19 @@ const struct cli_command *cli_section_command(const struct cli_section *section,
 
 /* ---- common options -------------------------------------------------------------------- */
 
+enum { NAMES_SIZE = 512 }; /* room for the names of a command's options */
+
+static const char common_introduction[] =
+    "Many commands share these options. Each command names those that it accepts, and marks "
+    "the required ones. If a command describes an option of the same name itself, that "
+    "description applies.\n\n"
+    "A first argument MODEL/VERSION replaces --version or --subject, and in 'tally register' "
+    "also --model. The only argument of check, exec and verify is always a path, so that a "
+    "missing directory is never taken for a version.\n\n"
+    "A DURATION consists of whole numbers with the units d, h, m, s and ms, largest first, "
+    "such as 30s or 1h30m. For --timeout, for the --duration of 'tally bench' and for the "
+    "--threshold of 'tally report times', a number without a unit means seconds.";
+
 static bool same_option(const struct cli_option *a, const struct cli_option *b)
 {
     return text_same(a->name, b->name) && text_same(a->alias, b->alias) &&
@@ -121,10 +123,9 @@ bool cli_is_common(const struct cli_option *option)
 
 /* List the common options that a command accepts, as in "--key (required), --json". The text is
  * empty if there are none. Returns `to`. */
-static const char *common_names(const struct cli_command *command,
-                                char to[CLI_COMMON_NAMES_SIZE])
+static const char *common_names(const struct cli_command *command, char to[NAMES_SIZE])
 {
-    struct text text = text_begin(to, CLI_COMMON_NAMES_SIZE);
+    struct text text = text_begin(to, NAMES_SIZE);
     const struct cli_option *common = NULL;
 
     for (size_t n = 0; (common = cli_common_at(n)) != NULL; n++)
@@ -137,12 +138,12 @@ static const char *common_names(const struct cli_command *command,
 
 /* ---- help for a terminal --------------------------------------------------------------- */
 
-enum { WIDTH = 92, SUMMARY_COLUMN = 25 };
+enum { WIDTH = 92, SUMMARY_COLUMN = 25, SHORT_COLUMN = 17 };
 
-/* Is this a two-word command whose first word is the first `size` characters of `word`? */
-static bool in_group(const struct cli_command *command, const char *word, size_t size)
+/* Is this a two-word command whose first word is `word`? */
+static bool in_group(const struct cli_command *command, const char *word)
 {
-    return strncmp(command->name, word, size) == 0 && command->name[size] == ' ';
+    return text_begins(command->name, word) && command->name[strlen(word)] == ' ';
 }
 
 bool cli_is_group(const char *word)
@@ -150,7 +151,7 @@ bool cli_is_group(const char *word)
     const struct cli_command *command = NULL;
 
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
-        if (in_group(command, word, strlen(word))) return true;
+        if (in_group(command, word)) return true;
     return false;
 }
 
@@ -187,65 +188,101 @@ void cli_wrap(FILE *out, const char *text, size_t column, size_t indent)
     (void)fputc('\n', out);
 }
 
-static void summary_line(const struct cli_command *command, FILE *out)
+static void summary_line(const char *name, const char *summary, size_t column, FILE *out)
 {
-    (void)fprintf(out, "  %-*s ", SUMMARY_COLUMN - 3, command->name);
-    cli_wrap(out, command->summary, SUMMARY_COLUMN, SUMMARY_COLUMN);
+    (void)fprintf(out, "  %-*s ", (int)column - 3, name);
+    cli_wrap(out, summary, column, column);
 }
 
-/* List the names in a section, without a line break inside a name. */
-static void name_lines(const struct cli_section *section, FILE *out)
-{
-    const struct cli_command *command = NULL;
-    size_t column = 0;
-
-    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++) {
-        const size_t size = 2 + strlen(command->name);
-
-        if (n > 0 && column + size >= WIDTH) {
-            (void)fputs(",\n", out);
-            column = 0;
-        }
-        (void)fprintf(out, "%s%s", column == 0 ? "  " : ", ", command->name);
-        column += size;
-    }
-    (void)fputc('\n', out);
-}
-
-void cli_help_all(bool all_summaries, FILE *out)
-{
-    const struct cli_section *section = NULL;
-    bool spaced = true; /* the section before this one had summaries */
-
-    (void)fputs("usage: tally COMMAND [--option=value ...] [ARGUMENT ...]\n\n", out);
-    (void)fputs("Tally is an append-only audit ledger for changes to AI models.\n", out);
-    for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
-        const bool summaries = all_summaries || section->kind == CLI_SECTION_EVERYDAY;
-        const struct cli_command *command = NULL;
-
-        if (section->kind == CLI_SECTION_ALIASES) continue;
-        (void)fprintf(out, "%s%s:\n", spaced ? "\n" : "", section->title);
-        spaced = summaries;
-        if (!summaries) name_lines(section, out);
-        for (size_t n = 0; summaries && (command = cli_section_command(section, n)) != NULL;
-             n++)
-            summary_line(command, out);
-    }
-    (void)fputc('\n', out);
-    cli_wrap(out,
-             "'tally help COMMAND' describes one command, 'tally help options' describes the "
-             "options that commands share, and 'tally help --all' summarises every command. "
-             "If you are new to Tally, read 'tally help sandbox start'.",
-             0, 0);
-}
-
-void cli_help_group(const char *word, FILE *out)
+static void list_section(const struct cli_section *section, size_t column, FILE *out)
 {
     const struct cli_command *command = NULL;
 
+    (void)fprintf(out, "%s:\n", section->title);
+    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+        summary_line(command->name, command->summary, column, out);
+}
+
+void cli_help_all(bool all, FILE *out)
+{
+    const struct cli_section *section = sections;
+
+    (void)fputs("usage: tally COMMAND [--option=value ...] [ARGUMENT ...]\n"
+                "Tally is an append-only audit ledger for changes to AI models.\n\n",
+                out);
+    for (; section->title != NULL && (all || section->topic == NULL); section++) {
+        list_section(section, all ? SUMMARY_COLUMN : SHORT_COLUMN, out);
+        (void)fputc('\n', out);
+    }
+    if (!all) (void)fputs("More commands, which 'tally help GROUP' lists:\n", out);
+    for (; section->title != NULL; section++)
+        summary_line(section->topic, section->title, SHORT_COLUMN, out);
+    (void)fprintf(out,
+                  "%s'tally help COMMAND' describes one command, and 'tally help --all' lists "
+                  "them all.\n'tally help TOPIC' explains options, variables, exit-codes or "
+                  "rules.\n",
+                  all ? "" : "\n");
+}
+
+bool cli_help_group(const char *word, FILE *out)
+{
+    const struct cli_command *command = NULL;
+
+    for (const struct cli_section *section = sections; section->title != NULL; section++) {
+        if (!text_same(section->topic, word)) continue;
+        list_section(section, SUMMARY_COLUMN, out);
+        return true;
+    }
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
-        if (in_group(command, word, strlen(word))) summary_line(command, out);
+        if (in_group(command, word))
+            summary_line(command->name, command->summary, SUMMARY_COLUMN, out);
+    return cli_is_group(word);
 }
+
+/* ---- suggestions ------------------------------------------------------------------------- */
+
+enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
+
+/* Count the edits from `typed` to a command's name, or to one of its words. A word of the
+ * summary is a last resort. */
+static size_t edits(const struct cli_command *command, const char *typed)
+{
+    char first[CLI_SYNTAX_SIZE];
+    const size_t size = strcspn(command->name, " ");
+    size_t least = text_distance(typed, command->name, UNLIKE);
+
+    (void)snprintf(first, sizeof first, "%.*s", (int)size, command->name);
+    least = text_distance(typed, first, least);
+    if (command->name[size] == ' ')
+        least = text_distance(typed, command->name + size + 1, least);
+    if (least < UNLIKE && 2 * least <= strlen(typed)) return least;
+    return text_word_in(command->summary, typed, strlen(typed)) ? UNLIKE - 1 : UNLIKE;
+}
+
+const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE])
+{
+    const bool group = cli_is_group(first), both = group && second != NULL;
+    const struct cli_command *command = NULL;
+    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
+    char typed[CLI_SENTENCE_SIZE];
+    size_t found = 0;
+
+    (void)snprintf(typed, sizeof typed, "%s%s%s", first, both ? " " : "", both ? second : "");
+    text_put(&text, "'%s' is not a command", typed);
+    if (group)
+        text_put(&text, "; 'tally help %s' lists the commands that start with '%s'", first,
+                 first);
+    for (size_t wanted = 0; wanted < UNLIKE && found == 0 && group == both; wanted++)
+        for (const struct cli_section *section = sections; section->title != NULL; section++)
+            for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+                if (edits(command, typed) == wanted && found++ < SUGGESTIONS_MAX)
+                    text_put(&text, "%s 'tally %s'", found == 1 ? "; did you mean" : " or",
+                             command->name);
+    text_put(&text, "%s", found > 0 ? "?" : "");
+    return to;
+}
+
+/* ---- one command ------------------------------------------------------------------------- */
 
 /* Format a command's summary with a capital letter and a full stop. Returns `to`. */
 static const char *summary_sentence(const struct cli_command *command,
@@ -276,28 +313,29 @@ static void option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SI
         (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s=%s", option->name, option->argument);
 }
 
-/* Print only the usage line of a command. Of the common options, it shows the required ones. */
+/* Print a command's usage line, with only those common options that must be typed. */
 static void print_usage(const struct cli_command *command, FILE *out)
 {
     char line[1024];
-    size_t at = (size_t)snprintf(line, sizeof line, "tally %s", command->name);
+    struct text usage = text_begin(line, sizeof line);
+    const struct cli_option *version = cli_version_option(command);
+    const bool leads =
+        version != NULL && version->required && text_same(version->name, "version");
     bool omitted = false;
 
+    text_put(&usage, "tally %s%s", command->name, leads ? " MODEL/VERSION" : "");
     for (size_t i = 0; i < command->options_count; i++) {
-        const bool required = command->options[i].required;
+        const struct cli_option *option = &command->options[i];
         char text[CLI_SYNTAX_SIZE];
 
-        if (!required && cli_is_common(&command->options[i])) {
+        if (leads && (option == version || text_same(option->argument, "M"))) continue;
+        option_syntax(option, text);
+        if (cli_is_common(option) && (!option->required || option->variable != NULL))
             omitted = true;
-            continue;
-        }
-        option_syntax(&command->options[i], text);
-        at += (size_t)snprintf(line + at, sizeof line - at, " %s%s%s", required ? "" : "[",
-                               text, required ? "" : "]");
+        else
+            text_put(&usage, option->required ? " %s" : " [%s]", text);
     }
-    if (omitted) at += (size_t)snprintf(line + at, sizeof line - at, " [common-options]");
-    if (command->arguments[0] != '\0')
-        (void)snprintf(line + at, sizeof line - at, " %s", command->arguments);
+    text_put(&usage, "%s %s", omitted ? " [common-options]" : "", command->arguments);
     (void)fputs("usage: ", out);
     cli_wrap(out, line, 7, 7);
 }
@@ -318,7 +356,7 @@ void cli_help_common(FILE *out)
 {
     const struct cli_option *option = NULL;
 
-    cli_wrap(out, CLI_COMMON_INTRODUCTION "\n\n" CLI_DURATION_INTRODUCTION, 0, 0);
+    cli_wrap(out, common_introduction, 0, 0);
     (void)fputs("\nCommon options:\n", out);
     for (size_t n = 0; (option = cli_common_at(n)) != NULL; n++) option_lines(option, out);
 }
@@ -328,7 +366,7 @@ void cli_help_common(FILE *out)
 static void help_options(const struct cli_command *command, FILE *out)
 {
     const char *heading = "\nOptions:\n";
-    char names[CLI_COMMON_NAMES_SIZE];
+    char names[NAMES_SIZE];
 
     for (size_t i = 0; i < command->options_count; i++) {
         if (cli_is_common(&command->options[i])) continue;
@@ -348,15 +386,19 @@ void cli_help_command(const struct cli_command *command, FILE *out)
     print_usage(command, out);
     (void)fputc('\n', out);
     cli_wrap(out, summary_sentence(command, summary), 0, 0);
-    (void)fputc('\n', out);
-    cli_wrap(out, command->description, 0, 0);
-    help_options(command, out);
-    if (command->examples[0] != '\0') (void)fputs("\nExamples:\n", out);
+    (void)fputs("\nExamples:\n", out);
     for (const char *line = command->examples; *line != '\0';) {
         const size_t size = strcspn(line, "\n");
 
         (void)fprintf(out, "  %.*s\n", (int)size, line);
         line += size + (line[size] == '\n' ? 1 : 0);
+    }
+    (void)fputc('\n', out);
+    cli_wrap(out, command->description, 0, 0);
+    help_options(command, out);
+    if (cli_is_group(command->name)) {
+        (void)fputs("\nSubcommands:\n", out);
+        (void)cli_help_group(command->name, out);
     }
     (void)fputs("\nExit status:\n    0  success\n", out);
     for (size_t i = 0; i < command->exits_count; i++) {
@@ -401,7 +443,7 @@ static void man_option(const struct cli_option *option, bool required, FILE *out
 
 static void man_command(const struct cli_command *command, FILE *out)
 {
-    char summary[CLI_SENTENCE_SIZE], names[CLI_COMMON_NAMES_SIZE];
+    char summary[CLI_SENTENCE_SIZE], names[NAMES_SIZE];
 
     (void)fputs(".SS ", out);
     roff(out, command->name);
@@ -420,11 +462,9 @@ static void man_command(const struct cli_command *command, FILE *out)
         roff(out, names);
         (void)fputc('\n', out);
     }
-    if (command->examples[0] != '\0') {
-        (void)fputs(".PP\nExamples:\n.PP\n.nf\n", out);
-        roff(out, command->examples);
-        (void)fputs("\n.fi\n", out);
-    }
+    (void)fputs(".PP\nExamples:\n.PP\n.nf\n", out);
+    roff(out, command->examples);
+    (void)fputs("\n.fi\n", out);
 }
 
 static void man_section(const struct cli_section *section, FILE *out)
@@ -432,7 +472,8 @@ static void man_section(const struct cli_section *section, FILE *out)
     const struct cli_command *command = NULL;
 
     (void)fputs(".SH ", out);
-    for (const char *at = section->title; *at != '\0'; at++)
+    for (const char *at = section->title != NULL ? section->title : section->topic; *at != '\0';
+         at++)
         (void)fputc(toupper((unsigned char)*at), out);
     (void)fputc('\n', out);
     for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
@@ -449,7 +490,8 @@ void cli_help_man(FILE *out)
                 ".SH SYNOPSIS\n.B tally\n.I COMMAND\n[\\-\\-option=value ...] [ARGUMENT ...]\n",
                 out);
     (void)fputs(".SH COMMON OPTIONS\n", out);
-    roff(out, CLI_COMMON_INTRODUCTION "\n\n" CLI_DURATION_INTRODUCTION "\n");
+    roff(out, common_introduction);
+    (void)fputc('\n', out);
     for (size_t n = 0; (option = cli_common_at(n)) != NULL; n++) man_option(option, false, out);
     for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) man_section(section, out);
     (void)fputs(".SH EXIT STATUS\nThe status is 64 if the command line is invalid. Otherwise "
@@ -519,11 +561,10 @@ static bool starts_block(const char *word)
     return word[strspn(word, "-+#=")] == '\0';
 }
 
-/* Print each line of `text` as a paragraph. The first continues a line that has `column`
- * characters. */
-static void continue_paragraphs(FILE *out, size_t column, const char *text)
+/* Print `size` characters as a paragraph, after `column` characters on the current line. */
+static void print_paragraph(FILE *out, size_t column, const char *text, size_t size)
 {
-    for (text += strspn(text, " \n"); *text != '\0';) {
+    for (const char *end = text + size; text < end; text += strspn(text, " ")) {
         char buffer[WORD_SIZE];
         struct text word = text_begin(buffer, sizeof buffer);
 
@@ -541,17 +582,14 @@ static void continue_paragraphs(FILE *out, size_t column, const char *text)
             (void)fputs(buffer, out);
         }
         column += word.at;
-        text += strspn(text, " ");
-        if (*text != '\n' && *text != '\0') continue;
-        (void)fputs("\n\n", out);
-        text += strspn(text, " \n");
-        column = 0;
     }
+    (void)fputs("\n\n", out);
 }
 
 static void print_paragraphs(FILE *out, const char *text)
 {
-    continue_paragraphs(out, 0, text);
+    for (; *(text += strspn(text, " \n")) != '\0'; text += strcspn(text, "\n"))
+        print_paragraph(out, 0, text, strcspn(text, "\n"));
 }
 
 /* Print `text` as a table cell, with the bar that ends it. */
@@ -607,29 +645,90 @@ static void print_common_options(FILE *out)
     const struct cli_option *option = NULL;
 
     (void)fputs("## Common options\n\n", out);
-    print_paragraphs(out, CLI_COMMON_INTRODUCTION);
+    print_paragraphs(out, common_introduction);
     (void)fputs(options_head, out);
     for (size_t n = 0; (option = cli_common_at(n)) != NULL; n++)
         print_option(out, option, false);
     (void)fputc('\n', out);
 }
 
-/* Print a table of the command's own options, and the names of the common ones. */
+/* A paragraph, an option or a table of exit statuses that several commands share. */
+struct shared {
+    struct bytes paragraph;
+    const struct cli_option *option;
+    const struct cli_exit *exits;
+};
+
+/* Return the first command that has the text. The reference prints it only there. */
+static const struct cli_command *owner_of(struct shared text)
+{
+    for (size_t n = 0;; n++) {
+        const struct cli_command *command = cli_command_at(n);
+
+        if (text.exits != NULL && text.exits == command->exits) return command;
+        if (text.paragraph.size > 0 &&
+            memmem(command->description, strlen(command->description), text.paragraph.data,
+                   text.paragraph.size) != NULL)
+            return command;
+        for (size_t i = 0; text.option != NULL && i < command->options_count; i++)
+            if (same_option(text.option, &command->options[i])) return command;
+    }
+}
+
+/* Start a paragraph with a link to `owner`. Returns the column. */
+static size_t print_owner(FILE *out, const struct cli_command *owner)
+{
+    (void)fprintf(out, "As in [`tally %s`]", owner->name);
+    print_anchor(out, "tally-", owner->name);
+    (void)fputc(':', out);
+    return strlen("As in [`tally `](#tally-):") + 2 * strlen(owner->name);
+}
+
+/* Of a paragraph that an earlier command has, print only the first sentence. */
+static void print_description(FILE *out, const struct cli_command *command)
+{
+    for (const char *at = command->description; *(at += strspn(at, " \n")) != '\0';) {
+        const size_t size = strcspn(at, "\n");
+        const struct cli_command *owner =
+            owner_of((struct shared){.paragraph = bytes_of(at, size)});
+        const char *stop = memmem(at, size, ". ", 2);
+
+        if (owner == command || stop == NULL)
+            print_paragraph(out, 0, at, size);
+        else
+            print_paragraph(out, print_owner(out, owner), at, (size_t)(stop - at) + 1);
+        at += size;
+    }
+}
+
+/* Describe the required options and the command's own, and link to the others. */
 static void print_options(FILE *out, const struct cli_command *command)
 {
     static const char link[] = "[Common options](#common-options):";
-    char names[CLI_COMMON_NAMES_SIZE];
-    size_t rows = 0;
+    const struct cli_command *owners[CLI_OPTIONS_MAX] = {NULL};
+    char names[NAMES_SIZE];
+    size_t rows = 0, links = 0;
 
     for (size_t i = 0; i < command->options_count; i++) {
-        if (cli_is_common(&command->options[i])) continue;
+        const struct cli_option *option = &command->options[i];
+
+        if (cli_is_common(option)) continue;
+        owners[i] = option->required ? command : owner_of((struct shared){.option = option});
+        if (owners[i] != command) continue;
         if (rows++ == 0) (void)fputs(options_head, out);
-        print_option(out, &command->options[i], command->options[i].required);
+        print_option(out, option, option->required);
     }
     if (rows > 0) (void)fputc('\n', out);
+    for (size_t i = 0; i < command->options_count; i++) {
+        if (owners[i] == NULL || owners[i] == command) continue;
+        (void)fprintf(out, "%s[`--%s`]", links++ == 0 ? "Shared options: " : ",\n",
+                      command->options[i].name);
+        print_anchor(out, "tally-", owners[i]->name);
+    }
+    if (links > 0) (void)fputs("\n\n", out);
     if (common_names(command, names)[0] == '\0') return;
     (void)fputs(link, out);
-    continue_paragraphs(out, strlen(link), names);
+    print_paragraph(out, strlen(link), names, strlen(names));
 }
 
 static void print_command(FILE *out, const struct cli_command *command)
@@ -641,10 +740,17 @@ static void print_command(FILE *out, const struct cli_command *command)
     (void)fputs("```text\n", out);
     print_usage(command, out);
     (void)fputs("```\n\n", out);
-    print_paragraphs(out, command->description);
+    (void)fprintf(out, "```sh\n%s\n```\n\n", command->examples);
+    print_description(out, command);
     print_options(out, command);
-    (void)fprintf(out, "Examples:\n\n```sh\n%s\n```\n\n", command->examples);
     if (command->exits_count == 0) return;
+    const struct cli_command *owner = owner_of((struct shared){.exits = command->exits});
+
+    if (owner != command) {
+        (void)print_owner(out, owner);
+        (void)fputs(" the exit statuses.\n\n", out);
+        return;
+    }
     (void)fputs("| Exit status | Meaning |\n|---|---|\n", out);
     for (size_t i = 0; i < command->exits_count; i++) {
         (void)fprintf(out, "| %d |", (int)command->exits[i].err);
@@ -684,7 +790,7 @@ static void print_exit_statuses(FILE *out)
     (void)fprintf(out, "| %d | | the command line is invalid |\n", CLI_USAGE);
 }
 
-void cli_markdown(FILE *out)
+void cli_markdown(const char *variables, FILE *out)
 {
     const struct cli_section *section = NULL;
 
@@ -697,18 +803,18 @@ void cli_markdown(FILE *out)
         "option may appear only once. If an option has an environment variable, the variable "
         "supplies the value when the option is absent, even if the option is required. Results "
         "go to standard output, and errors and notes go to standard error. Every command exits "
-        "with status 0 on success and 64 if the command line is "
-        "invalid.\n" CLI_DURATION_INTRODUCTION);
-    (void)fputs("- [Common options](#common-options)\n", out);
+        "with status 0 on success and 64 if the command line is invalid.");
+    (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);
     for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) {
-        if (section->kind == CLI_SECTION_ALIASES) continue;
+        if (section->title == NULL) continue;
         (void)fprintf(out, "- [%s]", section->title);
         print_anchor(out, "", section->title);
         (void)fputc('\n', out);
     }
     (void)fputs("- [Exit statuses](#exit-statuses)\n\n", out);
     print_common_options(out);
+    (void)fprintf(out, "## Variables\n\n```text\n%s```\n\n", variables);
     for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++)
-        if (section->kind != CLI_SECTION_ALIASES) print_section(out, section);
+        if (section->title != NULL) print_section(out, section);
     print_exit_statuses(out);
 }

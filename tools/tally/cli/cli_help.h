@@ -11,12 +11,14 @@
 
 enum { CLI_SYNTAX_SIZE = 128, CLI_SENTENCE_SIZE = 256 };
 
-/* List the commands by task. Everyday commands always have their summary; the others have it
- * only with `all_summaries`. */
-void cli_help_all(bool all_summaries, FILE *out);
-/* List the two-word commands that start with `word`. */
-void cli_help_group(const char *word, FILE *out);
-/* Describe one command: usage, description, options, examples and exit statuses. */
+/* List the everyday commands and the other sections in at most 45 lines, or else `all`. */
+void cli_help_all(bool all, FILE *out);
+/* List the section with this topic, or else the two-word commands that start with `word`.
+ * Returns false if there are none. */
+bool cli_help_group(const char *word, FILE *out);
+/* Say that `first` and `second` (may be NULL) name no command, and suggest some. Returns `to`. */
+const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE]);
+/* Describe one command: usage, examples, description, options and exit statuses. */
 void cli_help_command(const struct cli_command *command, FILE *out);
 /* Describe the common options. */
 void cli_help_common(FILE *out);
@@ -30,12 +32,14 @@ void cli_wrap(FILE *out, const char *text, size_t column, size_t indent);
 /* Find the command that `argv` starts with, or return NULL. *ret_words is the number of words
  * in its name. */
 const struct cli_command *cli_find(int argc, const char *const *argv, int *ret_words);
+/* Return the option that an argument MODEL/VERSION can replace, or NULL. */
+const struct cli_option *cli_version_option(const struct cli_command *command);
 /* Is `word` the first word of a two-word command? */
 bool cli_is_group(const char *word);
 
-/* Print the Markdown reference. Lines outside tables and code blocks have at most 120
+/* Print the Markdown reference, with the help text on `variables`. Lines outside tables and code blocks have at most 120
  * columns. */
-void cli_markdown(FILE *out);
+void cli_markdown(const char *variables, FILE *out);
 
 /* ---- sections -------------------------------------------------------------------------- */
 
@@ -44,15 +48,10 @@ void cli_markdown(FILE *out);
  * `tally help`, the manual page and the Markdown reference list the commands in this order.
  * Every command must be in exactly one section. */
 
-enum cli_section_kind {
-    CLI_SECTION_EVERYDAY, /* `tally help` shows each command with its summary */
-    CLI_SECTION_OTHER,    /* `tally help` shows the names; --all adds the summaries */
-    CLI_SECTION_ALIASES,  /* only the manual page lists these */
-};
-
 struct cli_section {
-    const char *title;
-    enum cli_section_kind kind;
+    const char
+        *topic; /* for `tally help TOPIC`; NULL: `tally help` lists the commands itself */
+    const char *title;    /* NULL for the aliases, which only the manual page lists */
     const char *commands; /* their names, separated by ", " */
 };
 
@@ -68,22 +67,6 @@ const struct cli_command *cli_section_command(const struct cli_section *section,
  * A command's option is common if it equals an entry of the table in everything that the help
  * shows, except whether it is required. An option with the same name but another text is the
  * command's own. Thread-safe. */
-
-/* Room for the names of all common options. */
-enum { CLI_COMMON_NAMES_SIZE = 512 };
-
-/* The paragraph that introduces the common options. */
-#define CLI_COMMON_INTRODUCTION                                                                \
-    "Many commands share these options. Each command names those that it accepts, and marks "  \
-    "the required ones. If a command describes an option of the same name itself, that "       \
-    "description applies."
-
-/* The paragraph that explains the placeholder DURATION. */
-#define CLI_DURATION_INTRODUCTION                                                              \
-    "A DURATION consists of whole numbers with the units d, h, m, s and ms, largest first, "   \
-    "such "                                                                                    \
-    "as 30s or 1h30m. For --timeout, for the --duration of 'tally bench' and for the "         \
-    "--threshold of 'tally report times', a number without a unit means seconds."
 
 /* Return the n-th common option, or NULL after the last one. The program defines the table, as
  * it does for cli_command_at(). */

@@ -2,7 +2,10 @@
 
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/os/file.h"
+#include "base/text/text.h"
 #include "client/credentials.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"
@@ -94,9 +97,14 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
                           uint32_t skip, char to[DISK_PATH_MAX])
 {
     const char *ack = cli_text(cli, "ack");
-    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16];
+    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], folder[PATH_MAX];
+    struct tally_diag diag = {""};
 
-    if (ack != NULL && strcmp(ack, "committed") == 0) return;
+    if (text_same(ack, "committed") || cli_flag(cli, "out")) return;
+    /* If the folder cannot be made, writing the .pending file fails before anything is sent. */
+    if (credentials_variable("TALLY_RECEIPTS", folder) != NULL && mkdir(folder, 0777) == 0 &&
+        file_sync_directory(folder, &diag) != TALLY_OK)
+        cli_note(cli, "warning: %s", diag.text);
     (void)snprintf(name, sizeof name, "%.150s", subject); /* a file name is at most 255 long */
     for (char *c = name; *c != '\0'; c++)
         if (*c == '/') *c = '-';
@@ -104,8 +112,8 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
         char number[16] = "";
 
         if (n > 1) (void)snprintf(number, sizeof number, ".%u", n);
-        (void)snprintf(to, DISK_PATH_MAX, "%s.%s%s.tlog-proof", name,
-                       event_type_info(type)->name, number);
+        (void)snprintf(to, DISK_PATH_MAX, "%.3800s%s%.150s.%s%s.tlog-proof", folder,
+                       folder[0] == '\0' ? "" : "/", name, event_type_info(type)->name, number);
         (void)snprintf(pending, sizeof pending, "%s.pending", to);
         if (disk_exists(pending) ? skip-- == 0 : !disk_exists(to)) break;
     }

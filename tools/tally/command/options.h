@@ -39,8 +39,8 @@ TALLY_NODISCARD enum tally_err options_open_source(struct cli *cli, source_opene
 /* Calls source_open() for the log of --from-log. */
 TALLY_NODISCARD enum tally_err options_open_log(struct cli *cli, struct source *ret_source);
 
-/* Sets a default for --out if a receipt is wanted: a new file named after the subject and event
- * type, or the file that an earlier attempt was about to write. It passes over `skip`
+/* Sets a default for --out if a receipt is wanted: a new file in $TALLY_RECEIPTS, named after the
+ * subject and event type, or the file that an earlier attempt was about to write. It passes over `skip`
  * such attempts. Call it before options_open_submit(). `to` must outlive the submission. */
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip, char to[DISK_PATH_MAX]);
@@ -56,9 +56,7 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
         "directory written by 'tally export', https:// URL of a log, or client URLs of "       \
         "nodes",                                                                               \
         .required = true, .variable = "TALLY_CLUSTER")
-#define SOURCE_TRUST                                                                           \
-    OPTION_TEXT("trust", "FILE", "trust file that the checkpoint must satisfy",                \
-                .variable = "TALLY_TRUST")
+#define SOURCE_TRUST CLI_TRUST("trust file that the checkpoint must satisfy")
 
 /* The --jobs option of commands that audit. options_threads() reads it. */
 #define AUDIT_JOBS                                                                             \
@@ -79,15 +77,13 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
 #define SUBMIT_RECEIPT                                                                         \
     OPTION_TEXT("out", "FILE",                                                                 \
                 "file to write the receipt to (default: a new .tlog-proof file named after "   \
-                "the subject and event type)")
+                "the subject and event type, in $TALLY_RECEIPTS or the working directory)")
 #define SUBMIT_ACK                                                                             \
     OPTION_TEXT(                                                                               \
         "ack", "proof|committed",                                                              \
         "wait for the receipt (proof, the default), or only until the event is committed")
 #define SUBMIT_TRUST                                                                           \
-    OPTION_TEXT("trust", "FILE",                                                               \
-                "trust file against which the receipt is verified before it is written",       \
-                .variable = "TALLY_TRUST")
+    CLI_TRUST("trust file against which the receipt is verified before it is written")
 
 #define SUBMIT_DENIAL                                                                          \
     OPTION_FLAG("record-denial",                                                               \

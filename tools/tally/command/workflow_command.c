@@ -419,7 +419,7 @@ static enum tally_err run_workflow(struct cli *cli)
 /* ---- commands ------------------------------------------------------------------------ */
 
 static const struct cli_option common[] = {
-    WORKFLOW_KEY,   SIGNERS_WITH,   WORKFLOW_COMMIT, WORKFLOW_DRAFT, CLI_DOCUMENTS,
+    CLI_KEY,        SIGNERS_WITH,   WORKFLOW_COMMIT, WORKFLOW_DRAFT, CLI_DOCUMENTS,
     SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
     SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
@@ -519,7 +519,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
                 : " Identify the artifact by its directory (DIR) or by its manifest root "
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
             row->text == NULL ? "" : "\n\n", row->text == NULL ? "" : row->text),
-        .examples = keep_help_text("tally %s --key=alice %s", row->name, row->example),
+        .examples = keep_help_text("tally %s %s", row->name, row->example),
         CLI_EXITS(exits),
         .run = run_workflow,
     };

@@ -14,7 +14,6 @@
 #include "submit/submit.h"
 
 /* Options of every such command. */
-#define WORKFLOW_KEY CLI_KEY("your secret key")
 #define WORKFLOW_COMMIT                                                                        \
     OPTION_TEXT(                                                                               \
         "commit", "FILE[,FILE]",                                                               \

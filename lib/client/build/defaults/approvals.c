@@ -257,13 +257,13 @@ static void suggest_next_step(struct workflow_run *run, const char *environment,
     (void)find_short_version(run->subject, version);
     if (missing == 0)
         (void)snprintf(run->next, sizeof run->next,
-                       "tally promote --version=%s --environment=%s, once the policy's other "
+                       "tally promote %s --environment=%s, once the policy's other "
                        "requirements are met",
                        version, environment);
     else
         (void)snprintf(run->next, sizeof run->next,
                        "%u approval%s missing; an approver can review the request with 'tally "
-                       "pending' and then run: tally approve --version=%s --environment=%s",
+                       "pending' and then run: tally approve %s --environment=%s",
                        missing, missing == 1 ? " is" : "s are", version, environment);
 }
 
@@ -429,10 +429,9 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
-    (void)snprintf(
-        nothing, sizeof nothing,
-        "no request is open; 'tally request --version=%s --environment=NAME' opens one",
-        find_short_version(run->subject, version));
+    (void)snprintf(nothing, sizeof nothing,
+                   "no request is open; 'tally request %s --environment=NAME' opens one",
+                   find_short_version(run->subject, version));
     err = find_choose(run, &choice, "request", nothing, &found);
     ASSERT(err != TALLY_OK || *ret_row != NULL);
     return err;

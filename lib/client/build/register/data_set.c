@@ -7,6 +7,7 @@
 #include "client/build/register/register.h"
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "artifact/data_files.h"
 #include "artifact/file_list.h"
 #include "artifact/weights.h"
+#include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
@@ -21,6 +23,7 @@
 #include "client/build/register/model_card.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
+#include "client/credentials.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
@@ -78,7 +81,7 @@ static enum tally_err read_list(const struct search *search, const struct event 
                                 const struct tally_manifest_file **ret_files, size_t *ret_count)
 {
     const uint8_t *root = event_artifact(event, "data")->manifest_root.bytes;
-    char path[LIMIT_SUBJECT_SIZE + 64];
+    char folder[PATH_MAX], path[PATH_MAX + LIMIT_SUBJECT_SIZE + 64];
     struct event_documents documents;
     struct document list;
     enum tally_err err = event_documents(event, arena, &documents);
@@ -94,9 +97,12 @@ static enum tally_err read_list(const struct search *search, const struct event 
         return err;
     }
     if (search->run->context->remote != NULL) return TALLY_E_NOT_FOUND;
-    (void)snprintf(path, sizeof path, "dataset-%s.dataset.registered.tlog-proof.files",
-                   event->subject + strlen("dataset/"));
-    return file_list_read(path, root, arena, ret_files, ret_count, NULL);
+    const char *receipts = credentials_variable("TALLY_RECEIPTS", folder);
+
+    (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
+                   receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));
+    return file_list_read(disk_exists(path) ? path : text_last_segment(path), root, arena,
+                          ret_files, ret_count, NULL);
 }
 
 /* Compare with the files that a registration does not list. */

@@ -105,7 +105,7 @@ static const struct event_field approval_granted[] = {
     FIELD_HASH("request", "the hash of the approval.requested event", MAYBE,
                INTO(transition.request)),
 };
-EVENT_TYPE(approval_granted, "approval.granted", "a version was approved for an environment",
+EVENT_TYPE(approval_granted, "approval.granted", "a vote for approving a version was cast",
            .subject = SUBJECT_VERSION, .roles = APPROVER, .meaning = MEANING_APPROVE,
            .policy = 42, .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND,
            .refs = {REF(REL_APPROVES, REF_PINNED, "the registration of the version",

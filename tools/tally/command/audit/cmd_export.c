@@ -87,8 +87,7 @@ const struct cli_command command_export = {
         "export is interrupted, the same command resumes it.\n\n"
         "--cluster may also be the https:// URL of a log, which 'tally tiles' or a witness "
         "serves.",
-    .examples = "tally export --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--trust=acme.trust acme-log\n"
+    .examples = "tally export --trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",
     CLI_EXITS(exits),
     .run = run,

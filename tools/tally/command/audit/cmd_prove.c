@@ -176,9 +176,7 @@ static enum tally_err run_prove(struct cli *cli)
 
 static const char *const refreshing[] = {"refresh", NULL};
 static const struct cli_option prove_options[] = {
-    OPTION_URLS("cluster", "URL[,URL]",
-                "client addresses of one or more nodes, as tls+tcp://host:port",
-                .required = true, .variable = "TALLY_CLUSTER", .unless = refreshing),
+    CLI_CLUSTER_AS(.required = true, .unless = refreshing),
     OPTION_NUMBER("index", "N", 0, INT64_MAX, "index of the record", .required = true,
                   .unless = refreshing),
     OPTION_TEXT("out", "FILE",
@@ -190,8 +188,7 @@ static const struct cli_option prove_options[] = {
         "new one"),
     OPTION_TEXT("from-log", "DIR|URL",
                 "with --refresh: any copy of the log (default: the URL in the trust file)"),
-    OPTION_TEXT("trust", "FILE", "verify the proof against this trust file before writing it",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("verify the proof against this trust file before writing it"),
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
@@ -220,8 +217,7 @@ const struct cli_command command_prove = {
         "without the nodes. It replaces the file atomically, and only with a receipt that "
         "satisfies the whole trust file. A valid receipt is kept if the new one would be older "
         "or have fewer cosigners.",
-    .examples = "tally prove --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 "
-                "--trust=acme.trust --out=12.tlog-proof\n"
+    .examples = "tally prove --index=12 --trust=acme.trust --out=12.tlog-proof\n"
                 "tally prove --trust=acme.trust --refresh=12.tlog-proof",
     CLI_EXITS(prove_exits),
     .arena_size_max = ARENA_SIZE_MAX,

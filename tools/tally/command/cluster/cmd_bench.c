@@ -315,7 +315,9 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of a principal that is allowed to append annotation.added events"),
+    OPTION_TEXT("key", "FILE",
+                "secret key of a principal that is allowed to append annotation.added events",
+                .required = true),
     OPTION_NUMBER("clients", "N", 1, 1000,
                   "number of concurrent clients, each with one request in flight (default 1)"),
     OPTION_NUMBER("size", "BYTES", 256, LIMIT_EVENT_SIZE - 1024,

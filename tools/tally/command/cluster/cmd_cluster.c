@@ -343,9 +343,8 @@ const struct cli_command command_cluster_status = {
                    "action is needed, the next line suggests it. A table of the nodes follows, "
                    "including those that did not respond.\n\n"
                    "The exit status is 0 if the ledger accepts events.",
-    .examples =
-        "tally cluster status --cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 "
-        "--ca=nodes.pem",
+    .examples = "tally cluster status "
+                "--cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 --ca=nodes.pem",
     CLI_EXITS(exits),
     .run = run,
 };

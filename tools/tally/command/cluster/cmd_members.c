@@ -271,11 +271,10 @@ const struct cli_command command_cluster_add = {
                    "does not vote or count towards a quorum.\n\n"
                    "The command is idempotent: if the node is already a member, it prints the "
                    "node's current role.",
-    .examples =
-        "tally cluster add --key=admin $(cat n4.line)\n"
-        "tally cluster add --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=admin "
-        "--node=n4.key.pub --site=berlin --peer-url=tls+tcp://10.0.3.1:7400 "
-        "--client-url=tls+tcp://10.0.3.1:7500 --ack=committed",
+    .examples = "tally cluster add --key=admin $(cat n4.line)\n"
+                "tally cluster add --key=admin --node=n4.key.pub --site=berlin "
+                "--peer-url=tls+tcp://10.0.3.1:7400 --client-url=tls+tcp://10.0.3.1:7500 "
+                "--ack=committed",
     CLI_EXITS(exits),
     .run = run_add,
 };
@@ -287,8 +286,7 @@ const struct cli_command command_cluster_promote = {
     .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
                    "its progress. Then records a ledger.member_changed event and waits until "
                    "the change takes effect.",
-    .examples = "tally cluster promote n4 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--key=admin --ack=committed",
+    .examples = "tally cluster promote n4 --key=admin",
     CLI_EXITS(exits),
     .run = run_promote,
 };
@@ -304,8 +302,7 @@ const struct cli_command command_cluster_remove = {
         "The removed member still holds the ledger's log key, but a signature by that key "
         "proves nothing without cosignatures. With --new-log-key, the leader generates a new "
         "log key. A trust file accepts the old one until 'tally trust update' is run on it.",
-    .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--key=admin --ack=committed",
+    .examples = "tally cluster remove n2 --key=admin",
     CLI_EXITS(exits),
     .run = run_remove,
 };

@@ -432,8 +432,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("snapshot", "DIR",
                 "directory written by 'tally snapshot save' or 'tally export'",
                 .required = true),
-    OPTION_TEXT("trust", "FILE", "trust file that the snapshot's checkpoint must satisfy",
-                .required = true, .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file that the snapshot's checkpoint must satisfy", .required = true),
     OPTION_TEXT(
         "key", "FILE",
         "a root key: a secret key signs immediately, and the owner of a FILE.pub signs later",
@@ -470,15 +469,14 @@ const struct cli_command command_cluster_recover = {
         "If signatures are missing, the command writes recovery.pending for 'tally sign', and "
         "you repeat it when all have signed. It then writes ledger.genesis, from which the new "
         "nodes start, and a trust file for them, which keeps the outside witnesses and the "
-        "other requirements of the given one. The ledger keeps its id and its history, and "
-        "is raised to the newest feature level.\n\n"
+        "other requirements of the given one. The ledger keeps its id and its history, and is "
+        "raised to the newest feature level.\n\n"
         "If reading is restricted, pass --authority. Otherwise the snapshot's rules apply, "
         "which admit readers that were revoked later, or anyone if the restriction began "
         "later.\n\n"
         "Records after the snapshot are lost, including revocations. Every client that sees "
-        "the "
-        "signed event stops trusting the former members, so never use the real root keys for a "
-        "drill.",
+        "the signed event stops trusting the former members, so never use the real root keys "
+        "for a drill.",
     .examples = "tally cluster recover --snapshot=acme-snapshot --key=root $(cat lines)\n"
                 "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
                 "$(cat lines)",

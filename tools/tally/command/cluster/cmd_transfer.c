@@ -108,8 +108,7 @@ static enum tally_err run_transfer(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), CLI_CA, CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLUSTER, CLI_KEY, CLI_CA, CLI_TIMEOUT, CLI_JSON,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
@@ -127,8 +126,7 @@ const struct cli_command command_cluster_transfer = {
     .description = "Sends a transfer request that is signed with --key and valid for one "
                    "minute. The leader brings its successor up to date before handing over, so "
                    "no acknowledged event is lost.",
-    .examples = "tally cluster transfer n3 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--key=admin",
+    .examples = "tally cluster transfer n3 --key=admin",
     CLI_EXITS(exits),
     .run = run_transfer,
 };

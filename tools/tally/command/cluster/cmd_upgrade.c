@@ -318,9 +318,6 @@ static enum tally_err sign_and_upgrade(struct cli *cli, struct changes *changes)
 static enum tally_err run(struct cli *cli)
 {
     enum tally_err err;
-
-    if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL)
-        return cli_usage(cli, "--key=FILE is required unless --dry-run is given");
     struct changes changes = {.items = json_array(), .listed = json_object()};
 
     if (changes.items == NULL || changes.listed == NULL)
@@ -334,10 +331,12 @@ static enum tally_err run(struct cli *cli)
     return err;
 }
 
+static const char *const without_key[] = {"dry-run", NULL};
 static const struct cli_option options[] = {
     CLI_CLUSTER,
     OPTION_TEXT("key", "FILE",
-                "secret key of a principal with the admin role; not needed with --dry-run"),
+                "secret key of a principal with the admin role; not needed with --dry-run",
+                .unless = without_key, .variable = "TALLY_KEY"),
     OPTION_FLAG("dry-run",
                 "list the 'tally check' results that would change, and record nothing"),
     SIGNERS_WITH,
@@ -371,9 +370,8 @@ const struct cli_command command_cluster_upgrade = {
         "whose 'tally check' result or warnings differ by the rules of the newest level. It "
         "also names the releases that stop working, and counts the versions that need a new "
         "registration. It does not ask for confirmation, so run it with --dry-run first.",
-    .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
-                "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
-                "--with=admin2 --ack=committed",
+    .examples = "tally cluster upgrade --dry-run\n"
+                "tally cluster upgrade --key=admin --with=admin2 --ack=committed",
     CLI_EXITS(exits),
     .run = run,
 };

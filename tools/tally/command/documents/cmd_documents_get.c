@@ -106,9 +106,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     OPTION_TEXT("out", "FILE", "new file to write the document to (default: standard output)"),
     CLI_DOCUMENTS_AND_KEY,
-    OPTION_TEXT("trust", "FILE",
-                "trust file of the ledger whose store is used without --documents",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file of the ledger whose store is used without --documents"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {

@@ -539,7 +539,7 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of the event's author"),
+    CLI_KEY,
     SIGNERS_WITH,
     OPTION_TEXT("subject", "SUBJECT",
                 "subject that the document is about, such as model/M/version/V or base/B",
@@ -607,13 +607,9 @@ const struct cli_command command_attest = {
         "signature. Without --dir, or with an unsupported digest such as SHA-1, the verdict is "
         "'not compared', which no policy accepts as evidence.\n\n"
         "The receipt, FILE.pending and retries work as in 'tally append'.",
-    .examples = "tally attest --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
-                "--trust=acme.trust --subject=model/credit-scorer/version/7 "
-                "--public-key=signer.pem --dir=./credit-scorer-lora --out=oms.tlog-proof "
-                "model.sig\n"
-                "tally attest --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
-                "--subject=model/credit-scorer/version/7 --kind=model-card "
-                "--out=card.tlog-proof README.md",
+    .examples = "tally attest credit-scorer/7 --public-key=signer.pem "
+                "--dir=./credit-scorer-lora model.sig\n"
+                "tally attest credit-scorer/7 --kind=model-card README.md",
     CLI_EXITS(exits),
     .run = run,
 };

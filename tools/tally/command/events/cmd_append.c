@@ -1,7 +1,10 @@
 #include <jansson.h>
+#include <limits.h>
+#include <string.h>
 
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "client/credentials.h"
 #include "command/options.h"
 #include "formats/event/draft.h"
 #include "submit/signers.h"
@@ -20,21 +23,19 @@ static enum tally_err load_draft(struct submit *submit, json_t *draft, struct si
     return err == TALLY_OK ? submit_draft(submit, draft) : err;
 }
 
-static enum tally_err load_event(struct cli *cli, struct submit *submit, const char *path,
+static enum tally_err load_event(struct cli *cli, struct submit *submit, struct bytes file,
                                  struct signers *signers)
 {
     struct tally_diag diag = {""};
-    struct bytes file = {0};
     json_t *draft = NULL;
+    enum tally_err err;
 
-    enum tally_err err = disk_read(path, JSON_SIZE_MAX, submit->arena, &file, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (pending_is(file)) {
         err = signers_open_listed(submit, signers);
         return err == TALLY_OK ? submit_file(submit, file) : err;
     }
     err = draft_parse(file, &draft, &diag);
-    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", cli->arguments[0], diag.text);
     err = load_draft(submit, draft, signers);
     json_decref(draft);
     return err;
@@ -42,11 +43,20 @@ static enum tally_err load_event(struct cli *cli, struct submit *submit, const c
 
 static enum tally_err run(struct cli *cli)
 {
+    static const char listed[] = "\"required_signers\"";
+    struct tally_diag diag = {""};
     struct signers signers = {0};
     struct submit submit;
-    enum tally_err err = options_open_submit(cli, &submit);
+    struct bytes file = {0};
+    char key[PATH_MAX];
+    enum tally_err err = disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
 
-    if (err == TALLY_OK) err = load_event(cli, &submit, cli->arguments[0], &signers);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    /* An event that lists its signers needs no --key, and gets no signature unasked. */
+    if (!pending_is(file) && memmem(file.data, file.size, listed, strlen(listed)) == NULL)
+        cli_default(cli, "key", credentials_variable("TALLY_KEY", key));
+    err = options_open_submit(cli, &submit);
+    if (err == TALLY_OK) err = load_event(cli, &submit, file, &signers);
     if (err == TALLY_OK) err = signers_sign(&signers);
     signers_close(&signers);
     if (err == TALLY_OK) err = submit_send(&submit);
@@ -58,7 +68,7 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     OPTION_TEXT(
         "key", "FILE",
-        "secret key to sign with; not needed for a .pending file that has all its signatures"),
+        "secret key to sign with; without it, $TALLY_KEY signs an event that lists no signers"),
     SIGNERS_WITH,
     SUBMIT_OUT,
     SUBMIT_ACK,
@@ -106,8 +116,7 @@ const struct cli_command command_append = {
         "If several keys must sign an event, list them in required_signers or name them with "
         "--with. Each signer then adds a signature to FILE.pending with 'tally sign'. When all "
         "have signed, send the event with 'tally append FILE.pending'.",
-    .examples = "tally append --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
-                "--trust=acme.trust --out=model.tlog-proof model.json",
+    .examples = "tally append --key=alice --out=model.tlog-proof model.json",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -185,8 +185,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("cluster", "URL[,URL]", "with --send: client addresses of the nodes",
                 .variable = "TALLY_CLUSTER"),
     CLI_CA,
-    OPTION_TEXT("trust", "FILE", "with --send: trust file to verify receipts against",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("with --send: trust file to verify receipts against"),
     OPTION_FLAG("accept-loss",
                 "continue with a ledger that was restored from a backup and has fewer records "
                 "than this outbox last saw"),
@@ -214,8 +213,7 @@ const struct cli_command command_outbox = {
                    "are moved to FILE.refused. After you have fixed the cause, send them with "
                    "'tally outbox --send FILE.refused'.",
     .examples = "tally outbox /var/lib/registry/outbox\n"
-                "tally outbox --send --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--trust=acme.trust outbox",
+                "tally outbox --send outbox",
     CLI_EXITS(exits),
     .run = run,
 };

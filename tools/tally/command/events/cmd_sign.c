@@ -157,7 +157,7 @@ static enum tally_err run(struct cli *cli)
 static const char *const without_key[] = {"dry-run", NULL};
 static const struct cli_option options[] = {
     OPTION_TEXT("key", "FILE", "secret key to sign with; required unless --dry-run is given",
-                .unless = without_key),
+                .unless = without_key, .variable = "TALLY_KEY"),
     OPTION_FLAG("dry-run",
                 "print the decision and the effects on what is serving, and sign nothing"),
     OPTION_URLS("cluster", "URL[,URL]",

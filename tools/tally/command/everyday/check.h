@@ -65,8 +65,7 @@ void check_close(struct check *check);
             "max-age", "DURATION",                                                             \
             "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
             "when its yes is unconfirmed for this long (default 10m)"),                        \
-        OPTION_TEXT("trust", "FILE", "trust file against which a yes is verified",             \
-                    .variable = "TALLY_TRUST"),                                                \
+        CLI_TRUST("trust file against which a yes is verified"),                               \
         OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CA,     \
         CLI_TIMEOUT, CLI_JSON
 
@@ -90,8 +89,7 @@ void check_close(struct check *check);
         {TALLY_E_ABSENT, "no: the artifact was never registered"},                             \
         {TALLY_E_TOO_LARGE, "a status proof is required, and would exceed its size limit"},    \
         {TALLY_E_LEVEL,                                                                        \
-         "the node is too old for --base or --strict; or a status proof is required, and the " \
-         "ledger's feature level is below 3 (4 with --base or --strict, 5 with --endpoint)"},  \
+         "the node or the ledger's feature level is too old for this question"},               \
         {TALLY_E_WITHDRAWN,                                                                    \
          "no: the artifact was trained on data that are withdrawn or in quarantine"},          \
         {TALLY_E_FAILED, "no: the latest evaluation of a test suite failed, or a required "    \

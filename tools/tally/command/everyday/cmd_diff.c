@@ -95,11 +95,9 @@ const struct cli_command command_diff = {
         "tensor files by key. Where a document is missing, damaged or erased, it says that it "
         "cannot tell. The exit status is 0 whether or not the versions differ.\n\n"
         "Each line of a file follows a '|'. An invisible character appears as a marker, such "
-        "as "
-        "<U+202E> or <CR>.\n\n"
+        "as <U+202E> or <CR>.\n\n"
         "The registrations are unverified responses from one node. The file lists and the "
-        "texts "
-        "are verified against them.",
+        "texts are verified against them.",
     .examples = "tally diff support/1 support/2\ntally diff --lines support/1 support/2",
     CLI_EXITS(exits),
     .run = run,

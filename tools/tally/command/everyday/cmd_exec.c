@@ -289,15 +289,9 @@ const struct cli_command command_exec = {
         "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
         "links in the path are resolved before the check. Standard output belongs to COMMAND, "
         "so the answer goes to standard error.\n\n"
-        "Signals are forwarded to COMMAND. If it ends by itself, its remaining descendants are "
-        "stopped, so a server must run in the foreground. Its exit status is passed on: 128 "
-        "plus the number of a signal that ended it, 127 if it does not exist, and 126 if it "
-        "cannot be run. If SIGINT ended it, 'tally exec' ends by SIGINT too. COMMAND does not "
-        "outlive 'tally exec', which also works as PID 1 and under systemd.\n\n"
-        "With --endpoint and --key, the start and the stop are recorded as observations. The "
-        "key's service needs a delegation for deployment.observed. A failure to record is only "
-        "a warning. To clear a server that was killed, run 'tally observe --replica=NAME "
-        "--stopped'.",
+        "A server must run in the foreground. If it ends by itself, its exit status is passed "
+        "on. With --endpoint and --key, the start and the stop are recorded; $TALLY_KEY is "
+        "ignored. docs/reference/exec.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",

@@ -45,6 +45,14 @@ static void print_entry(struct output *output, const json_t *list, const json_t 
                             TEXT_LINES_MAX);
 }
 
+/* Returns "m/1 --environment=production". */
+static const char *arguments_of(const json_t *row)
+{
+    const char *options = out_text_in(row, "options");
+
+    return options + (text_begins(options, "--version=") ? strlen("--version=") : 0);
+}
+
 /* Prints the whole discussion, or with `brief` only the number of unanswered questions. */
 static void print_discussion(struct output *output, const json_t *row, bool brief)
 {
@@ -60,8 +68,7 @@ static void print_discussion(struct output *output, const json_t *row, bool brie
     else
         out_line(output, "  waiting",
                  "%lld question%s no answer yet: tally answer %s --comment=TEXT",
-                 (long long)unanswered, unanswered == 1 ? " has" : "s have",
-                 out_text_in(row, "options"));
+                 (long long)unanswered, unanswered == 1 ? " has" : "s have", arguments_of(row));
 }
 
 /* ---- the table of metrics ---------------------------------------------------------------- */
@@ -373,14 +380,13 @@ static void print_page(struct output *output, const json_t *row)
     }
     if (out_true_in(row, "ready"))
         out_line(output, "  next", "no approval is missing%s: tally promote %s",
-                 lacks_more ? "; once the other requirements are met" : "",
-                 out_text_in(row, "options"));
+                 lacks_more ? "; once the other requirements are met" : "", arguments_of(row));
     if (out_text_in(row, "not_for_you")[0] != '\0') {
         out_line(output, "  note", "%s", out_text_in(row, "not_for_you"));
         return;
     }
-    out_line(output, "  answer", "tally approve %s", out_text_in(row, "options"));
-    out_line(output, "  or", "tally reject %s --cause=CAUSE", out_text_in(row, "options"));
+    out_line(output, "  answer", "tally approve %s", arguments_of(row));
+    out_line(output, "  or", "tally reject %s --cause=CAUSE", arguments_of(row));
 }
 
 static void print_stuck(struct output *output, const json_t *row)
@@ -388,11 +394,10 @@ static void print_stuck(struct output *output, const json_t *row)
     print_asked(output, row);
     out_line(output, "  stuck", "%s; the request cannot be completed", out_text_in(row, "why"));
     if (out_true_in(row, "again"))
-        out_line(output, "  next", "request again: tally request %s",
-                 out_text_in(row, "options"));
+        out_line(output, "  next", "request again: tally request %s", arguments_of(row));
     else
         out_line(output, "  next", "the requester can withdraw it: tally withdraw %s",
-                 out_text_in(row, "options"));
+                 arguments_of(row));
 }
 
 /* Prints a request as an entry of a list. */
@@ -412,7 +417,7 @@ static void print_brief(struct output *output, const json_t *row)
     print_discussion(output, row, true);
     if (out_text_in(row, "not_for_you")[0] != '\0')
         out_line(output, "  note", "%s", out_text_in(row, "not_for_you"));
-    out_line(output, "  review", "tally pending %s", out_text_in(row, "options"));
+    out_line(output, "  review", "tally pending %s", arguments_of(row));
 }
 
 /* Print a request that has `facts` as a review page, and any other as an entry of a list.
@@ -554,24 +559,12 @@ const struct cli_command command_pending = {
     .description =
         "The command lists the open approval requests, followed by the emergencies that have "
         "not been reviewed and the erasures that are due.\n\n"
-        "With --version, or if only one request is listed, it prints the review page. The page "
-        "shows the reason and the change request, the model card, the artifact and its inputs "
-        "with their licences, the latest results with their reports, each metric beside its "
-        "threshold and the value of the version in use, earlier rejections and comments, the "
-        "votes so far, and what the policy still requires. It warns about open incidents, "
-        "monitoring breaches and rollbacks of the same weights. --json always has all of these "
-        "facts.\n\n"
-        "The page also shows how the files and weights differ from the version in use, as "
-        "'tally diff' does, but cuts long parts.\n\n"
-        "Reasons, comments, model cards and people's names come from the document store. Each "
-        "line of such a text begins with '|', and control characters are replaced. The page "
-        "says if a document is missing, damaged or erased.\n\n"
-        "Your own requests that can no longer be completed are listed separately. This happens "
-        "when the policy was replaced, the request expired, or the weights were revoked.\n\n"
+        "With a version, or if only one request is listed, it prints the review page, which "
+        "docs/reference/review.md describes. --json always has all of its facts. Your own "
+        "requests that can no longer be completed are listed separately.\n\n"
         "The output is an unverified response from one node. 'tally report bundle' proves "
         "the same facts from the whole log.",
-    .examples =
-        "tally pending --key=alice\ntally pending --key=alice --version=credit-scorer/7",
+    .examples = "tally pending --key=alice\ntally pending credit-scorer/7",
     CLI_EXITS(exits),
     .run = run,
 };

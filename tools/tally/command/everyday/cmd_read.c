@@ -258,9 +258,8 @@ const struct cli_command command_get = {
     .summary = "show one record, or the current state of a subject",
     .description = "The output is an unverified response from a node. To verify a record, use "
                    "'tally prove' and 'tally verify'.",
-    .examples = "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 --json\n"
-                "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--subject=model/credit-scorer/version/7",
+    .examples = "tally get --index=12 --json\n"
+                "tally get --subject=model/credit-scorer/version/7",
     CLI_EXITS(read_exits),
     .run = run_get,
 };
@@ -515,8 +514,7 @@ static const struct cli_option log_options[] = {
     OPTION_FLAG("follow", "keep listing new records until interrupted"),
     OPTION_FLAG("complete",
                 "list all records about exactly this subject, and verify that none is missing"),
-    OPTION_TEXT("trust", "FILE", "with --complete: trust file of the ledger",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("with --complete: trust file of the ledger"),
     CLI_FRESH,
     CLI_CA,
     CLI_TIMEOUT,
@@ -531,8 +529,7 @@ const struct cli_command command_log = {
         "Denied events are listed too. The output is an unverified response from a node; to "
         "verify a record, use 'tally prove' and 'tally verify'. With --complete, which "
         "requires feature level 3, exit status 0 proves that no record is missing or altered.",
-    .examples = "tally log --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--subject=model/credit-scorer --follow\n"
+    .examples = "tally log --subject=model/credit-scorer --follow\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     CLI_EXITS(log_exits),
     .run = run_log,

@@ -19,7 +19,7 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of the author"),
+    CLI_KEY,
     SIGNERS_WITH,
     OPTION_TEXT("model", "M", "model to register the version under", .required = true),
     OPTION_TEXT("version", "V", "name of the new version", .required = true),
@@ -103,9 +103,8 @@ const struct cli_command command_register = {
         "artifact that was used in training. If --base is a directory, the command hashes it, "
         "and uses the base that was registered with the same files. A value that is a valid "
         "name or begins with base/ is never read as a directory. The base model name in the "
-        "configuration is "
-        "recorded as a hint. The command prints it next to the base that you chose, and warns "
-        "if the two appear to be different models.\n\n"
+        "configuration is recorded as a hint. The command prints it next to the base that you "
+        "chose, and warns if the two appear to be different models.\n\n"
         "The command puts the lists of files and tensors and the small text files, such as "
         "prompts, templates, settings and code, into the document store, so that approvers see "
         "what changes. It names the text files; --dry-run names them and stores nothing. "
@@ -114,9 +113,7 @@ const struct cli_command command_register = {
         "card, which 'tally pending' shows to approvers. This is not an attestation: a policy "
         "that requires model_card evidence still needs 'tally attest'.\n\n"
         "The receipt, FILE.pending and retries work as in 'tally append'.",
-    .examples = "tally register --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
-                "--trust=acme.trust --model=credit-scorer --version=7 "
-                "--base=base/tiny-llama-1.1b --out=v7.tlog-proof ./credit-scorer-lora",
+    .examples = "tally register credit-scorer/7 --base=tiny-llama-1.1b ./credit-scorer-lora",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -233,16 +233,13 @@ const struct cli_command command_status = {
         "run. The output is an unverified response from one node; 'tally report live' proves "
         "the same facts for any point in time.\n\n"
         "An artifact that was observed at an endpoint where it is neither live nor being "
-        "rolled "
-        "out has the warning not_deployed, which fails --strict. An endpoint at which no "
-        "deployment was "
-        "ever started has no such warning.\n\n"
+        "rolled out has the warning not_deployed, which fails --strict. An endpoint at which "
+        "no deployment was ever started has no such warning.\n\n"
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer edition of the policy in "
         "force is installed with this program, it lists the differences. It warns about a "
         "disaster recovery until an administrator has acknowledged it, and about a delegation "
-        "that "
-        "expires within 14 days or whose giver could no longer grant it.",
+        "that expires within 14 days or whose giver could no longer grant it.",
     .examples = "tally status --environment=production",
     CLI_EXITS(exits),
     .run = run,

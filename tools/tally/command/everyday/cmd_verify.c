@@ -595,8 +595,7 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("trust", "FILE", "trust file of the ledger", .required = true,
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file of the ledger", .required = true),
     OPTION_TEXT("proof", "FILE",
                 "receipt (.tlog-proof), status proof, or directory written by 'tally report "
                 "pack', instead of PROOF"),
@@ -681,9 +680,8 @@ const struct cli_command command_verify = {
         "names the keys that signed both histories. It exits with 5 if the fork is proven, "
         "with 31 if an authorised recovery explains it, and with 3 otherwise.\n\n"
         "With --environment or --endpoint, PROOF is a status proof from 'tally check --out'. "
-        "The command "
-        "evaluates the rules again on the ledger state in the proof. It gives the answer and "
-        "the exit status of 'tally check', as of the time of the proof.",
+        "The command evaluates the rules again on the ledger state in the proof. It gives the "
+        "answer and the exit status of 'tally check', as of the time of the proof.",
     .examples = "tally verify --trust=acme.trust --proof=v7.tlog-proof "
                 "--adapter=./credit-scorer-lora\n"
                 "tally verify --trust=acme.trust scorer-evidence\n"

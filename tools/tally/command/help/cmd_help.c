@@ -20,10 +20,11 @@
 static const struct cli_option common[] = {
     /* connecting */
     CLI_CLUSTER,
+    SOURCE_FROM_LOG,
     CLI_CA,
     CLI_TIMEOUT,
     /* recording an event */
-    WORKFLOW_KEY,
+    CLI_KEY,
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
     WORKFLOW_COMMIT,
@@ -140,12 +141,44 @@ static void print_adverse(FILE *out)
     }
 }
 
+/* ---- variables and exit statuses ------------------------------------------------------- */
+
+static const char variables[] =
+    "An option on the command line overrides its variable.\n\n"
+    "  TALLY_CLUSTER          client addresses of the nodes (--cluster, --from-log)\n"
+    "  TALLY_TRUST            trust file (--trust)\n"
+    "  TALLY_KEY              your secret key (--key); see below\n"
+    "  TALLY_RECEIPTS         folder for receipts and .pending files, unless --out is given\n"
+    "  TALLY_DOCUMENTS        folder or server of the document store (--documents)\n"
+    "  TALLY_TOKEN            token for that server; TALLY_TOKEN_FILE names a file with it\n"
+    "  TALLY_CA               certificates of the nodes (--ca)\n"
+    "  TALLY_CERT             your reader certificate (--cert); TALLY_CERT_KEY is its key\n"
+    "  TALLY_LOG_CA           certificate authorities for https:// addresses\n"
+    "  TALLY_LOG_TOKEN_FILE   file with the token for an https:// log\n"
+    "  TALLY_PASSPHRASE_FILE  file with the passphrase of an encrypted key\n"
+    "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
+    "  TALLY_SANDBOX          directory that 'tally sandbox stop' removes\n\n"
+    "TALLY_KEY signs events, and opens the document store's server. It never stands for a "
+    "root\n"
+    "key, and does not replace --key in exec, gateway, bench, reader revoke, pending, status,\n"
+    "policy explain, or the append of a .pending file.\n";
+
+#define X(name, value, retry, text) "  " #value "\t" text "\n"
+static const char exit_codes[] =
+    TALLY_ERR_TABLE(X) "  64\tthe command line is invalid\n\n"
+                       "'tally help COMMAND' gives the cases of one command.\n";
+#undef X
+
 /* ---- the commands ---------------------------------------------------------------------- */
 
 static enum tally_err run_help(struct cli *cli)
 {
-    const char *policy = cli_text(cli, "signatures");
+    const char *policy = cli_text(cli, "signatures"), *topic = cli->arguments[0];
+    FILE *out = cli->output->out;
+    char why[OUTPUT_MESSAGE_SIZE];
     int words = 0;
+    const struct cli_command *command =
+        cli_find((int)cli->arguments_count, cli->arguments, &words);
     const int choices = (policy != NULL || cli->arguments_count > 0) + cli_flag(cli, "all") +
                         cli_flag(cli, "markdown");
 
@@ -154,35 +187,23 @@ static enum tally_err run_help(struct cli *cli)
             cli, TALLY_E_INVALID,
             "--all and --markdown cannot be combined with other options or arguments");
     if (policy != NULL) return print_table(cli, policy);
-    if (cli_flag(cli, "markdown")) {
-        cli_markdown(cli->output->out);
-        return TALLY_OK;
-    }
-    if (cli->arguments_count == 0) {
-        cli_help_all(cli_flag(cli, "all"), cli->output->out);
-        return TALLY_OK;
-    }
-    if (strcmp(cli->arguments[0], "rules") == 0)
-        return print_rules(cli, cli->arguments_count > 1 ? cli->arguments[1] : NULL);
-    if (strcmp(cli->arguments[0], "adverse") == 0) {
-        print_adverse(cli->output->out);
-        return TALLY_OK;
-    }
-    if (strcmp(cli->arguments[0], "options") == 0) {
-        cli_help_common(cli->output->out);
-        return TALLY_OK;
-    }
-    const struct cli_command *command =
-        cli_find((int)cli->arguments_count, cli->arguments, &words);
-    if (command != NULL) {
-        cli_help_command(command, cli->output->out);
-        return TALLY_OK;
-    }
-    if (!cli_is_group(cli->arguments[0]))
-        return cli_failf(cli, TALLY_E_NOT_FOUND,
-                         "'%s' is not a command; 'tally help' lists the commands",
-                         cli->arguments[0]);
-    cli_help_group(cli->arguments[0], cli->output->out);
+    if (text_same(topic, "rules")) return print_rules(cli, cli->arguments[1]);
+    if (cli_flag(cli, "markdown"))
+        cli_markdown(variables, out);
+    else if (topic == NULL)
+        cli_help_all(cli_flag(cli, "all"), out);
+    else if (command != NULL)
+        cli_help_command(command, out);
+    else if (text_same(topic, "adverse"))
+        print_adverse(out);
+    else if (text_same(topic, "options"))
+        cli_help_common(out);
+    else if (text_same(topic, "variables"))
+        (void)fputs(variables, out);
+    else if (text_same(topic, "exit-codes"))
+        (void)fputs(exit_codes, out);
+    else if (!cli_help_group(topic, out))
+        return cli_failf(cli, TALLY_E_NOT_FOUND, "%s", cli_unknown(topic, NULL, why));
     return TALLY_OK;
 }
 
@@ -201,17 +222,17 @@ static const struct cli_exit help_exits[] = {
 };
 const struct cli_command command_help = {
     .name = "help",
-    .arguments = "[COMMAND | options | adverse | rules [RULE]]",
+    .arguments = "[COMMAND | GROUP | TOPIC | adverse | rules [RULE]]",
     CLI_OPTIONS(help_options),
     .summary = "describe the commands, or the rules that can deny an event",
-    .description = "Without arguments, lists the commands by task. With a command, describes "
-                   "its options and exit statuses. With the first word of several commands, "
-                   "such as 'report', lists those commands. 'tally help options' "
-                   "describes the options that many commands share. 'tally help adverse' "
-                   "prints the table of adverse records in Markdown.\n\n"
-                   "'tally help rules' lists the built-in rules that can deny an event. Add a "
-                   "rule's name or number to see only that rule. docs/reference/rules.md "
-                   "defines the terms that the rules use.",
+    .description =
+        "Without arguments, lists the everyday commands and the groups of the others. "
+        "The first word of several commands, such as 'report', is a group too. The "
+        "topics are 'options', which many commands share, 'variables' and "
+        "'exit-codes'. 'tally help adverse' prints the adverse records in Markdown.\n\n"
+        "'tally help rules' lists the built-in rules that can deny an event. Add a "
+        "rule's name or number to see only that rule. docs/reference/rules.md "
+        "defines the terms that the rules use.",
     .examples = "tally help genesis new\n"
                 "tally help options\n"
                 "tally help --all\n"

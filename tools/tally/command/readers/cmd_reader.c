@@ -228,9 +228,8 @@ static enum tally_err run_open(struct cli *cli)
 }
 
 #define CHANGE_OPTIONS                                                                         \
-    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
-        SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
-        SUBMIT_DRY_RUN, CLI_CA, CLI_TIMEOUT, CLI_JSON
+    CLI_CLUSTER, CLI_KEY, SIGNERS_WITH, SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK,           \
+        SUBMIT_TRUST, SUBMIT_DENIAL, SUBMIT_DRY_RUN, CLI_CA, CLI_TIMEOUT, CLI_JSON
 
 static const struct cli_option restrict_options[] = {
     OPTION_TEXT("authority", "DIR[,DIR]",
@@ -621,9 +620,7 @@ const struct cli_command command_reader_issue = {
 static const struct cli_option revoke_options[] = {
     OPTION_TEXT("serial", "HEX", "revoke only the certificate with this serial number"),
     AUTHORITY,
-    OPTION_URLS("cluster", "URL[,URL]",
-                "client addresses of one or more nodes, as tls+tcp://host:port",
-                .variable = "TALLY_CLUSTER"),
+    CLI_CLUSTER_AS(.required = false),
     OPTION_TEXT(
         "key", "FILE",
         "secret key of a principal with the admin role, who records the revocation in the "

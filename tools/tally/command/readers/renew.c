@@ -288,12 +288,11 @@ const struct cli_command command_reader_renew = {
         "Issues a new key and certificate, with the same name and access level, to each NAME, "
         "or else to every reader whose last certificate expires soon. A revoked certificate is "
         "never renewed, and an expired one only if you name it. The old certificates stay "
-        "valid "
-        "until they expire.\n\nEach reader gets the file DIR/NAME.pem, or NAME@LEVEL.pem if "
-        "the "
-        "name has both access levels. An earlier certificate of that reader in the file is "
-        "replaced. The authority and its revocation list never expire. The command warns if "
-        "the ledger of $TALLY_CLUSTER records only other authorities.",
+        "valid until they expire.\n\n"
+        "Each reader gets the file DIR/NAME.pem, or NAME@LEVEL.pem if the name has both access "
+        "levels. An earlier certificate of that reader in the file is replaced. The authority "
+        "and its revocation list never expire. The command warns if the ledger of "
+        "$TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
     CLI_EXITS(exits),
     .run = run,

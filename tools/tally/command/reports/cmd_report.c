@@ -421,35 +421,16 @@ static const struct cli_option pack_options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
      "a time, interval or subject is invalid, or --state contains other files"},
-    {TALLY_E_MALFORMED, "a record is not canonically encoded, or a file is incomplete"},
-    {TALLY_E_PROOF, "the records, tiles and checkpoint are inconsistent with each other"},
-    {TALLY_E_SIGNATURE, "a signature on an event, the genesis or the checkpoint is invalid"},
-    {TALLY_E_SPLIT_VIEW, "the log conflicts with --state or the trust file's checkpoint"},
-    {TALLY_E_CORRUPT, "the copy in --state is damaged"},
     {TALLY_E_NOT_FOUND, "a file is missing, no checkpoint has been published, or the log has "
                         "no event about the subject"},
-    {TALLY_E_BUSY, "the HTTP server is overloaded or not ready, or --state is in use"},
-    {TALLY_E_TIMEOUT, "no server responded before the timeout"},
-    {TALLY_E_IO, "a file cannot be read or written, or an HTTP server is unreachable or sent a "
-                 "damaged copy"},
-    {TALLY_E_CONFLICT, "two records have the same event id"},
-    {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
-    {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},
-    {TALLY_E_STALE,
-     "the trust file has expired, or its checkpoint or --state is larger than the log"},
-    {TALLY_E_UNKNOWN_KEY,
-     "an event was signed by a key that was not enrolled, but was not recorded as void"},
-    {TALLY_E_WRONG_LEDGER,
-     "the log, the checkpoint and the trust file do not all belong to the same ledger"},
     {TALLY_E_TOO_LARGE,
      "a record exceeds a size limit, or an evidence pack would contain more than 5000 records"},
-    {TALLY_E_SIGNERS, "an event lacks a required signer, but was not recorded as void"},
-    {TALLY_E_LOST, "a recovery dropped records that --state has"},
 };
 
 #define PASS                                                                                   \
     "\n\nThe command audits the whole log in the same pass (see 'tally help audit') and "      \
-    "produces no report if the audit fails. The last lines of the report state what it "       \
+    "produces no report if the audit fails; the exit status is then the audit's. The last "    \
+    "lines of the report state what it "                                                       \
     "covers, and whether and how it is proven that no record is missing. That proof requires " \
     "--trust. With --state, only new records are audited, and the report reads the records "   \
     "that it needs from that folder, which 'tally audit --state' can share."
@@ -504,7 +485,7 @@ REPORT(command_report_bundle, "bundle", bundle_options,
        "merged versions, and their inputs in turn); the data that it was tested on; "
        "the incidents that concern it, and other events that refer to it. For merged versions, "
        "only the registrations are listed." INTERVAL,
-       " --version=credit-scorer/7");
+       " credit-scorer/7");
 REPORT(command_report_pack, "pack", pack_options,
        "write an evidence pack: a readable page and a receipt for each record",
        "Writes a directory with one printable, offline page that describes the decisions about "
@@ -514,7 +495,7 @@ REPORT(command_report_pack, "pack", pack_options,
        "proofs of each statement on the page. 'tally verify' checks all of these files. With "
        "--from and --to, the pack covers the records in that "
        "interval and every record that they depend on.",
-       " --version=credit-scorer/7 --out=scorer-evidence");
+       " credit-scorer/7 --out=scorer-evidence");
 REPORT(
     command_report_derived, "derived", derived_options,
     "list every version that uses a base, a data set, code or a version",

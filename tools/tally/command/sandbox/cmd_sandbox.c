@@ -374,9 +374,7 @@ static enum tally_err start_server(struct sandbox *sandbox, const char *tally,
     return err;
 }
 
-#define NEXT                                                                                   \
-    "tally register --key=alice --model=" SANDBOX_MODEL                                        \
-    " --version=1 --base=base/" SANDBOX_BASE " adapter"
+#define NEXT "tally register " SANDBOX_MODEL "/1 --key=alice --base=" SANDBOX_BASE " adapter"
 
 enum { LINE_SIZE = SANDBOX_LINE_SIZE, TIMEOUT_S = 30 };
 
@@ -475,14 +473,15 @@ static void print_quoted(FILE *out, const char *command, const char *word)
 
 static void print_shell(const struct start *start, FILE *out)
 {
-    char trust[PATH_MAX], documents[PATH_MAX];
+    const struct sandbox *sandbox = &start->node.sandbox;
+    char path[PATH_MAX];
 
-    (void)sandbox_path(&start->node.sandbox, SANDBOX_TRUST, trust);
-    (void)sandbox_path(&start->node.sandbox, "documents", documents);
     print_quoted(out, "export TALLY_CLUSTER=", start->node.url);
-    print_quoted(out, "export TALLY_TRUST=", trust);
-    print_quoted(out, "export TALLY_CA=", trust);
-    print_quoted(out, "export TALLY_DOCUMENTS=", documents);
+    print_quoted(out, "export TALLY_TRUST=", sandbox_path(sandbox, SANDBOX_TRUST, path));
+    print_quoted(out, "export TALLY_CA=", path);
+    print_quoted(out, "export TALLY_KEY=", sandbox_path(sandbox, "alice", path));
+    print_quoted(out, "export TALLY_DOCUMENTS=", sandbox_path(sandbox, "documents", path));
+    print_quoted(out, "export TALLY_RECEIPTS=", sandbox_path(sandbox, "receipts", path));
     print_quoted(out, "export TALLY_SANDBOX=", start->node.sandbox.directory);
     print_quoted(out, "cd ", start->node.sandbox.directory);
 }
@@ -504,7 +503,7 @@ static void print_description(const struct start *start)
     out_line(&to_stderr, "console", "%s",
              start->console[0] != '\0' ? start->console : "off; --serve starts it");
     out_line(&to_stderr, "people", "%s", line);
-    out_line(&to_stderr, "keys", "Each person has a key file: --key=alice signs as alice.");
+    out_line(&to_stderr, "keys", "Commands sign as alice; --key=bob signs as bob.");
     out_line(&to_stderr, "policy",
              "policy.yaml: someone other than the author must approve a version "
              "for " SANDBOX_ENVIRONMENT ".");
@@ -623,19 +622,18 @@ const struct cli_command command_sandbox_start = {
         "', has a version that is live at the endpoint '" SANDBOX_ENDPOINT
         "'. The policy is the built-in policy 'small' with thresholds for that model. The "
         "folder 'sample-results' has made-up evaluation results for both adapters.\n\n"
-        "Standard output holds shell commands for eval, which set TALLY_CLUSTER, TALLY_TRUST, "
-        "TALLY_CA, TALLY_DOCUMENTS and TALLY_SANDBOX and change into the directory. A "
-        "description of the "
+        "Standard output holds shell commands for eval, which set the variables of 'tally help "
+        "variables', with alice's key, and change into the directory. A description of the "
         "sandbox goes to standard error. A failed start removes everything that it created and "
         "prints the command 'false', so that eval fails too.\n\n"
         "The examples approve the adapter for production and then revoke it. The first check "
         "answers yes, and the second answers no.",
     .examples = "eval \"$(tally sandbox start)\"\n" NEXT "\n"
-                "tally request --key=alice --version=scorer/1 --environment=production\n"
-                "tally approve --key=bob --version=scorer/1\n"
-                "tally promote --key=carol --version=scorer/1 --environment=production\n"
+                "tally request scorer/1 --key=alice --environment=production\n"
+                "tally approve scorer/1 --key=bob\n"
+                "tally promote scorer/1 --key=carol --environment=production\n"
                 "tally check --environment=production adapter\n"
-                "tally revoke --key=bob --with=carol --version=scorer/1 --cause=safety\n"
+                "tally revoke scorer/1 --key=bob --with=carol --cause=safety\n"
                 "tally check --environment=production adapter\n"
                 "tally sandbox stop",
     CLI_EXITS(start_exits),
@@ -655,7 +653,7 @@ static enum tally_err run_stop(struct cli *cli)
     if (current != NULL && strcmp(current, sandbox.directory) == 0)
         out_line(cli->output, NULL,
                  "To reset this shell: cd; unset TALLY_CLUSTER TALLY_TRUST TALLY_CA "
-                 "TALLY_DOCUMENTS TALLY_SANDBOX");
+                 "TALLY_KEY TALLY_DOCUMENTS TALLY_RECEIPTS TALLY_SANDBOX");
     return TALLY_OK;
 }
 

@@ -91,14 +91,10 @@ static const struct cli_option options[] = {
     RUNTIME_OPTIONS,
     OPTION_TEXT("save-verifier", "FILE",
                 "write the receipt verifier as a self-contained HTML file, and exit"),
-    OPTION_URLS("cluster", "URL[,URL]",
-                "client URLs of one or more nodes, such as tls+tcp://host:port",
-                .variable = "TALLY_CLUSTER"),
+    CLI_CLUSTER_AS(.required = false),
     CLI_CA,
-    OPTION_TEXT("trust", "FILE",
-                "trust file of the ledger, which the console offers to browsers for verifying "
-                "receipts",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file of the ledger, which the console offers to browsers for verifying "
+              "receipts"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a non-local address has no usable certificate, or the nodes or their "
@@ -114,8 +110,8 @@ const struct cli_command command_console = {
     .summary = "serve a web console for the ledger",
     .description =
         "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
-        "pending requests, live deployments and the history of each model. "
-        "The browser verifies the receipts of the displayed records against the trust file.\n\n"
+        "pending requests, live deployments and the history of each model. The browser "
+        "verifies the receipts of the displayed records against the trust file.\n\n"
         "People can approve, reject, quarantine and revoke with their passkeys. The console "
         "holds no signing key, and only forwards the events that they sign. With --read-only, "
         "or without a trust file, it forwards nothing.\n\n"
@@ -123,8 +119,7 @@ const struct cli_command command_console = {
         "console by a host name that is in the certificate. To restrict access, pass "
         "--links-by and create access links with 'tally console link'.\n\n"
         "Behind a reverse proxy, pass --public-url. If the proxy authenticates users, also "
-        "pass "
-        "--proxy-secret-file, so that nobody can bypass it.\n\n"
+        "pass --proxy-secret-file, so that nobody can bypass it.\n\n"
         "The file that --save-verifier writes verifies receipts in any browser, without a node "
         "or a network connection.",
     .examples = "tally console\n"

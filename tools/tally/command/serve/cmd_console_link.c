@@ -48,7 +48,9 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_KEY("secret key whose public key is listed in the console's --links-by option"),
+    OPTION_TEXT("key", "FILE",
+                "secret key whose public key is listed in the console's --links-by option",
+                .required = true, .variable = "TALLY_KEY"),
     OPTION_TEXT("for", "NAME", "name of the person who receives the link", .required = true),
     OPTION_TEXT("until", "TIME",
                 "expiry of the link: a date such as 2027-12-31, or a duration such as 30d",

@@ -173,14 +173,10 @@ static const struct cli_option options[] = {
         "256)"),
     RUNTIME_OPTIONS,
     OPTION_FLAG("openapi", "print the OpenAPI 3.1 description, and exit"),
-    OPTION_URLS("cluster", "URL[,URL]",
-                "client addresses of one or more nodes, as tls+tcp://host:port",
-                .variable = "TALLY_CLUSTER"),
+    CLI_CLUSTER_AS(.required = false),
     CLI_CA,
-    OPTION_TEXT(
-        "trust", "FILE",
-        "trust file against which the gateway verifies proofs; it is reloaded when it changes",
-        .variable = "TALLY_TRUST"),
+    CLI_TRUST(
+        "trust file against which the gateway verifies proofs; it is reloaded when it changes"),
     OPTION_DURATION("timeout", "DURATION", 1, 60,
                     "give up on a request to the nodes after this time (default 10s)"),
 };
@@ -198,14 +194,13 @@ const struct cli_command command_gateway = {
     CLI_OPTIONS(options),
     .summary = "serve the ledger as a JSON API over HTTP",
     .description =
-        "Prints the URL of the API and serves it until you press Ctrl-C. Programs "
-        "in any language can then check "
-        "artifacts, read and follow the log, and submit events. GET "
+        "Prints the URL of the API and serves it until you press Ctrl-C. Programs in any "
+        "language can then check artifacts, read and follow the log, and submit events. GET "
         "/v1/openapi.json describes the routes.\n\n"
-        "A caller has a bearer token or a client certificate, or comes through a "
-        "proxy. The access level gate "
-        "permits checks, and full permits everything. Nobody has access unless an "
-        "option grants it. With --documents, an enrolled key gives access to the documents.",
+        "A caller has a bearer token or a client certificate, or comes through a proxy. The "
+        "access level gate permits checks, and full permits everything. Nobody has access "
+        "unless an option grants it. With --documents, an enrolled key gives access to the "
+        "documents.",
     .examples = "tally gateway --tokens=gateway.tokens\n"
                 "tally gateway --listen=0.0.0.0:7800 --tls-cert=gateway.crt "
                 "--tls-key=gateway.key --tokens=gateway.tokens\n"

@@ -75,11 +75,8 @@ static const struct cli_option options[] = {
                 "validate the file and the secrets that it names, list the targets, and exit"),
     OPTION_TEXT("test", "TARGET",
                 "send one test message to the target with this name, and exit"),
-    OPTION_URLS("cluster", "URL[,URL]",
-                "client addresses of one or more nodes, as tls+tcp://host:port",
-                .unless = offline, .variable = "TALLY_CLUSTER"),
-    OPTION_TEXT("trust", "FILE", "trust file against which the log is verified",
-                .unless = offline, .variable = "TALLY_TRUST"),
+    CLI_CLUSTER_AS(.unless = offline),
+    CLI_TRUST("trust file against which the log is verified", .unless = offline),
     CLI_CA,
     OPTION_DURATION("timeout", "DURATION", 1, 3600,
                     "time limit for each request to the nodes (default 30s)"),
@@ -104,15 +101,14 @@ const struct cli_command command_notify = {
     .description =
         "The command verifies the log as it grows, and sends messages about approval requests, "
         "revocations and other findings, serving artifacts that may no longer run, failed "
-        "evaluations, monitoring breaches, endpoints "
-        "that serve something other than what was deployed, denials, "
-        "deadlines and recoveries. It runs until it receives SIGTERM or SIGINT.\n\n"
+        "evaluations, monitoring breaches, endpoints that serve something other than what was "
+        "deployed, denials, deadlines and recoveries. It runs until it receives SIGTERM or "
+        "SIGINT.\n\n"
         "The state folder has a verified copy of the log. Each target has its own queue there, "
-        "and receives its messages in order "
-        "and at least once. A failed delivery is repeated, with pauses of up to five minutes, "
-        "until it succeeds. A new target starts at the end of the log, unless it has "
-        "'start: beginning'. Webhooks are signed according to the Standard Webhooks "
-        "specification.\n\n"
+        "and receives its messages in order and at least once. A failed delivery is repeated, "
+        "with pauses of up to five minutes, until it succeeds. A new target starts at the end "
+        "of the log, unless it has 'start: beginning'. Webhooks are signed according to the "
+        "Standard Webhooks specification.\n\n"
         "A message is a hint: a receiver must run 'tally check' before it acts on one. "
         "docs/guides/notify.md describes the file and the messages.",
     .examples = "tally notify --config=notify.yaml --check\n"

@@ -31,8 +31,7 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    OPTION_TEXT("trust", "FILE", "trust file that the served checkpoints must satisfy",
-                .required = true, .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file that the served checkpoints must satisfy", .required = true),
     HTTP_OPTION_LISTEN("127.0.0.1:7900"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
@@ -71,12 +70,10 @@ const struct cli_command command_tiles = {
     .summary = "serve the log over HTTP to auditors and witnesses",
     .description =
         "Copies the log to DIR as it grows, prints the server's URL, and serves the copy in "
-        "the "
-        "C2SP tlog-tiles format until you press Ctrl-C. /latest is the newest checkpoint of "
-        "the "
-        "members, and /checkpoint is the newest one that satisfies the whole trust file. The "
-        "server has no signing key. It submits each new checkpoint to the outside witnesses "
-        "that have a URL in the trust file, and collects their cosignatures.\n\n"
+        "the C2SP tlog-tiles format until you press Ctrl-C. /latest is the newest checkpoint "
+        "of the members, and /checkpoint is the newest one that satisfies the whole trust "
+        "file. The server has no signing key. It submits each new checkpoint to the outside "
+        "witnesses that have a URL in the trust file, and collects their cosignatures.\n\n"
         "The server discloses every record, so it listens on a loopback address by default. "
         "While the nodes are down, it serves what it has. If their log does not extend the "
         "copy, it reports a conflict and stops advancing. docs/operations/open-log.md "

@@ -69,8 +69,7 @@ static enum tally_err run_init(struct cli *cli)
 static const struct cli_option init_options[] = {
     OPTION_TEXT("name", "NAME", "name of the witness's key, such as audit.example/witness",
                 .required = true),
-    OPTION_TEXT("trust", "FILE", "trust file of the ledger; the witness keeps a copy",
-                .required = true, .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file of the ledger; the witness keeps a copy", .required = true),
     CLI_JSON,
 };
 static const struct cli_exit init_exits[] = {
@@ -157,8 +156,7 @@ const struct cli_command command_witness_accept = {
         "records may have been dropped. Confirm the recovery's id with the holders of the root "
         "keys, review the dropped records, run this command, and restart the witness.\n\n"
         "The witness keeps its old copy, with the dropped records, in DIR/recoveries. A fork "
-        "or "
-        "a fault cannot be accepted.",
+        "or a fault cannot be accepted.",
     .examples = "tally witness status witness\n"
                 "tally witness accept --recovery=ID witness",
     CLI_EXITS(accept_exits),
@@ -242,17 +240,15 @@ const struct cli_command command_witness_run = {
     .summary = "copy and audit a log as it grows, cosign its checkpoints, and send alerts",
     .description =
         "Copies the log to DIR, verifies every signature and decision as 'tally audit' does, "
-        "and "
-        "cosigns the checkpoints that are submitted to it (C2SP tlog-witness) once it has "
+        "and cosigns the checkpoints that are submitted to it (C2SP tlog-witness) once it has "
         "audited them. It follows changes of the members and of the log key, and runs until it "
         "receives a signal. It also serves its copy, which discloses every record unless "
         "--token-file is given.\n\n"
         "Alerts are JSON lines on standard output. They report changes of members, root keys "
-        "or "
-        "policy, Void records, future times, an unreachable log, faults, forks, and the events "
-        "that match --watch. After a fault or a fork, the witness never signs again. Set "
-        "TALLY_LOG_TOKEN_FILE if the log needs a token, and TALLY_LOG_CA if it has a private "
-        "certificate authority. docs/reference/witness.md has the details.",
+        "or policy, Void records, future times, an unreachable log, faults, forks, and the "
+        "events that match --watch. After a fault or a fork, the witness never signs again. "
+        "Set TALLY_LOG_TOKEN_FILE if the log needs a token, and TALLY_LOG_CA if it has a "
+        "private certificate authority. docs/reference/witness.md has the details.",
     .examples = "tally witness run --from-log=https://log.acme.example witness\n"
                 "tally witness run --watch=model/scorer,principal/alice "
                 "--exec=/usr/local/bin/page-me witness",

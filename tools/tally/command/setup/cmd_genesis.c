@@ -161,16 +161,7 @@ const struct cli_command command_genesis_new = {
                    "Instead of 'members', the file may have 'nodes', a list of the lines that "
                    "'tallyd setup' printed. Create member keys with 'tallyd keygen' and all "
                    "other keys with 'tally keygen'. Paths are relative to the YAML file.\n\n"
-                   "A principal's kind is human, service or robot. The built-in roles are "
-                   "admin, author, evaluator, approver, deployer and auditor; 'tally events' "
-                   "lists which role may append which event. If the file has 'policy:' with a "
-                   "policy file or the name of a built-in policy, the roles are those of "
-                   "that policy. At feature level 3 and above, the policy applies from the "
-                   "start. At lower levels, it applies once you run 'tally policy publish'.\n\n"
-                   "With --stolen-keys=0, a verifier requires cosignatures from a majority of "
-                   "the members. Tolerating compromised node keys requires more cosignatures: "
-                   "with 3 members and --stolen-keys=1, all three must sign. A node that is "
-                   "down then delays receipts, but not the recording of events.",
+                   "docs/reference/genesis.md describes every key of the file.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
     CLI_EXITS(new_exits),
     .arena_size_max = ARENA_SIZE_MAX,
@@ -209,7 +200,7 @@ static enum tally_err run_sign(struct cli *cli)
 }
 
 static const struct cli_option sign_options[] = {
-    CLI_KEY("secret key file of one of the root keys"),
+    OPTION_TEXT("key", "FILE", "secret key file of one of the root keys", .required = true),
     CLI_JSON,
 };
 static const struct cli_exit sign_exits[] = {

@@ -138,6 +138,7 @@ static void print_check(const struct setup *setup)
     } else {
         out_line(output, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST,
                  setup->cluster);
+        out_line(output, NULL, "    export TALLY_RECEIPTS=$PWD/receipts");
         if (is_restricted(setup))
             out_line(output, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
     }
@@ -278,6 +279,7 @@ static enum tally_err write_settings(const struct setup *setup, const char *name
     for (const char *at = setup->cluster; *at != '\0'; at++)
         text_put(&text, "%s%c", *at == '\'' ? "'\\'" : "", *at);
     text_put(&text, "'\nexport TALLY_TRUST=\"$tally_files/" SETUP_TRUST "\"\n");
+    text_put(&text, "export TALLY_RECEIPTS=\"$tally_files/receipts\"\n");
     if (is_restricted(setup))
         text_put(&text, "export TALLY_CERT=\"$tally_files/%s.pem\"\n", name);
     text_put(&text,

@@ -366,8 +366,7 @@ static enum tally_err run_update(struct cli *cli)
                 "400d (default: unchanged)")
 
 static const struct cli_option update_options[] = {
-    OPTION_TEXT("trust", "FILE", "trust file to update", .required = true,
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file to update", .required = true),
     SOURCE_FROM_LOG,
     OPTION_TEXT("out", "FILE",
                 "write the result to this new file and leave the original unchanged"),
@@ -405,8 +404,7 @@ const struct cli_command command_trust_update = {
         "and custom groups are preserved.\n\n"
         "The updated file stores the size and root hash of the audited tree, and any later log "
         "must extend that tree. If the membership changed, a copy of the previous file is kept "
-        "as "
-        "FILE.N, where N is its membership version. The updated file also lists the former "
+        "as FILE.N, where N is its membership version. The updated file also lists the former "
         "members, so it verifies receipts of every age.",
     .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
                 "tally trust update --expires=400d",

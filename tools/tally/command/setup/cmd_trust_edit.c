@@ -394,17 +394,15 @@ const struct cli_command command_trust_witness = {
     .arguments = "",
     CLI_OPTIONS(witness_options),
     .summary = "add, remove or list the outside witnesses of a trust file",
-    .description = "Changes the outside witnesses and the log's URL in a trust file, and "
-                   "prints the result. "
-                   "The new quorum requires the members, as before, and also --need of the "
-                   "outside witnesses. "
-                   "With --need=0, witnesses are asked to cosign but are not required, which "
-                   "lets you try a new one. "
-                   "At most 6 outside witnesses may have a URL. Adding a key again changes its "
-                   "name and URL.\n\n"
-                   "Give the new file to the tile server first, and then to the clients. "
-                   "Receipts that lack the required cosignatures "
-                   "no longer verify with it until 'tally prove --refresh' renews them.",
+    .description =
+        "Changes the outside witnesses and the log's URL in a trust file, and prints the "
+        "result. The new quorum requires the members, as before, and also --need of the "
+        "outside witnesses. With --need=0, witnesses are asked to cosign but are not required, "
+        "which lets you try a new one. At most 6 outside witnesses may have a URL. Adding a "
+        "key again changes its name and URL.\n\n"
+        "Give the new file to the tile server first, and then to the clients. Receipts that "
+        "lack the required cosignatures no longer verify with it until 'tally prove --refresh' "
+        "renews them.",
     .examples = "tally trust witness --trust=acme.trust --add=\"$(cat auditor.line)\" "
                 "--url=https://witness.example --log-url=https://log.acme.example\n"
                 "tally trust witness --trust=acme.trust --remove=auditor",

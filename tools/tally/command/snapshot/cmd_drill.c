@@ -304,8 +304,7 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("trust", "FILE", "trust file that the snapshot's checkpoint must satisfy",
-                .required = true, .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file that the snapshot's checkpoint must satisfy", .required = true),
     OPTION_FLAG("strict",
                 "fail if the snapshot is unconfirmed, or was saved without some documents"),
     OPTION_TEXT("dir", "DIR",

@@ -287,7 +287,7 @@ const struct cli_command command_snapshot_save = {
     .name = "snapshot save",
     .arguments = "DIR",
     CLI_OPTIONS(options),
-    .summary = "save the whole ledger to a directory, or update an earlier snapshot",
+    .summary = "save a backup of the whole ledger to a directory, or update it",
     .description =
         "A snapshot is an export (see 'tally help export') from which 'tally cluster recover' "
         "continues the ledger on new nodes. Each run downloads the new records, audits the "
