@@ -81,7 +81,7 @@ tally_area(python
   TESTS process/test_python
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(cli
-  TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|signers|stops)"
+  TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|short_commands|signers|stops)"
   PROGRAMS tally-signer-pkcs11)
 tally_area(exec
   TESTS "process/test_(exec|supervisor)"

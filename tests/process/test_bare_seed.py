@@ -35,7 +35,7 @@ def command_lines(values: dict[str, str], *, every: bool) -> Iterator[list[str]]
             for option, required in re.findall(r"`(--[a-z-]+)`(\s\(required\))?", named)
             if option + "=" in common
         ]
-        arguments = [word for word in usage.split() if re.match(r"\[?[A-Z]", word)]
+        arguments = [word for word in usage.split() if re.match(r"\[?[A-Z]", word) and word != "MODEL/VERSION"]
         words = {
             option: option + values.get(option, values.get(form, "x"))
             for option, form, required in options

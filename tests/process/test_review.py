@@ -114,7 +114,7 @@ def foreign_card():
     tally("append --key=alice --out=other.tlog-proof event.json")
     tally("request --key=alice --version=scorer/2 --environment=production")
     tally("pending --version=scorer/2", says="not verified as a file of the artifact")
-    listed = tally("pending --key=bob", says="  review   tally pending --version=scorer/2").out
+    listed = tally("pending --key=bob", says="  review   tally pending scorer/2").out
     check("Fewer errors" in listed and "It scores" not in listed, listed)
 
 

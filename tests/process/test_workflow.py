@@ -66,7 +66,7 @@ def versions(story):
     story.write("suite/tests", "t")
     story.by("author", "base register --base=tiny base")
     story.by("author", "dataset register --dataset=loans loans")
-    story.by("author", "model create --model=scorer --owner=author --risk-tier=medium", says="tally register --model=scorer")
+    story.by("author", "model create --model=scorer --owner=author --risk-tier=medium", says="tally register scorer/1")
     for version, result, accuracy in (("1", "passed", "0.91"), ("2", "failed", "0.87")):
         good(os.path.join(SOURCE, "cluster/sample-adapter"), "v" + version, cwd=story.dir)
         with open(os.path.join(story.dir, "v" + version, "adapter_model.safetensors"), "r+b") as weights:
@@ -91,10 +91,10 @@ def too_early(story):
 
 def production(story):
     story.by("author", "request --version=scorer/1 --environment=production", says="2 approvals are missing")
-    story.by("approver", "pending", says="answer   tally approve --version=scorer/1 --environment=production")
+    story.by("approver", "pending", says="answer   tally approve scorer/1 --environment=production")
     story.by("approver", "approve --version=scorer/1", says="1 approval is missing")
     too_early(story)
-    story.by("bob", "approve --version=scorer/1", says="tally promote --version=scorer/1 --environment=production")
+    story.by("bob", "approve --version=scorer/1", says="tally promote scorer/1 --environment=production")
     story.by("deployer", "promote --version=scorer/1 --environment=production", says="tally deploy start")
     story.by("deployer", "deploy start --endpoint=scoring --version=scorer/1")
     story.by("deployer", "deploy activate --endpoint=scoring --root=v2", DENIED)

@@ -16,6 +16,8 @@ int check_main(Suite *suite)
     folder_make(data, sizeof data);
     (void)setenv("XDG_DATA_HOME", data, 1);
     (void)unsetenv("TALLY_DOCUMENTS");
+    (void)unsetenv("TALLY_KEY");
+    (void)unsetenv("TALLY_RECEIPTS");
     if (getenv("CK_FORK") == NULL) srunner_set_fork_status(runner, CK_NOFORK);
     srunner_run_all(runner, CK_ENV);
     const int failed = srunner_ntests_failed(runner);

@@ -65,7 +65,7 @@ START_TEST(to_production)
     cli_as("author", 0, REQUEST " --expires=14d");
     cli_must_print(
         "next       2 approvals are missing; an approver can review the request with 'tally "
-        "pending' and then run: tally approve --version=m/1 --environment=production");
+        "pending' and then run: tally approve m/1 --environment=production");
     cli_as("author", 0, APPROVE);
     cli_must_print("2 approvals are missing");
     cli_as("approver", 0, "approve --version=m/1");
@@ -76,9 +76,9 @@ START_TEST(to_production)
     cli_must_say("two_approve (1300): the policy requires 2 approvals (signature meaning: "
                  "approve) by people with role approver, excluding any requester or author");
     cli_as("everyone", 0, APPROVE);
-    cli_must_print("next       tally promote --version=m/1 --environment=production");
+    cli_must_print("next       tally promote m/1 --environment=production");
     cli_as("everyone", 0, PROMOTE);
-    cli_must_print("next       tally deploy start --endpoint=ENDPOINT --version=m/1");
+    cli_must_print("next       tally deploy start m/1 --endpoint=ENDPOINT");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);
     cli_must_say("no request is open for this version");
 }
@@ -110,7 +110,7 @@ END_TEST
 START_TEST(nothing_is_asked_for)
 {
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);
-    cli_must_say("'tally request --version=m/1 --environment=NAME' opens one");
+    cli_must_say("'tally request m/1 --environment=NAME' opens one");
     cli_as("approver", TALLY_E_NOT_FOUND, "reject --version=m/1 --cause=safety");
     cli_as("approver", TALLY_E_NOT_FOUND, "withdraw --version=m/1");
     cli_as("everyone", TALLY_E_NOT_FOUND, "promote --version=m/9 --environment=production");
@@ -200,7 +200,7 @@ END_TEST
 START_TEST(blocked_bytes)
 {
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
-    cli_must_print("next       tally release --version=m/1 --report=FILE ends the quarantine");
+    cli_must_print("next       tally release m/1 --report=FILE ends the quarantine");
     cli_as("author", TALLY_E_DENIED, REQUEST);
     cli_as("approver", 0, "release --version=m/1 --report=report");
     cli_as("approver", TALLY_E_NOT_FOUND, "release --version=m/1 --report=report");
@@ -253,11 +253,11 @@ START_TEST(inbox)
     cli_must_print("  result   oms: not-compared, by principal/author at ");
     cli_must_print("  in use   no other version");
     cli_must_print("  policy   requires 2 approvals");
-    cli_must_print("  answer   tally approve --version=m/1 --environment=production");
+    cli_must_print("  answer   tally approve m/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --cluster=u --principal=approver"), 0);
-    cli_must_print("  answer   tally approve --version=m/1 --environment=production");
+    cli_must_print("  answer   tally approve m/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --cluster=u"), 0); /* for anybody: nothing is hidden */
-    cli_must_print("  answer   tally approve --version=m/1 --environment=production");
+    cli_must_print("  answer   tally approve m/1 --environment=production");
     cli_as("approver", TALLY_E_INVALID, "pending --principal=approver");
     cli_must_say("give either --key or --principal, but not both");
     cli_as("approver", 0, "status");
@@ -300,8 +300,7 @@ START_TEST(stuck)
     cli_must_print(
         "nothing is pending for principal/author\nrequest    model/m/version/1 for ");
     cli_must_print("  stuck    the policy changed after the request was made");
-    cli_must_print(
-        "  next     request again: tally request --version=m/1 --environment=production\n");
+    cli_must_print("  next     request again: tally request m/1 --environment=production\n");
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);
     cli_must_say("cannot be completed: the policy changed after the request was made");
     cli_as("author", 0, REQUEST);
@@ -318,7 +317,7 @@ START_TEST(stuck_for_good)
     cli_as("approver", 0, "revoke --version=m/1 --cause=safety --with=author");
     cli_as("author", 0, "pending");
     cli_must_print("  stuck    the artifact is revoked");
-    cli_must_print("the requester can withdraw it: tally withdraw --version=m/1 "
+    cli_must_print("the requester can withdraw it: tally withdraw m/1 "
                    "--environment=production\n");
     cli_as("author", 0, "withdraw --version=m/1 --environment=production");
     cli_as("author", 0, "pending --json");

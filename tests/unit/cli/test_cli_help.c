@@ -42,30 +42,81 @@ START_TEST(every_command_is_in_one_section)
         for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
             for (size_t k = 0; (member = cli_section_command(section, k)) != NULL; k++) {
                 if (member != command) continue;
-                ck_assert_int_eq(section->kind == CLI_SECTION_ALIASES, is_alias(command));
+                ck_assert_int_eq(section->title == NULL, is_alias(command));
                 count++;
             }
         }
-        ck_assert_msg(count == 1, "'%s' is in %d sections of cli_sections.c", command->name,
-                      count);
+        ck_assert_msg(count == 1, "'%s' is in %d sections of cli_help.c", command->name, count);
     }
 }
 END_TEST
 
+/* Every command is in the overview, or in a group that the overview names. */
 START_TEST(overview)
 {
     const struct cli_command *command = NULL;
+    const struct cli_section *section = NULL;
+    int lines = 0;
 
     ck_assert_int_eq(cli_run("help"), 0);
-    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
-        const bool listed = find(cli_run_out, "\n  %s  ", command->name) != NULL ||
-                            find(cli_run_out, " %s,", command->name) != NULL ||
-                            find(cli_run_out, " %s\n", command->name) != NULL;
-
-        ck_assert_msg(listed != is_alias(command), "%s", command->name);
+    for (const char *at = cli_run_out; *at != '\0'; at++) lines += *at == '\n';
+    ck_assert_int_le(lines, 45);
+    for (size_t i = 0; (section = cli_section_at(i))->title != NULL; i++) {
+        ck_assert_int_eq(cli_run("help"), 0);
+        if (section->topic != NULL) {
+            ck_assert_ptr_nonnull(find(cli_run_out, "\n  %s  ", section->topic));
+            ck_assert_int_eq(cli_run("help %s", section->topic), 0);
+        }
+        for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+            ck_assert_msg(find(cli_run_out, "\n  %s ", command->name), "%s", command->name);
     }
-    const char *check = find(cli_run_out, "\n  check  ");
-    ck_assert(check != NULL && find(check, "genesis new") != NULL);
+}
+END_TEST
+
+START_TEST(a_group_names_its_commands_and_examples_come_first)
+{
+    const struct cli_command *command = NULL;
+
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        const size_t first = strcspn(command->name, " ");
+
+        ck_assert_int_eq(cli_run("help %s", command->name), 0);
+        const char *summary = find(cli_run_out, "\n\n");
+        ck_assert_ptr_eq(find(summary + 1, "\n\n"), find(cli_run_out, "\n\nExamples:\n  "));
+        if (command->name[first] == '\0') continue;
+        ck_assert_int_eq(cli_run("help %.*s", (int)first, command->name), 0);
+        ck_assert_msg(find(cli_run_out, "  %s ", command->name), "%s", command->name);
+    }
+}
+END_TEST
+
+START_TEST(suggestions)
+{
+    static const char *const typos[][2] = {
+        {"aprove m/1", "approve"},        {"help regsiter", "register"},
+        {"rollback", "deploy rollback"},  {"deploy rolback", "deploy rollback"},
+        {"help backup", "snapshot save"}, {"clustr status", "cluster status"}};
+
+    for (size_t i = 0; i < COUNT(typos); i++) {
+        ck_assert_int_ne(cli_run("%s", typos[i][0]), 0);
+        ck_assert_msg(find(cli_run_err, "mean 'tally %s'", typos[i][1]), "%s", cli_run_err);
+    }
+    ck_assert_int_eq(cli_run("nonsense"), CLI_USAGE);
+    ck_assert_ptr_null(find(cli_run_err, "did you mean"));
+}
+END_TEST
+
+START_TEST(topics)
+{
+    const struct cli_command *command = NULL;
+
+    ck_assert_int_eq(cli_run("help exit-codes"), 0);
+    ck_assert_ptr_nonnull(find(cli_run_out, "  21\tthe artifact is revoked\n"));
+    ck_assert_int_eq(cli_run("help variables"), 0);
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
+        for (size_t i = 0; i < command->options_count; i++)
+            if (command->options[i].variable != NULL)
+                ck_assert_ptr_nonnull(find(cli_run_out, " %s ", command->options[i].variable));
 }
 END_TEST
 
@@ -100,6 +151,21 @@ static void check_named(const struct cli_option *option, const char *begin, cons
     ck_assert_int_eq(strncmp(after, "(required)", strlen("(required)")) == 0, option->required);
 }
 
+/* Return the section that the link at `link` leads to. */
+static const char *target_of(const char *link)
+{
+    const char *anchor = find(link, "](#tally-") + strlen("](#tally-");
+    const size_t size = strcspn(anchor, ")");
+    char name[64];
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)size, anchor);
+    if (strchr(name, '-') != NULL) *strchr(name, '-') = ' ';
+    const char *section = find(cli_run_out, "\n### tally %s\n", name);
+
+    ck_assert_ptr_nonnull(section);
+    return section;
+}
+
 static void check_reference(const struct cli_command *command, const char *begin)
 {
     const char *const end = find(begin + 1, "\n##");
@@ -108,21 +174,28 @@ static void check_reference(const struct cli_command *command, const char *begin
     for (size_t i = 0; i < command->options_count; i++) {
         const struct cli_option *option = &command->options[i];
         const bool common = cli_is_common(option);
-        const char *row = find(common ? cli_run_out : begin, "\n| `--%s%s", option->name,
+        const char *link = find(begin, "[`--%s`](#tally-", option->name);
+        const char *section = link != NULL && link < end ? target_of(link) : begin;
+        const char *row = find(common ? cli_run_out : section, "\n| `--%s%s", option->name,
                                option->argument == NULL ? "`" : "=");
 
         if (common) check_named(option, begin, end);
-        ck_assert_msg(row != NULL && row < end, "%s --%s", command->name, option->name);
+        ck_assert_msg(row != NULL && row < find(section + 1, "\n##"), "%s --%s", command->name,
+                      option->name);
         if (option->variable != NULL)
             ck_assert(find(row, "| `%s` |\n", option->variable) + strlen(option->variable) +
                           strlen("| `` |") ==
                       strchr(row + 1, '\n'));
     }
+    const char *shared = find(begin, "): the exit statuses.\n");
+
+    if (shared != NULL && shared < end)
+        begin = target_of(memrchr(begin, '\n', (size_t)(shared - begin)));
     for (size_t i = 0; i < command->exits_count; i++) {
         const char *row = find(begin, "\n| %d | ", (int)command->exits[i].err);
 
-        ck_assert_msg(row != NULL && row < end, "%s: status %d", command->name,
-                      (int)command->exits[i].err);
+        ck_assert_msg(row != NULL && row < find(begin + 1, "\n##"), "%s: status %d",
+                      command->name, (int)command->exits[i].err);
     }
 }
 
@@ -217,6 +290,9 @@ int main(void)
 
     tcase_add_test(all, every_command_is_in_one_section);
     tcase_add_test(all, overview);
+    tcase_add_test(all, a_group_names_its_commands_and_examples_come_first);
+    tcase_add_test(all, suggestions);
+    tcase_add_test(all, topics);
     tcase_add_test(all, all_summaries);
     tcase_add_test(all, markdown_is_complete);
     tcase_add_test(all, common_options_are_described_once);

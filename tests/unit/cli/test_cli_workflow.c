@@ -411,13 +411,14 @@ END_TEST
 
 /* ---- help ---------------------------------------------------------------------------- */
 
-/* Every example is a command line that the parser takes; the cluster comes from the
+/* Every example is a command line that the parser takes; the cluster and the key come from the
  * environment. */
 START_TEST(examples)
 {
     const struct cli_command *command = NULL;
 
     ck_assert_int_eq(setenv("TALLY_CLUSTER", "u", 1), 0);
+    ck_assert_int_eq(setenv("TALLY_KEY", "alice", 1), 0);
     for (size_t n = 0; (command = workflow_command(n)) != NULL; n++) {
         char line[1024];
         bool quoted = false;
@@ -432,6 +433,7 @@ START_TEST(examples)
         ck_assert_msg(status == TALLY_E_NOT_FOUND && strstr(cli_run_err, "alice") != NULL,
                       "%s: %d %s", command->examples, status, cli_run_err);
     }
+    ck_assert_int_eq(unsetenv("TALLY_KEY"), 0);
     ck_assert_int_eq(unsetenv("TALLY_CLUSTER"), 0);
 }
 END_TEST

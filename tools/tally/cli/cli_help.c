@@ -50,7 +50,7 @@ static const struct cli_section sections[] = {
      "principal suspend, principal reinstate, organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
      "delegation revoke, delegation list, root rotate"},
-    {"policies", "Write policies, and recipes that approve versions automatically",
+    {"policies", "Write policies and approval recipes",
      "policy check, policy test, policy explain, policy compile, policy publish, "
      "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
     {"ledger", "Set up a ledger, and run its server",

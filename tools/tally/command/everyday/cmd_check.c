@@ -73,7 +73,7 @@ const struct cli_command command_check = {
         "together with the prompts and settings in DIR.\n\n"
         "A process that can write to DIR could change the files between the check and the "
         "load. To prevent this, have servers load the copy that --copy makes.\n\n"
-        "docs/reference/check.md describes proofs, caches, watches and copies.",
+        "docs/reference/check.md describes proofs, caches and watches.",
     .examples =
         "tally check --environment=production ./credit-scorer-lora\n"
         "tally check --environment=production --copy=/models/scorer ./credit-scorer-lora\n"

@@ -291,7 +291,8 @@ const struct cli_command command_exec = {
         "so the answer goes to standard error.\n\n"
         "A server must run in the foreground. If it ends by itself, its exit status is passed "
         "on. With --endpoint and --key, the start and the stop are recorded; $TALLY_KEY is "
-        "ignored. docs/reference/exec.md describes signals and these records.",
+        "ignored. To clear a server that was killed, run 'tally observe --replica=NAME "
+        "--stopped'. docs/reference/exec.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Tests the version as an argument, TALLY_KEY and TALLY_RECEIPTS in a sandbox.
+
+None of them may change what a command line did without them, or turn a failed check into a yes.
+"""
+
+import json
+import os
+import shutil
+import tempfile
+from pathlib import Path
+
+from support import check, good, run
+
+NOT_FOUND, NOT_APPROVED, SIGNERS, USAGE = 7, 20, 25, 64
+HERE = "--environment=production"
+
+
+def expect(status, line, *texts):
+    result = run("tally", *line.split())
+    check(result.status == status and all(text in result.text for text in texts), f"{line}: {result.status}\n{result.text}")
+    return result
+
+
+def versions():
+    expect(0, "register scorer/1 --base=tiny-llama adapter", "receipts/model-scorer-version-1.")
+    expect(0, "register model/scorer/version/1 --base=tiny-llama --once adapter", "nothing was recorded")
+    expect(USAGE, "register scorer/2 --base=tiny-llama", "DIR is missing")
+    expect(USAGE, "register scorer/2 --model=assistant adapter", "unexpected argument")
+    expect(0, "attest scorer/1 --kind=model-card adapter/README.md")
+    expect(0, "log scorer/1", "attestation.attached")
+    expect(0, f"request scorer/1 {HERE}", "by principal/alice", "tally approve scorer/1 --environment=production")
+    expect(USAGE, "approve scorer/1 --version=assistant/1", "unexpected argument")
+    expect(USAGE, "approve scorer", "MODEL/VERSION")
+    expect(0, "pending scorer/1", "tally approve scorer/1 ")
+    expect(0, "approve scorer/1 --key=bob", "by principal/bob")
+    expect(0, f"promote {HERE} model/scorer/version/1 --key=carol")
+    expect(0, f"check scorer/1 adapter {HERE}")
+    expect(0, f"exec scorer/1 adapter {HERE} -- true")
+    expect(NOT_APPROVED, f"check assistant/1 adapter {HERE}")
+
+
+def a_missing_directory_is_no_version():
+    expect(NOT_FOUND, f"check scorer/1 {HERE}", "--version=MODEL/VERSION")
+    expect(NOT_FOUND, f"exec scorer/1 {HERE} -- true")
+    shutil.copytree("live-adapter", "scorer/1")
+    expect(0, f"check scorer/1 {HERE}", "model/assistant/version/1")
+    expect(USAGE, "register scorer/1", "--model=M is missing", "--version=V is missing")
+
+
+def missing_options():
+    result = run("env", "-u", "TALLY_KEY", "tally", "assess")
+    for option in ("--version", "--tier", "--report", "--key"):
+        check(result.status == USAGE and f": {option}=" in result.err, result.text)
+
+
+def keys():
+    expect(USAGE, "bench", "--key=FILE is missing")
+    expect(USAGE, "role grant --as-root --principal=bob --role=author", "--key=FILE is missing")
+    expect(USAGE, "exec adapter --endpoint=chat --replica=one -- true", "--key")
+    expect(0, f"request assistant/1 {HERE}")
+    check("assistant" in expect(0, "pending").out, "TALLY_KEY hides the requests that wait for others")
+    Path("model.json").write_text(expect(0, "model create --model=m --owner=alice --risk-tier=low --draft").out)
+    expect(0, "append model.json --ack=committed")
+    secret = Path("alice").read_text().strip()
+    for line in ("append model.json --ack=committed", "approve scorer/1"):
+        result = run("env", f"TALLY_KEY={secret}", "tally", *line.split())
+        check(result.status != 0 and secret[-20:] not in result.text, f"{line} prints the key")
+
+
+def pending_files():
+    grant = "role grant --with=bob.pub --principal=carol --role=author"
+    expect(SIGNERS, grant)
+    (pending,) = Path("receipts").glob("*.pending")
+    check(run("env", "TALLY_KEY=bob", "tally", "append", pending, "--ack=committed").status == SIGNERS, "append signed")
+    good("env", "TALLY_KEY=bob", "tally", "sign", pending)
+    expect(0, grant)
+    check(not pending.exists() and pending.with_suffix("").exists(), "the event was not resumed")
+    check(not list(Path().glob("*.tlog-proof*")), "a receipt is in the working directory")
+    create = ("tally", "model", "create", "--model=late", "--owner=alice", "--risk-tier=low")
+    result = run("env", "TALLY_RECEIPTS=alice/receipts", *create)
+    check(result.status != 0 and "alice/receipts" in result.err, result.text)
+    good(*create, "--out=late")  # The failed command recorded nothing.
+    check(Path("late").exists(), "--out does not override the folder")
+
+
+def main():
+    with tempfile.TemporaryDirectory() as home:
+        dump = "import json, os; print(json.dumps(dict(os.environ)))"
+        script = f'eval "$(tally sandbox start --dir="$0/box")" && python3 -c "{dump}"'
+        os.environ.update(json.loads(good("sh", "-c", script, home).out))
+        try:
+            os.chdir(os.environ["TALLY_SANDBOX"])
+            for test in (versions, a_missing_directory_is_no_version, missing_options, keys, pending_files):
+                test()
+        finally:
+            os.chdir(home)
+            good("tally", "sandbox", "stop")
+
+
+main()
