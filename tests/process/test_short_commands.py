@@ -12,7 +12,7 @@ from pathlib import Path
 
 from support import check, good, run
 
-NOT_FOUND, NOT_APPROVED, SIGNERS, USAGE = 7, 20, 25, 64
+INVALID, NOT_FOUND, NOT_APPROVED, SIGNERS, USAGE = 1, 7, 20, 25, 64
 HERE = "--environment=production"
 
 
@@ -57,7 +57,7 @@ def missing_options():
 def keys():
     expect(USAGE, "bench", "--key=FILE is missing")
     expect(USAGE, "role grant --as-root --principal=bob --role=author", "--key=FILE is missing")
-    expect(USAGE, "exec adapter --endpoint=chat --replica=one -- true", "--key")
+    expect(INVALID, "exec adapter --endpoint=chat --replica=one -- true", "requires --key")
     expect(0, f"request assistant/1 {HERE}")
     check("assistant" in expect(0, "pending").out, "TALLY_KEY hides the requests that wait for others")
     Path("model.json").write_text(expect(0, "model create --model=m --owner=alice --risk-tier=low --draft").out)
