@@ -18,7 +18,8 @@
 static const struct cli_section sections[] = {
     {NULL, "Try Tally", "sandbox start, sandbox stop"},
     {NULL, "Everyday commands",
-     "register, evaluate, request, pending, approve, promote, check, exec, revoke, status, "
+     "import, register, evaluate, request, pending, approve, promote, check, exec, revoke, "
+     "status, "
      "verify, get, log, console"},
     {"models", "Register models and their inputs",
      "model create, model update, model archive, base register, dataset register, "
