@@ -18,7 +18,8 @@ HERE = "--environment=production"
 
 def expect(status, line, *texts):
     result = run("tally", *line.split())
-    check(result.status == status and all(text in result.text for text in texts), f"{line}: {result.status}\n{result.text}")
+    said = all(text in result.text for text in texts)
+    check(result.status == status and said, f"{line}: {result.status}\n{result.text}")
     return result
 
 

@@ -82,7 +82,8 @@ static size_t usual_options(const struct workflow *row, char *line, size_t size,
     struct workflow_option option;
     size_t count = 0;
     char *rest = line;
-    const char *example = row->example != NULL ? row->example : "--model=m --version=2 --base=b";
+    const char *example =
+        row->example != NULL ? row->example : "--model=m --version=2 --base=b";
 
     (void)snprintf(line, size, "%s%s", example[0] == '-' ? "" : "--version=", example);
     for (char *word; (word = strsep(&rest, " ")) != NULL;) {

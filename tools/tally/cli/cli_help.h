@@ -16,7 +16,7 @@ void cli_help_all(bool all, FILE *out);
 /* List the section with this topic, or else the two-word commands that start with `word`.
  * Returns false if there are none. */
 bool cli_help_group(const char *word, FILE *out);
-/* Say that `first` and `second` (may be NULL) name no command, and suggest some. Returns `to`. */
+/* Say that the words name no command, and suggest some. `second` may be NULL. Returns `to`. */
 const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE]);
 /* Describe one command: usage, examples, description, options and exit statuses. */
 void cli_help_command(const struct cli_command *command, FILE *out);
@@ -37,8 +37,8 @@ const struct cli_option *cli_version_option(const struct cli_command *command);
 /* Is `word` the first word of a two-word command? */
 bool cli_is_group(const char *word);
 
-/* Print the Markdown reference, with the help text on `variables`. Lines outside tables and code blocks have at most 120
- * columns. */
+/* Print the Markdown reference, with the help text on `variables`. Lines outside tables and
+ * code blocks have at most 120 columns. */
 void cli_markdown(const char *variables, FILE *out);
 
 /* ---- sections -------------------------------------------------------------------------- */

@@ -39,9 +39,10 @@ TALLY_NODISCARD enum tally_err options_open_source(struct cli *cli, source_opene
 /* Calls source_open() for the log of --from-log. */
 TALLY_NODISCARD enum tally_err options_open_log(struct cli *cli, struct source *ret_source);
 
-/* Sets a default for --out if a receipt is wanted: a new file in $TALLY_RECEIPTS, named after the
- * subject and event type, or the file that an earlier attempt was about to write. It passes over `skip`
- * such attempts. Call it before options_open_submit(). `to` must outlive the submission. */
+/* Sets a default for --out if a receipt is wanted: a new file named after the subject and event
+ * type, or the file that an earlier attempt was about to write. It passes over `skip` such
+ * attempts. The file is in the working directory, or in $TALLY_RECEIPTS, which this creates.
+ * Call it before options_open_submit(). `to` must outlive the submission. */
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip, char to[DISK_PATH_MAX]);
 /* Calls submit_open() with the command's options. */
