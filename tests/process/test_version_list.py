@@ -14,7 +14,6 @@ from support import BIN, check, good, run
 
 TALLY = Path(BIN, "tally")
 INVALID, TOO_LARGE, CONFLICT, DENIED, SIGNERS, USAGE = 1, 24, 13, 16, 25, 64
-EVALUATE = "evaluate --key=alice --category=quality --report=sample-results/adapter.json"
 NEEDS = "the policy still requires"
 
 
@@ -28,7 +27,8 @@ def tally(line, *more, status=0, says=""):
 
 
 def size():
-    return tally("cluster status --json").json()["nodes"][0]["records"]
+    """The number of recorded events."""
+    return sum('"actor"' in line for line in tally("log --json").out.splitlines())
 
 
 def add(version, evaluated=True, prompt=None):
@@ -43,7 +43,7 @@ def add(version, evaluated=True, prompt=None):
     tally(f"model create --key=alice --model={model} --owner=alice --risk-tier=low --once")
     tally(f"register --key=alice --model={model} --version={number} --base=tiny-llama", folder)
     if evaluated:
-        tally(f"{EVALUATE} --version={version}")
+        tally(f"evaluate --key=alice --version={version} --category=quality --suite=s --tests=policy.yaml --result=passed")
 
 
 def write(*versions):
@@ -63,16 +63,25 @@ def approve(*more, status=0):
     return listed("approve", "bob", f"--confirm={shown['confirm']}", *more, status=status)
 
 
+def require_evaluations():
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write(
+            "  - {id: 2901, require: measured, events: [stage.transitioned], environments: [production],\n"
+            "     clauses: [{evidence: {kind: quality}}]}\n"
+        )
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+
+
 def one_version():
     add("one/1", evaluated=False)
     asked = tally("request --key=alice --version=one/1 --environment=production", says=NEEDS)
     check(asked.err.count(NEEDS) == 1 and "quality" in asked.err, asked.text)
     voted = tally("approve --key=bob --version=one/1 --json").json()
-    check(len(voted["needs"]) == 1 and "other requirements" in voted["next"], voted)
+    check([note.startswith(NEEDS) for note in voted["notes"]] == [True], voted)
     add("one/2")
     asked = tally("request --key=alice --version=one/2 --environment=production")
     voted = tally("approve --key=bob --version=one/2", says="tally promote")
-    check("require" not in asked.text + voted.text, asked.text + voted.text)
+    check(NEEDS not in asked.text + voted.text, asked.text + voted.text)
     check("was approved" not in tally("help approve").out, "the help calls a vote an approval")
 
 
@@ -103,7 +112,8 @@ def main_path():
     voted = approve(status=DENIED)
     check(states(voted) == ["recorded"] * 3 + ["left out"], voted)
     check([row["votes_missing"] for row in voted["rows"]] == [0, 0, 0, 1], voted)
-    check(states(listed("promote", "carol", status=DENIED)) == ["recorded"] * 2 + ["denied"] * 2, "promotions")
+    done = listed("promote", "carol", status=DENIED)
+    check(states(done) == ["recorded"] * 2 + ["denied"] * 2, done)
     check(size() == before + 5, "a denial that can be fixed was recorded")
     tally("check --environment=production folders/a/1")
 
@@ -226,6 +236,7 @@ def main():
                 TALLY_CA=facts["trust"],
                 TALLY_DOCUMENTS=f"{home}/s/documents",
             )
+            require_evaluations()
             one_version()
             main_path()
             warnings()

@@ -96,7 +96,6 @@ struct workflow_run {
     struct tally_manifest manifest;       /* of the registered directory, if any */
     struct workflow_staged *staged;       /* the event's documents (workflow_documents.h) */
     char next[1024];                      /* the suggested next step; "": use the row's */
-    struct json_t *needs;                 /* of a request or a vote: demands_unmet() */
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
 

@@ -1,5 +1,5 @@
-/* Remarks on requests and votes that cannot lead to a promotion, now or after a change that is
- * already recorded. A result or a vote that is merely still to come gets no remark. */
+/* Remarks on requests and votes: why they cannot lead to a promotion, now or after a change that
+ * is already recorded, and what the policy still requires apart from votes. */
 #include "base/text/out_values.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
@@ -189,9 +189,14 @@ static enum tally_err judge_policy(struct remarks *remarks, struct approval_chec
         const struct policy_clause *clause = &rule->clauses[miss->clause];
         const char *why = hindrance(clause, miss, checker, best, lack);
 
-        if (why != NULL && rule->effect == POLICY_EFFECT_REQUIRE && is_for_any_actor(rule))
+        if (rule->effect != POLICY_EFFECT_REQUIRE) continue;
+        if (why != NULL && is_for_any_actor(rule))
             remarks_add(remarks, NO_PROMOTION "the rule %s requires %s: %s", rule->name,
                         policy_text_clause(policy, clause, required), why);
+        else if (clause->type != POLICY_CLAUSE_APPROVALS && clause->type != POLICY_CLAUSE_FIELD)
+            remarks_add(remarks, "the policy still requires %s: %s",
+                        policy_text_clause(policy, clause, required),
+                        policy_text_lack(clause, &facts->view, miss, lack));
     }
     return TALLY_OK;
 }

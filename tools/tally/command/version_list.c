@@ -11,6 +11,7 @@
 #include "command/version_list.h"
 
 #include <jansson.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -217,7 +218,8 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
     const struct tally_approval *approval = open_or_last(result);
     const bool is_open = approval != NULL && approval->by[0] != '\0';
 
-    if (!is_open) err = cluster_calls->check(list->submit.client, &check, &answer, diag);
+    if (approval != NULL && !is_open && !hash_is_zero((const void *)approval->transition))
+        err = cluster_calls->check(list->submit.client, &check, &answer, diag);
     if (approval == NULL) {
         err = TALLY_E_MALFORMED;
     } else if (answer != NULL && answer->answer == TALLY_OK &&
@@ -649,6 +651,11 @@ enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow
     options_name_receipt(&opener, "list", workflow->type, UINT32_MAX, out);
     err = options_open_submit(&opener, &list.submit);
     (void)snprintf(list.me, sizeof list.me, "principal/%s", list.submit.key.name);
+    if (err == TALLY_OK && list.submit.out != NULL && !cli_flag(cli, "dry-run") &&
+        access(dirname(out), W_OK | X_OK) != 0)
+        err = cli_failf(cli, TALLY_E_IO,
+                        "nothing was recorded, because the folder for receipts "
+                        "cannot be written; --ack=committed records the events without them");
     if (err == TALLY_OK) err = submit_ledger(&list.submit);
     if (err == TALLY_OK && arena_open(0, &list.scratch) != TALLY_OK)
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);

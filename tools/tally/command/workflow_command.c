@@ -374,8 +374,7 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
     if (!cli_flag(cli, "json"))
         out_line(cli->output, "event", "%s of %s by %s", type, run->subject,
                  out_actor(submit->pending.event.actor));
-    submit->extra = json_pack("{s:s, s:s, s:O*}", "event", type, "subject", run->subject,
-                              "needs", run->needs);
+    submit->extra = json_pack("{s:s, s:s}", "event", type, "subject", run->subject);
     submit->next = run->next;
     err = submit_send(submit);
     json_decref(submit->extra);

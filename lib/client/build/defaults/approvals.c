@@ -20,7 +20,6 @@
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
 #include "client/documents/inventory.h"
-#include "client/read/demands.h"
 #include "client/read/history.h"
 #include "formats/event/level.h"
 
@@ -258,23 +257,14 @@ static void suggest_next_step(struct workflow_run *run, const char *environment,
     (void)find_short_version(run->subject, version);
     if (missing == 0)
         (void)snprintf(run->next, sizeof run->next,
-                       "tally promote --version=%s --environment=%s%s", version, environment,
-                       json_array_size(run->needs) == 0
-                           ? ""
-                           : ", once the policy's other requirements are met");
+                       "tally promote --version=%s --environment=%s, once the policy's other "
+                       "requirements are met",
+                       version, environment);
     else
         (void)snprintf(run->next, sizeof run->next,
                        "%u approval%s missing; an approver can review the request with 'tally "
                        "pending' and then run: tally approve --version=%s --environment=%s",
                        missing, missing == 1 ? " is" : "s are", version, environment);
-}
-
-/* Otherwise only the denied promotion would show what the version lacks. */
-static enum tally_err tell_needs(struct workflow_run *run, const struct tally_approval *row)
-{
-    run->needs = demands_unmet(row);
-    JSON_EACH (run->needs, need) context_note(run->context, "%s", json_string_value(need));
-    return run->needs == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
 /* The ledger would record a request that has already expired, and nobody could approve it. */
@@ -333,16 +323,15 @@ static enum tally_err set_change(struct workflow_run *run,
 }
 
 /* From feature level 5 on, the event repeats a request that is open, which keeps its votes. */
-static enum tally_err find_resulting(struct workflow_run *run,
-                                     const struct tally_approval **ret_row)
+static enum tally_err count_missing(struct workflow_run *run, uint32_t *ret_missing)
 {
     const struct tally_approval *row = &run->approvals->approvals[0];
     uint32_t level = 0;
 
-    *ret_row = without_request(run);
+    *ret_missing = without_request(run)->votes_needed;
     if (is_none(row->request) || row->stuck[0] != '\0') return TALLY_OK;
     const enum tally_err err = find_level(run, &level);
-    if (level >= LEVEL_EVIDENCE) *ret_row = row;
+    if (level >= LEVEL_EVIDENCE) *ret_missing = row->votes_missing;
     return err;
 }
 
@@ -350,7 +339,7 @@ enum tally_err find_request(struct workflow_run *run)
 {
     const char *environment = workflow_environment(run->context);
     const struct history_event *change = NULL;
-    const struct tally_approval *row = NULL;
+    uint32_t missing = 0;
     enum tally_err err = check_end(run);
 
     if (err == TALLY_OK) err = read_approvals(run, run->subject, environment);
@@ -359,11 +348,8 @@ enum tally_err find_request(struct workflow_run *run)
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
     if (err == TALLY_OK) err = set_results(run);
     if (err == TALLY_OK) err = set_change(run, &change);
-    if (err == TALLY_OK) err = find_resulting(run, &row);
-    if (err == TALLY_OK) err = tell_needs(run, row);
-    if (err == TALLY_OK)
-        suggest_next_step(run, environment,
-                          is_none(row->request) ? row->votes_needed : row->votes_missing);
+    if (err == TALLY_OK) err = count_missing(run, &missing);
+    if (err == TALLY_OK) suggest_next_step(run, environment, missing);
     if (err == TALLY_OK) warn_of_unreadable(run, change);
     return err;
 }
@@ -475,7 +461,6 @@ enum tally_err find_approved(struct workflow_run *run)
     enum tally_err err = find_open(run, false, &row);
 
     if (err == TALLY_OK) err = copy_from_request(run, row);
-    if (err == TALLY_OK) err = tell_needs(run, row);
     if (err == TALLY_OK) suggest_next_step(run, row->environment, row->votes_missing_then);
     return err;
 }
