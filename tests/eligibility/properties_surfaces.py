@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import commands
 import events
-from history import EXIT_STATUS, Answer, Question, Step, model_of
+from history import ENVIRONMENTS, EXIT_STATUS, Answer, Question, Step, model_of
 from identities import is_movable
 from properties_ledger import Trial, line_of
 from session import describe, parse_answer, words_of
@@ -198,6 +198,27 @@ def compare_lists(trial: Trial) -> None:
             raise trial.violation(f"{surface} lists less", str(omitted[0]))
 
 
+def compare_catalog(trial: Trial, version: str) -> None:
+    """`tally show` and both forms of `tally list` must agree with a check, in every environment."""
+    models = {each["model"]: each for each in run(trial, "tally list --cluster=unused", 0)["models"]}
+    shown = run(trial, f"tally show {commands.short(version)} --cluster=unused", 0)["environments"]
+    rows = run(trial, f"tally list {model_of(version)} --cluster=unused", 0)["versions"]
+    if version not in [row["version"] for row in rows] or set(shown) != set(ENVIRONMENTS):
+        raise trial.violation("the catalog is incomplete", version)
+    for row in rows:
+        for environment, state in row["environments"].items():
+            question = Question(trial.subjects[row["version"]].root, environment, version=row["version"])
+            reason = complete_answer(trial, question).reason
+            words = ("not_approved", "requested", "rejected") if reason == "not_approved" else (reason or "approved",)
+            listed = row["version"] in models[model_of(version)]["environments"][environment]["approved"]
+            if state["state"] not in words or not state["may_run"] == listed == (not reason):
+                raise trial.violation("list differs", f"{commands.check(question)}\n  check: {reason}\n  list: {state}")
+            if row["version"] == version:
+                require_equal(trial, "show", question, shown[environment]["answer"])
+                if not state.items() <= shown[environment].items() or (reason and "next" not in shown[environment]):
+                    raise trial.violation("show differs from list", f"{shown[environment]}\n  list: {state}")
+
+
 def compare_lineage(trial: Trial, question: Question, random: Random) -> None:
     """The reports about lineage must know the inputs of an answer, and its failure."""
     answer, version = complete_answer(trial, question), question.version
@@ -260,6 +281,7 @@ def agreement(trial: Trial) -> bool | None:
     for question in questions:
         compare_checks(trial, question if random.random() < 0.7 else question._replace(version=""))
     compare_lists(trial)
+    compare_catalog(trial, questions[0].version)
     compare_overdue(trial)
     compare_lineage(trial, questions[0], random)
     if random.random() < MIRRORED and (fault := trial.driver.call(f"parity {STRIDE}")):

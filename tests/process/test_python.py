@@ -21,7 +21,8 @@ from support import BIN, SOURCE, check, good
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "conformance", "files", "gate", "ledger", "litellm", "pages", "reports", "serving", "trainer", "transformers", "truth", "vllm", "watch")]
+    "conformance", "files", "gate", "ledger", "lists", "litellm", "pages", "reports", "serving", "trainer", "transformers", "truth", "vllm",
+    "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 BUILD = pathlib.Path(BIN).resolve().parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tally")

@@ -111,6 +111,9 @@ struct tally_answer {
  * version with each environment for which it was ever approved. A node whose release does not
  * support feature level 6 answers with TALLY_E_INVALID. */
 #define TALLY_SERVING_APPROVALS "approvals "
+/* Followed by "model/<name>/version/", it likewise lists every version of that model, approved
+ * or not, with its answer in the query's environment. */
+#define TALLY_SERVING_VERSIONS "versions "
 
 /* Selects one page of the artifacts that are serving. A zeroed structure selects the first page
  * of all of them. */
@@ -138,7 +141,7 @@ enum tally_serving_how {
     TALLY_SERVING_ROLLOUT = 1,  /* It is being rolled out to an endpoint. */
     TALLY_SERVING_OBSERVED = 2, /* It was observed at an endpoint. */
     TALLY_SERVING_ALIAS = 3,    /* It is the target of an alias. */
-    TALLY_SERVING_APPROVED = 4, /* Only in the list of approvals: it need not be serving. */
+    TALLY_SERVING_APPROVED = 4, /* Only in those two lists; `answer` says if it may run. */
 };
 
 /* One artifact at an endpoint or behind an alias. */

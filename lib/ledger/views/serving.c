@@ -10,6 +10,7 @@
  *   endpoint/<name> <index>               after its items up to this record
  *   model/<name> <environment> <alias>    after this alias
  *   approvals <version> <environment>     after this approval, in the list of approvals
+ *   versions <version>                    after this version, in the list of its model
  *
  * An item that changes between two pages gets a newer record, so it is never skipped. */
 #include "ledger/views/serving.h"
@@ -333,7 +334,20 @@ static enum tally_err add_alias(struct listing *listing, const char *text)
     return add_served(listing, &place, place.served.items);
 }
 
-/* ---- approvals ---- */
+/* ---- approvals and versions ---- */
+
+static enum tally_err add_registered(struct listing *listing, struct tally_serving item)
+{
+    struct registration registration;
+    const enum tally_err err = registration_get(&listing->item, item.version, &registration);
+
+    if (err != TALLY_OK) return err;
+    item.how = TALLY_SERVING_APPROVED;
+    memcpy(item.manifest_root, registration.root.bytes, sizeof item.manifest_root);
+    return add_item(
+        listing, item,
+        &(struct eligibility_question){.root = registration.root, .version = item.version});
+}
 
 /* `text` is a version, a space and an environment. */
 static enum tally_err add_approval(struct listing *listing, const char *text)
@@ -341,7 +355,6 @@ static enum tally_err add_approval(struct listing *listing, const char *text)
     const size_t size = strcspn(text, " ");
     const char *environment = text + size + (text[size] != '\0');
     char version[LIMIT_SUBJECT_SIZE + 1];
-    struct registration registration;
     struct stage stage;
 
     (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_APPROVALS "%s",
@@ -352,18 +365,34 @@ static enum tally_err add_approval(struct listing *listing, const char *text)
 
     if (err != TALLY_OK || stage.index == 0 || !wants_environment(listing, environment))
         return err;
-    err = registration_get(&listing->item, version, &registration);
-    if (err != TALLY_OK) return err;
-    const struct eligibility_question question = {.root = registration.root,
-                                                  .version = version};
-    struct tally_serving item = {.how = TALLY_SERVING_APPROVED,
-                                 .environment = environment,
-                                 .version = version,
-                                 .index = stage.index,
-                                 .time_ms = stage.time_ms};
+    return add_registered(listing, (struct tally_serving){.environment = environment,
+                                                          .version = version,
+                                                          .index = stage.index,
+                                                          .time_ms = stage.time_ms});
+}
 
-    memcpy(item.manifest_root, registration.root.bytes, sizeof item.manifest_root);
-    return add_item(listing, item, &question);
+/* Adds a version whether or not it was approved in the query's environment. */
+static enum tally_err add_version(struct listing *listing, const char *version)
+{
+    (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_VERSIONS "%s",
+                   version);
+    arena_reset(listing->item.arena, 0);
+    return add_registered(
+        listing,
+        (struct tally_serving){.environment = listing->query->environment, .version = version});
+}
+
+/* `after` is a version, or only the part that all versions of its model share. */
+static enum tally_err add_versions(struct listing *listing, const char *after)
+{
+    char prefix[LIMIT_SUBJECT_SIZE + 1];
+
+    (void)snprintf(prefix, sizeof prefix, "%.*s", (int)(text_last_segment(after) - after),
+                   after);
+    if (!text_ends(prefix, "/version/") || text_or_null(listing->query->environment) == NULL)
+        return fail(listing->target.diag, TALLY_E_INVALID,
+                    "a list of versions needs a model and an environment");
+    return visit_keys(listing, 'O', prefix, after, add_version);
 }
 
 /* ---- the page ---- */
@@ -378,6 +407,8 @@ static enum tally_err fill_page(struct listing *listing)
     if (after != NULL && text_begins(after, TALLY_SERVING_APPROVALS))
         return visit_keys(listing, 'x', models,
                           text_or_null(after + strlen(TALLY_SERVING_APPROVALS)), add_approval);
+    if (after != NULL && text_begins(after, TALLY_SERVING_VERSIONS))
+        return add_versions(listing, after + strlen(TALLY_SERVING_VERSIONS));
     const enum tally_err err = in_aliases ? TALLY_OK : add_endpoints(listing, after);
 
     if (err != TALLY_OK || listing->full || one_endpoint) return err;

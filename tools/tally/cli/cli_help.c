@@ -19,7 +19,7 @@ static const struct cli_section sections[] = {
     {"Try Tally", CLI_SECTION_EVERYDAY, "sandbox start, sandbox stop"},
     {"Everyday commands", CLI_SECTION_EVERYDAY,
      "register, request, pending, approve, promote, check, revoke, verify, status, get, "
-     "log, console"},
+     "list, show, log, console"},
     {"Register models and their inputs", CLI_SECTION_OTHER,
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "

@@ -68,6 +68,9 @@ TALLY_NODISCARD enum tally_err dossier_diff(struct tally_client *client, const c
                                             const char *to, const struct documents *store,
                                             bool restricted, struct json_t **ret_diff,
                                             struct tally_diag *diag);
+/* Add `state` to an object of out_json_subject(): a list of texts with what is recorded against
+ * a base, a data set or a version, and with the state of a version in each environment. */
+void dossier_add_state(struct tally_client *client, struct arena *arena, struct json_t *object);
 /* Append {type, text} to `warnings` for each suite that was passed after misses. */
 void dossier_warn(const struct json_t *dossier, struct json_t *warnings);
 /* Is this model card a template of Hugging Face's libraries to which nobody has added text? */

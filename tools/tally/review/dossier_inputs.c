@@ -8,9 +8,13 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/read/catalog.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "governance/eligibility/provenance.h"
+#include "log/cluster.h"
+#include "review/dossier.h"
 #include "review/dossier_work.h"
 
 enum { INPUTS_MAX = 512 };
@@ -37,6 +41,32 @@ static const char *state_of(const struct history *history, struct arena *arena)
             in_quarantine = false;
     }
     return in_quarantine ? "in quarantine" : state;
+}
+
+void dossier_add_state(struct tally_client *client, struct arena *arena, json_t *object)
+{
+    const char *subject = out_text_in(object, "subject"), *environment = NULL;
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+    json_t *list = NULL, *state = NULL;
+    struct history history;
+
+    if (kind != SUBJECT_VERSION && kind != SUBJECT_BASE && kind != SUBJECT_DATASET) return;
+    enum tally_err err = history_read(cluster_of(client), subject, 0, arena, &history, NULL);
+    const char *own = err == TALLY_OK ? state_of(&history, arena) : NULL;
+
+    if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
+    if (err == TALLY_OK && kind == SUBJECT_VERSION)
+        err = catalog_read(cluster_of(client), subject, NULL, &list, NULL);
+    json_object_foreach(
+        json_object_get(json_array_get(json_object_get(list, "versions"), 0), "environments"),
+        environment, state)
+    {
+        if (!text_same(own, out_text_in(state, "state")))
+            out_append(object, "state",
+                       json_sprintf("%s in %s", out_text_in(state, "state"), environment));
+    }
+    if (err != TALLY_OK) out_append(object, "state", json_string("unknown"));
+    json_decref(list);
 }
 
 /* Returns the state that a finding with this reason gives an input, or NULL. */

@@ -31,7 +31,7 @@ static void print_input(struct output *output, const char *label, const json_t *
              out_text_in(input, "state"), diff_inherited_text(input, inherited));
 }
 
-void dossier_print_inputs(struct output *output, const json_t *facts)
+static void print_inputs(struct output *output, const json_t *facts)
 {
     const json_t *sources = json_object_get(facts, "sources"),
                  *data = json_object_get(facts, "data");
@@ -43,6 +43,34 @@ void dossier_print_inputs(struct output *output, const json_t *facts)
     JSON_EACH (data, item) print_input(output, "  data", item);
     if (!out_is(facts, "inputs_incomplete", ""))
         out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
+}
+
+static void print_authors(struct output *output, const json_t *facts)
+{
+    const json_t *authors = json_object_get(facts, "authors");
+    const char *first = out_text_in(facts, "registered_by");
+
+    out_line(output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
+    JSON_EACH (authors, item) {
+        const char *author = json_string_value(item);
+
+        if (strcmp(author, first) != 0)
+            out_line(output, "  author", "%s, for a part in making it or a source", author);
+    }
+}
+
+void dossier_print_origin(struct output *output, const json_t *facts)
+{
+    const json_t *config = json_object_get(facts, "config");
+
+    out_line(output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
+             out_text_in(facts, "kind"), config == NULL ? "" : " ",
+             out_text_in(config, "method"),
+             out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
+    if (!out_is(facts, "hosted", ""))
+        out_line(output, "  hosted", "%s", out_text_in(facts, "hosted"));
+    print_authors(output, facts);
+    print_inputs(output, facts);
 }
 
 /* ---- results ------------------------------------------------------------------------- */

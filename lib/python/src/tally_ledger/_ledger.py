@@ -763,6 +763,24 @@ class Ledger:
         name = principal and "principal/" + principal.removeprefix("principal/")
         return list(self._json(lib.tally_delegations_list, chars(name, keep)))
 
+    @waits
+    def models(self, *, environment: str | None = None) -> list[dict[str, Any]]:
+        """List the models, as `tally list --json` does. The list is an unverified response."""
+        return list(self._catalog(None, environment)["models"])
+
+    @waits
+    def versions(self, model: str, /, *, environment: str | None = None) -> list[dict[str, Any]]:
+        """List a model's versions, oldest first, as `tally list MODEL --json` does.
+
+        The list is an unverified response. Use `check()` to decide whether a version may run.
+        """
+        return list(self._catalog("model/" + model.removeprefix("model/"), environment)["versions"])
+
+    def _catalog(self, model: str | None, environment: str | None) -> Any:
+        keep: list[Any] = []
+        name = environment and environment.removeprefix("environment/")
+        return self._json(lib.tally_models_list, chars(model, keep), chars(name, keep))
+
     def follow(
         self, start: int | Cursor = 0, *, subject: str = "", wait: bool = True
     ) -> Iterator[dict[str, Any]]:

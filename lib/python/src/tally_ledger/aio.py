@@ -190,6 +190,8 @@ class Ledger:
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
     delegations = _awaited(_ledger.Ledger.delegations)
+    models = _awaited(_ledger.Ledger.models)
+    versions = _awaited(_ledger.Ledger.versions)
     metrics = _awaited(_ledger.Ledger.metrics)
     status = _awaited(_ledger.Ledger.status)
     verify = _awaited(_ledger.Ledger.verify)

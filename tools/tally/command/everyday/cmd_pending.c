@@ -165,30 +165,9 @@ static void print_licences(struct output *output, const json_t *dossier)
     }
 }
 
-static void print_authors(struct output *output, const json_t *facts)
-{
-    const json_t *authors = json_object_get(facts, "authors");
-    const char *first = out_text_in(facts, "registered_by");
-
-    out_line(output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
-    JSON_EACH (authors, item) {
-        const char *author = json_string_value(item);
-
-        if (strcmp(author, first) != 0)
-            out_line(output, "  author", "%s, for a part in making it or a source", author);
-    }
-}
-
 static void print_facts(struct output *output, const json_t *facts, bool has_table)
 {
-    const json_t *config = json_object_get(facts, "config");
-
-    out_line(output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
-             out_text_in(facts, "kind"), config == NULL ? "" : " ",
-             out_text_in(config, "method"),
-             out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
-    print_authors(output, facts);
-    dossier_print_inputs(output, facts);
+    dossier_print_origin(output, facts);
     print_licences(output, facts);
     dossier_print_results(output, facts, has_table);
     dossier_print_history(output, facts);

@@ -20,6 +20,7 @@
 #include "log/confirm.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+#include "review/dossier.h"
 #include "status/answer.h"
 #include "status/denial.h"
 
@@ -145,11 +146,18 @@ enum {
 
 /* ---- get ----------------------------------------------------------------------------- */
 
-static enum tally_err print_subject(struct cli *cli, const char *subject,
+static enum tally_err print_subject(struct record_reader *reader, const char *subject,
                                     const struct tally_subject_result *result)
 {
-    if (cli_flag(cli, "json")) return out_json(cli->output, out_json_subject(subject, result));
+    struct cli *cli = reader->cli;
+    json_t *object = out_json_subject(subject, result);
+
+    dossier_add_state(reader->client, cli->arena, object);
+    if (cli_flag(cli, "json")) return out_json(cli->output, object);
     out_line(cli->output, "subject", "%s", subject);
+    JSON_EACH (json_object_get(object, "state"), each)
+        out_line(cli->output, "state", "%s", json_string_value(each));
+    json_decref(object);
     out_line(cli->output, "event", "%s registered it", OUT_HEX(result->registered));
     out_line(cli->output, "head", "%s, record %llu", OUT_HEX(result->head),
              (unsigned long long)result->index);
@@ -170,7 +178,7 @@ static enum tally_err get_subject(struct record_reader *reader)
     enum tally_err err = tally_client_subject(reader->client, subject, &result, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    err = print_subject(cli, subject, result);
+    err = print_subject(reader, subject, result);
     tally_client_result_free(result);
     return err;
 }
@@ -229,7 +237,7 @@ static const struct cli_option get_options[] = {
     CLI_CLUSTER,
     OPTION_NUMBER("index", "N", 0, INT64_MAX, "read the record with this index"),
     OPTION_TEXT("event", "HASH", "read the record of the event with this hash"),
-    OPTION_TEXT("subject", "S", "show this subject's registration event and its latest change"),
+    OPTION_TEXT("subject", "S", "show this subject's state, registration and latest change"),
     CLI_FRESH,
     CLI_CA,
     CLI_TIMEOUT,

@@ -4,6 +4,7 @@
 
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/dossier.h"
 #include "review/review.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
@@ -144,7 +145,10 @@ enum tally_err reads_subject(struct call *call, const char *subject)
     enum tally_err err = cluster_calls->subject(call->client, subject, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
-    err = call_json(call, out_json_subject(subject, result));
+    json_t *object = out_json_subject(subject, result);
+
+    dossier_add_state(call->client, call->arena, object);
+    err = call_json(call, object);
     cluster_calls->free_result(result);
     return err;
 }
@@ -162,7 +166,11 @@ SCHEMA(subject_schema, "Subject", "The output of `tally get --subject --json`.",
        HASH("head", "The last event that changed its state."),
        NUMBER("index", "The record of that event."),
        NUMBER("events", "The number of events about it."),
-       HASH("manifest_root", "The manifest root of its artifact.", MAYBE));
+       HASH("manifest_root", "The manifest root of its artifact.", MAYBE),
+       TEXT("state",
+            "Texts for people: what is recorded against it, and the state of a version in each "
+            "environment.",
+            .list = true, MAYBE));
 
 static const struct api_field subject_parameters[] = {
     TEXT("name", "The subject.", .example = "environment/production"),

@@ -6,7 +6,7 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
-#include "client/read/history.h"
+#include "client/read/catalog.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/record/record.h"
@@ -228,62 +228,6 @@ static enum tally_err add_answer(struct call *call, const char *version,
     return json_object_set_new(states, environment, state) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-static bool has_unmet_demand(const struct tally_approval *item)
-{
-    for (size_t i = 0; i < item->demands_count; i++)
-        if (item->demands[i].lacks[0] != '\0') return true;
-    return false;
-}
-
-static enum tally_err add_requests(struct call *call, const char *version, json_t *states)
-{
-    static const uint8_t none[TALLY_HASH_BYTES];
-    const struct tally_approvals_query query = {.version = version};
-    const struct tally_approvals_result *result = NULL;
-    const enum tally_err err =
-        cluster_calls->approvals(call->client, &query, &result, &call->diag);
-
-    if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < result->approvals_count; i++) {
-        const struct tally_approval *item = &result->approvals[i];
-        json_t *state = json_object_get(states, item->environment);
-
-        /* A request that can be completed takes precedence over one that cannot. */
-        if (memcmp(item->request, none, sizeof none) == 0 ||
-            (item->stuck[0] != '\0' && json_object_get(state, "request") != NULL))
-            continue;
-        (void)json_object_set_new(state, "request",
-                                  json_pack("{s:i, s:b, s:s}", "approvals_missing",
-                                            (int)item->votes_missing, "unmet",
-                                            has_unmet_demand(item), "stuck", item->stuck));
-    }
-    cluster_calls->free_result(result);
-    return TALLY_OK;
-}
-
-/* A rejection is reported until the version is next approved in that environment. */
-static enum tally_err add_rejections(struct call *call, const char *version, json_t *states)
-{
-    struct history history;
-    const enum tally_err err =
-        history_read(cluster_of(call->client), version, 0, call->arena, &history, &call->diag);
-
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        const struct event *event = &history.events[i].event;
-
-        if (event->type == EVENT_STAGE_TRANSITIONED)
-            (void)json_object_del(json_object_get(states, event->environment), "rejection");
-        if (event->type != EVENT_APPROVAL_REJECTED) continue;
-        const struct history_event *asked = history_find(&history, history_answered(event));
-        if (asked != NULL && asked->event.type == EVENT_APPROVAL_REQUESTED)
-            (void)json_object_set_new(
-                json_object_get(states, asked->event.environment), "rejection",
-                json_pack("{s:s, s:s*}", "by", event->actor, "cause",
-                          event_value_text(event->bytes, "cause", call->arena)));
-    }
-    return err;
-}
-
 enum tally_err models_states(struct call *call)
 {
     const char *names = call_text(call, "environments"), *version = NULL;
@@ -298,8 +242,8 @@ enum tally_err models_states(struct call *call)
         err = add_answer(call, version, name, states);
         names += size + (names[size] == ',');
     }
-    if (err == TALLY_OK) err = add_requests(call, version, states);
-    if (err == TALLY_OK) err = add_rejections(call, version, states);
+    if (err == TALLY_OK)
+        err = catalog_add_reviews(cluster_of(call->client), version, states, &call->diag);
     return respond(call, err, states);
 }
 

@@ -1,0 +1,175 @@
+/* Goal: 'tally list' and 'tally show' give the state of a version, and each next step of 'tally
+ * show' runs as it is printed. Method: commands against a real ledger in memory. */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+static void must_show(const char *line, const char *text)
+{
+    ck_assert_msg(cli_run("%s --cluster=u", line) == 0, "%s", cli_run_err);
+    cli_must_print(text);
+}
+
+/* The next step in production must begin with `command`, and must succeed for this person. */
+static void follow(const char *who, const char *command)
+{
+    char line[256];
+
+    must_show("show m/1 --environment=production", "  next     tally ");
+    const char *next = strstr(cli_run_out, "  next     tally ") + strlen("  next     tally ");
+
+    (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(next, "\n"), next);
+    ck_assert_msg(strncmp(line, command, strlen(command)) == 0, "%s", cli_run_out);
+    if (who == NULL)
+        ck_assert_int_eq(cli_run("%s%s", line, command[0] == 'h' ? "" : " --cluster=u"), 0);
+    else
+        team_do(who, "%s", line);
+}
+
+static void open_with_version(uint32_t level)
+{
+    team_open(level);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+}
+
+START_TEST(the_next_steps_lead_to_a_yes_and_out_of_service)
+{
+    open_with_version((uint32_t)_i);
+    follow("ann", "request");
+    must_show("list m", "requested");
+    follow("val", "approve");
+    follow("ops", "promote");
+    must_show("show m/1", "yes        production: approved as model/m/version/1 (unverified)");
+    cli_must_print("no         staging: ");
+    team_deploy("m/1", "a");
+    must_show("list m", "approved, live");
+    team_do("ria+rob", "revoke --version=m/1 --cause=safety");
+    must_show("list", "-, must stop: 1");
+    must_show("list m", "revoked, live");
+    follow("ops", "deploy retire");
+    follow(NULL, "list m");
+    team_close();
+}
+END_TEST
+
+START_TEST(evidence_comes_before_a_request)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("ann", "model update --model=m --risk-tier=high");
+    must_show("show m/1", "high risk");
+    cli_must_print("  needs    ");
+    follow(NULL, "help ");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_rejection_is_shown_until_the_next_request)
+{
+    open_with_version(LEVEL_NEWEST);
+    follow("ann", "request");
+    team_do("val", "reject --version=m/1 --cause=other");
+    must_show("list m", "rejected");
+    must_show("show m/1", "  rejected by principal/val: other");
+    follow("ann", "request");
+    must_show("list m", "requested");
+    team_close();
+}
+END_TEST
+
+START_TEST(what_is_not_registered_is_an_error)
+{
+    open_with_version(LEVEL_NEWEST);
+    ck_assert_int_eq(cli_run("show m/2 --cluster=u"), TALLY_E_NOT_FOUND);
+    cli_must_say("'tally list m'");
+    ck_assert_int_eq(cli_run("list n --cluster=u"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run("list --environment=prod --cluster=u"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run("list m/1 --cluster=u"), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run("show m --cluster=u"), TALLY_E_INVALID);
+    team_close();
+}
+END_TEST
+
+static const struct cluster_calls *real;
+static unsigned questions;
+
+static enum tally_err count_answer(struct tally_client *client,
+                                   const struct tally_question *question,
+                                   const struct tally_answer **ret_answer,
+                                   struct tally_diag *diag)
+{
+    questions++;
+    return real->answer(client, question, ret_answer, diag);
+}
+
+static enum tally_err serve_as_released(struct tally_client *client,
+                                        const struct tally_serving_query *query,
+                                        const struct tally_serving_result **ret_result,
+                                        struct tally_diag *diag)
+{
+    return query->without_answers ? real->serving(client, query, ret_result, diag)
+                                  : TALLY_E_INVALID;
+}
+
+/* The versions fill more than one page. */
+START_TEST(a_list_takes_pages_and_an_older_node_gives_the_same)
+{
+    static char expected[sizeof cli_run_out];
+    char version[16];
+
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    for (unsigned i = 2; i <= 260; i++) {
+        (void)snprintf(version, sizeof version, "m/%u", i);
+        team_adapter(version + 2, i, "");
+        team_register(version, version + 2, "");
+    }
+    team_do("ria+rob", "revoke --version=m/99 --cause=safety");
+    real = cluster_calls;
+    struct cluster_calls calls = *real;
+
+    calls.answer = count_answer;
+    cluster_calls = &calls;
+    for (int of_model = 0; of_model < 2; of_model++) {
+        const char *line = of_model ? "list m --json" : "list --json";
+
+        questions = 0;
+        calls.serving = real->serving;
+        must_show(line, of_model ? "\"revoked\"" : "\"model/m/version/1\"");
+        ck_assert_uint_eq(questions, 0);
+        memcpy(expected, cli_run_out, sizeof expected);
+        calls.serving = serve_as_released;
+        must_show(line, "\"verified\": false");
+        ck_assert(strcmp(cli_run_out, expected) == 0 && questions > 0);
+    }
+    cluster_calls = real;
+    team_close();
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli_show");
+    TCase *cases = tcase_create("show");
+
+    tcase_add_loop_test(cases, the_next_steps_lead_to_a_yes_and_out_of_service,
+                        LEVEL_ELIGIBILITY, LEVEL_NEWEST + 1);
+    tcase_add_test(cases, evidence_comes_before_a_request);
+    tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
+    tcase_add_test(cases, what_is_not_registered_is_an_error);
+    tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);
+    suite_add_tcase(suite, cases);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}

@@ -1,0 +1,158 @@
+/* The command 'tally list', which prints the catalog (client/read/catalog.h) as a table with a
+ * column for each environment. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/text.h"
+#include "client/build/workflow.h"
+#include "client/read/catalog.h"
+#include "command/options.h"
+#include "log/cluster.h"
+#include "output/out.h"
+
+/* The newest of some versions, such as "7" or "7 (+2)". */
+static void put_newest(struct text *text, const json_t *versions)
+{
+    const size_t count = json_array_size(versions);
+    const char *newest = json_string_value(json_array_get(versions, count - 1));
+
+    text_put(text, "%s", newest == NULL ? "-" : text_last_segment(newest));
+    if (count > 1) text_put(text, " (+%zu)", count - 1);
+}
+
+static json_t *state_cell(const json_t *state)
+{
+    const json_t *stop = json_object_get(state, "must_stop");
+    const json_t *serving = json_array_get(json_object_get(state, "serving"), 0);
+    char cell[2 * LIMIT_SUBJECT_SIZE];
+    struct text text = text_begin(cell, sizeof cell);
+
+    if (stop != NULL)
+        put_newest(&text, json_object_get(state, "approved"));
+    else
+        text_put(&text, "%s",
+                 out_is(state, "state", "not_approved") ? "-" : out_text_in(state, "state"));
+    if (serving != NULL) text_put(&text, ", %s", out_text_in(serving, "how"));
+    if (json_array_size(stop) > 0) {
+        text_put(&text, ", must stop: ");
+        put_newest(&text, stop);
+    }
+    return json_string(cell);
+}
+
+static json_t *cells_of(const json_t *row, const json_t *environments)
+{
+    const char *version = out_text_or_null(row, "version");
+    json_t *cells =
+        version != NULL
+            ? json_pack("[o, o]", json_sprintf("%.*s%s", CATALOG_SHORT(version)),
+                        json_sprintf("%.10s", out_text_in(row, "registered")))
+            : json_pack("[s, s, s, s, o]", text_last_segment(out_text_in(row, "model")),
+                        out_text_in(row, "state"), out_text_in(row, "tier"),
+                        text_last_segment(out_text_in(row, "owner")),
+                        json_sprintf("%lld", out_number_in(row, "versions")));
+
+    JSON_EACH (environments, name)
+        (void)json_array_append_new(
+            cells, state_cell(json_object_get(json_object_get(row, "environments"),
+                                              json_string_value(name))));
+    return cells;
+}
+
+/* Every cell is an identifier or a number, so it is inert and its length is its width. */
+static enum tally_err print_table(struct cli *cli, const json_t *table)
+{
+    const size_t columns = json_array_size(json_array_get(table, 0));
+    size_t *widths = arena_zalloc(cli->arena, columns, sizeof *widths);
+
+    if (widths == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    JSON_EACH (table, cells)
+        for (size_t i = 0; i + 1 < columns; i++)
+            widths[i] = max_u64(widths[i], json_string_length(json_array_get(cells, i)) + 2);
+    JSON_EACH (table, cells) {
+        JSON_EACH (cells, cell)
+            (void)fprintf(cli->output->out, "%-*s", (int)widths[cell_at],
+                          json_string_value(cell));
+        (void)fputc('\n', cli->output->out);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err print(struct cli *cli, const json_t *list, bool of_model)
+{
+    const json_t *rows = json_object_get(list, of_model ? "versions" : "models");
+    json_t *environments = json_object_get(list, "environments");
+
+    if (json_array_size(rows) == 0) {
+        cli_note(cli, "%s",
+                 of_model ? "the model has no version; add one with 'tally register'"
+                          : "there is no model; add one with 'tally model create'");
+        return TALLY_OK;
+    }
+    json_t *table = of_model ? json_pack("[[s, s]]", "VERSION", "REGISTERED")
+                             : json_pack("[[s, s, s, s, s]]", "MODEL", "STATE", "TIER", "OWNER",
+                                         "VERSIONS");
+    int status = json_array_extend(json_array_get(table, 0), environments);
+
+    JSON_EACH (rows, row) status |= json_array_append_new(table, cells_of(row, environments));
+    const enum tally_err err =
+        status == 0 ? print_table(cli, table) : cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+
+    json_decref(table);
+    cli_note(cli, "this list is unverified; 'tally show MODEL/VERSION' checks one version");
+    return err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    char model[LIMIT_SUBJECT_SIZE + 1] = "";
+    json_t *list = NULL;
+
+    if (cli->arguments_count > 0) {
+        const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
+
+        if (!event_segment_valid(name))
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "'%s' is not the name of a model; for a version, use 'tally show'",
+                             name);
+        (void)snprintf(model, sizeof model, "model/%s", name);
+    }
+    enum tally_err err = options_open_cluster(cli, true, &client);
+
+    if (err != TALLY_OK) return err;
+    err = catalog_read(cluster_of(client), text_or_null(model),
+                       workflow_environment(&cli->context), &list, &diag);
+    cluster_calls->close(client);
+    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
+    if (cli_flag(cli, "json")) return out_json(cli->output, list);
+    err = print(cli, list, model[0] != '\0');
+    json_decref(list);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    OPTION_TEXT("environment", "NAME",
+                "list only this environment (default: all environments)"),
+    CLI_CLUSTER,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_NOT_FOUND, "the model or the environment is not registered"},
+};
+const struct cli_command command_list = {
+    .name = "list",
+    .arguments = "[MODEL]",
+    CLI_OPTIONS(options),
+    .summary = "list the models, or the versions of one model",
+    .description =
+        "Each environment has a column. For a model, it names the newest version that may run "
+        "there, and how many others may. For a version, it has the state, and only 'approved' "
+        "means that the version may run. The output is an unverified response from one node.",
+    .examples = "tally list\ntally list credit-scorer",
+    CLI_EXITS(exits),
+    .run = run,
+};

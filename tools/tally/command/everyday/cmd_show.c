@@ -1,0 +1,267 @@
+/* The command 'tally show', which says what a version is, whether it may run, and what to do
+ * next. Its answers come from the gate of 'tally check', with the same trust file. */
+#include <ctype.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/text.h"
+#include "client/build/workflow.h"
+#include "client/gate/gate.h"
+#include "client/read/catalog.h"
+#include "command/options.h"
+#include "governance/policy/policy_words.h"
+#include "log/cluster.h"
+#include "output/out.h"
+#include "review/dossier.h"
+#include "review/dossier_print.h"
+#include "status/answer.h"
+
+struct show {
+    struct tally_client *client;
+    struct tally_gate gate;
+    struct tally_diag diag;
+    char version[LIMIT_SUBJECT_SIZE + 1];
+    json_t *model;
+};
+
+/* ---- what to do next ---- */
+
+/* Returns the command that meets a requirement (policy_text.h), or NULL if votes or time will.
+ * Only another version can meet a requirement about the inputs. */
+static const char *command_for(const char *requirement)
+{
+    char word[32];
+
+    if (isdigit((unsigned char)requirement[0]) || text_begins(requirement, "a wait"))
+        return NULL;
+    (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(requirement, " "), requirement);
+    const uint32_t kind = policy_word_value(POLICY_WORD_EVIDENCE, word);
+
+    if (kind == 0) return "register";
+    if (kind == POLICY_EVIDENCE_RISK) return "assess";
+    return kind < POLICY_EVIDENCE_RISK ? "evaluate" : "attest";
+}
+
+/* Adds `needs`, and finds the command that must come before a request and its votes. */
+static enum tally_err add_needs(struct show *show, const char *environment, json_t *state,
+                                const char **ret_command)
+{
+    const struct tally_approvals_query query = {show->version, .environment = environment};
+    const struct tally_approvals_result *result = NULL;
+    const enum tally_err err =
+        cluster_calls->approvals(show->client, &query, &result, &show->diag);
+
+    if (err != TALLY_OK) return err;
+    const struct tally_approval *item = result->approvals,
+                                *end = item + result->approvals_count;
+
+    while (item < end && item->stuck[0] != '\0') item++; /* the last is without a request */
+    for (size_t i = 0; item < end && i < item->demands_count; i++) {
+        const struct tally_demand *demand = &item->demands[i];
+
+        if (demand->lacks[0] == '\0') continue;
+        out_append(state, "needs", json_sprintf("%s: %s", demand->text, demand->lacks));
+        if (*ret_command == NULL) *ret_command = command_for(demand->text);
+    }
+    cluster_calls->free_result(result);
+    return TALLY_OK;
+}
+
+/* Returns the next step for a version that no new approval can help. */
+static json_t *after_stop(const struct show *show, const char *environment, const json_t *state)
+{
+    const json_t *serving = json_object_get(state, "serving");
+    const json_t *live = out_find(serving, "how", "live");
+
+    if (live != NULL)
+        return json_sprintf("tally deploy retire --version=%.*s%s --endpoint=%s",
+                            CATALOG_SHORT(show->version),
+                            text_last_segment(out_text_in(live, "at")));
+    if (json_array_size(serving) > 0)
+        return json_sprintf("tally status --environment=%s", environment);
+    if (out_is(state, "state", "quarantined")) return json_string("tally help release");
+    if (out_number_in(json_object_get(state, "answer"), "status") == TALLY_E_FAILED)
+        return json_string("tally help evaluate");
+    return json_sprintf("tally list %s", text_last_segment(out_text_in(show->model, "model")));
+}
+
+/* A step that needs a file or a decision of the user is given as its help, so that every `next`
+ * runs as it is. */
+static enum tally_err add_next(struct show *show, const char *environment, json_t *state)
+{
+    const json_t *request = json_object_get(state, "request"),
+                 *answer = json_object_get(state, "answer");
+    const bool open = request != NULL && out_is(request, "stuck", "");
+    const bool may_run = out_true_in(state, "may_run");
+    const bool approvable = out_is(show->model, "state", "active") &&
+                            (may_run || out_is(answer, "reason", "not_approved") ||
+                             out_is(answer, "reason", "approval_expired"));
+    const char *first = NULL, *step = "request";
+    json_t *next = NULL;
+
+    if (may_run && !(open && approvable)) return TALLY_OK;
+    const enum tally_err err =
+        approvable ? add_needs(show, environment, state, &first) : TALLY_OK;
+
+    if (err != TALLY_OK) return err;
+    if (open)
+        step = out_number_in(request, "approvals_missing") > 0 ? "approve"
+               : out_true_in(request, "unmet")                 ? "pending"
+                                                               : "promote";
+    if (!approvable)
+        next = after_stop(show, environment, state);
+    else if (first != NULL)
+        next = json_sprintf("tally help %s", first);
+    else
+        next = json_sprintf("tally %s --version=%.*s%s --environment=%s", step,
+                            CATALOG_SHORT(show->version), environment);
+    return json_object_set_new(state, "next", next) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+/* ---- reading ---- */
+
+static enum tally_err add_answer(struct show *show, const char *environment, json_t *state)
+{
+    const struct tally_question question = {
+        .check = {.environment = environment, .version = show->version}};
+    struct tally_gate_result *result = NULL;
+    enum tally_err err =
+        gate_check(cluster_of(show->client), &show->gate, &question, &result, &show->diag);
+
+    if (err == TALLY_OK) err = catalog_put_answer(state, result->answer);
+    if (err == TALLY_OK && json_object_set_new(state, "answer", answer_json(result, NULL)) != 0)
+        err = TALLY_E_NO_MEMORY;
+    tally_gate_result_free(result);
+    return err == TALLY_OK ? add_next(show, environment, state) : err;
+}
+
+static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
+{
+    json_t *list = NULL, *facts = NULL, *state = NULL;
+    const char *environment = workflow_environment(&cli->context);
+    enum tally_err err =
+        catalog_read(cluster_of(show->client), show->version, environment, &list, &show->diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_row = json_incref(json_array_get(json_object_get(list, "versions"), 0));
+    show->model = json_array_get(json_object_get(list, "models"), 0);
+    err = dossier_read_other(show->client, show->version, cli->arena, &facts, &show->diag);
+    json_object_foreach(json_object_get(*ret_row, "environments"), environment, state)
+    {
+        if (err == TALLY_OK) err = add_answer(show, environment, state);
+    }
+    (void)json_object_del(show->model, "environments"); /* these two count only this version */
+    (void)json_object_del(show->model, "versions");
+    (void)json_object_set(*ret_row, "model", show->model);
+    (void)json_object_set_new(*ret_row, "facts", facts);
+    json_decref(list);
+    return err;
+}
+
+/* ---- printing ---- */
+
+static void print_state(struct output *output, const char *environment, const json_t *state)
+{
+    const json_t *answer = json_object_get(state, "answer"),
+                 *request = json_object_get(state, "request");
+    const json_t *rejection = json_object_get(state, "rejection");
+
+    out_line(output, NULL, "%s", "");
+    out_line(output, out_true_in(state, "may_run") ? "yes" : "no", "%s: %s (%s)", environment,
+             out_text_in(state, "why"),
+             out_true_in(answer, "verified") ? "verified" : "unverified");
+    JSON_EACH (json_object_get(answer, "warnings"), each)
+        answer_print_warning(output, "  but", "", out_text_in(each, "type"),
+                             out_text_in(each, "text"));
+    if (!out_is(answer, "valid_until", ""))
+        out_line(output, "  until", "%s", out_text_in(answer, "valid_until"));
+    JSON_EACH (json_object_get(state, "serving"), each)
+        out_line(output, "  serving", "%s (%s)", out_text_in(each, "at"),
+                 out_text_in(each, "how"));
+    if (rejection != NULL)
+        out_line(output, "  rejected", "by %s: %s", out_text_in(rejection, "by"),
+                 out_text_in(rejection, "cause"));
+    if (request != NULL)
+        out_line(output, "  request", "%s%s",
+                 out_is(request, "stuck", "") ? "is open" : "cannot be completed: ",
+                 out_text_in(request, "stuck"));
+    JSON_EACH (json_object_get(state, "needs"), each)
+        out_line(output, "  needs", "%s", json_string_value(each));
+    if (!out_is(state, "next", ""))
+        out_line(output, "  next", "%s", out_text_in(state, "next"));
+}
+
+static void print(struct cli *cli, const json_t *row)
+{
+    const json_t *model = json_object_get(row, "model"), *facts = json_object_get(row, "facts");
+    json_t *states = json_object_get(row, "environments"), *state = NULL;
+    const char *version = out_text_in(row, "version"), *environment = NULL;
+
+    out_line(cli->output, "version", "%.*s%s", CATALOG_SHORT(version));
+    out_line(cli->output, "  model", "%s, %s risk, owned by %s", out_text_in(model, "state"),
+             out_text_in(model, "tier"), out_text_in(model, "owner"));
+    dossier_print_origin(cli->output, facts);
+    dossier_print_results(cli->output, facts, false);
+    json_object_foreach(states, environment, state)
+        print_state(cli->output, environment, state);
+    if (json_object_size(states) == 0)
+        out_line(cli->output, "no",
+                 "no environment is registered; see 'tally help environment register'");
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct show show = {.diag = {""}};
+    struct bytes trust = {0};
+    json_t *row = NULL;
+
+    if (strchr(cli->arguments[0], '/') == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give MODEL/VERSION; 'tally list %s' shows the versions",
+                         cli->arguments[0]);
+    enum tally_err err = workflow_subject(&cli->context, "version", SUBJECT_VERSION,
+                                          cli->arguments[0], show.version);
+
+    if (err == TALLY_OK && cli_text(cli, "trust") != NULL)
+        err = options_read_trust(cli, &trust);
+    if (err == TALLY_OK) err = options_open_cluster(cli, true, &show.client);
+    if (err != TALLY_OK) return err;
+    show.gate = (struct tally_gate){.trust = trust.data, .trust_size = trust.size};
+    err = read_version(cli, &show, &row);
+    cluster_calls->close(show.client);
+    if (err != TALLY_OK)
+        err = cluster_fail(cli->output, err, &show.diag);
+    else if (cli_flag(cli, "json"))
+        err = out_json(cli->output, json_incref(row));
+    else
+        print(cli, row);
+    json_decref(row);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    OPTION_TEXT("environment", "NAME",
+                "show only this environment (default: all environments)"),
+    OPTION_TEXT("trust", "FILE", "trust file against which a yes is verified",
+                .variable = "TALLY_TRUST"),
+    CLI_CLUSTER,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_NOT_FOUND, "the version or the environment is not registered"},
+};
+const struct cli_command command_show = {
+    .name = "show",
+    .arguments = "MODEL/VERSION",
+    CLI_OPTIONS(options),
+    .summary = "show a version, whether it may run, and what to do next",
+    .description =
+        "Each environment has the answer of 'tally check --version', which is marked as "
+        "verified or unverified. Everything else is an unverified response from one node. The "
+        "exit status is 0 even for a no, so use 'tally check' in scripts.",
+    .examples = "tally show credit-scorer/7",
+    CLI_EXITS(exits),
+    .run = run,
+};
