@@ -22,8 +22,8 @@ from support import BIN, SOURCE, check, good
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "conformance", "files", "gate", "import", "ledger", "litellm", "locations", "pages", "reports", "serving", "trainer", "transformers",
-    "truth", "vllm", "watch")]
+    "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving", "trainer",
+    "transformers", "truth", "vllm", "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 BUILD = pathlib.Path(BIN).resolve().parent

@@ -18,7 +18,8 @@
 static const struct cli_section sections[] = {
     {NULL, "Try Tally", "sandbox start, sandbox stop"},
     {NULL, "Everyday commands",
-     "import, register, evaluate, request, pending, approve, promote, check, exec, revoke, "
+     "import, register, list, show, evaluate, request, pending, approve, promote, check, exec, "
+     "revoke, "
      "status, "
      "verify, get, log, console"},
     {"models", "Register models and their inputs",
