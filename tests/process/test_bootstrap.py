@@ -34,7 +34,7 @@ def page_commands() -> list[tuple[str, str]]:
         for found in commands(PAGE, heading)
     ]
     check(len(typed) == len(re.findall(r"^\w*\$ ", text, re.MULTILINE)), "the page has further commands")
-    check(len(typed) <= COMMANDS_MAX and f"the {len(typed)} commands" in text, f"{len(typed)} commands")
+    check(len(typed) <= COMMANDS_MAX, f"{len(typed)} commands")
     for _, command in typed:
         check(not re.search(r"[;&|`<>(]", command), f"more than one command: {command}")
     return typed

@@ -74,7 +74,7 @@ static json_t *after_stop(const struct show *show, const char *environment, cons
     const json_t *live = out_find(serving, "how", "live");
 
     if (live != NULL)
-        return json_sprintf("tally deploy retire --version=%.*s%s --endpoint=%s",
+        return json_sprintf("tally deploy retire %.*s%s --endpoint=%s",
                             CATALOG_SHORT(show->version),
                             text_last_segment(out_text_in(live, "at")));
     if (json_array_size(serving) > 0)
@@ -113,7 +113,7 @@ static enum tally_err add_next(struct show *show, const char *environment, json_
     else if (first != NULL)
         next = json_sprintf("tally help %s", first);
     else
-        next = json_sprintf("tally %s --version=%.*s%s --environment=%s", step,
+        next = json_sprintf("tally %s %.*s%s --environment=%s", step,
                             CATALOG_SHORT(show->version), environment);
     return json_object_set_new(state, "next", next) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
