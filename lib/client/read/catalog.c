@@ -222,30 +222,22 @@ enum tally_err catalog_put_answer(json_t *state, const struct tally_answer *answ
                                                 may_run, "why", answer->check.why)));
 }
 
-/* An observation names an artifact, which can be registered as several versions. */
+/* A place has the answer of `tally status`, which is a yes if the artifact may run there as
+ * another version. That answer also names the version of an observation. */
 static enum tally_err take_item(const struct catalog *catalog, const struct tally_serving *item)
 {
-    json_t *row = json_object_get(catalog->versions, item->version);
-    json_t *state = state_in(row, item->environment);
-    const char *version = NULL;
-    char root[OUT_HEX_SIZE];
+    if (item->answer == NULL) return TALLY_E_MALFORMED;
+    const char *version =
+        item->version[0] != '\0' ? item->version : item->answer->check.version;
+    json_t *state = state_in(json_object_get(catalog->versions, version), item->environment);
 
-    if (item->answer != NULL)
-        return state == NULL ? TALLY_OK : catalog_put_answer(state, item->answer);
-    json_t *place = json_pack("{s:s, s:s}", "how", tally_serving_how_name(item->how), "at",
-                              item->how == TALLY_SERVING_ALIAS ? item->name : item->subject);
-
-    if (place == NULL) return TALLY_E_NO_MEMORY;
-    (void)json_array_append(json_object_get(state, "serving"), place);
-    (void)out_hex(item->manifest_root, root);
-    json_object_foreach(item->version[0] == '\0' ? catalog->versions : NULL, version, row)
-    {
-        if (out_is(row, "manifest_root", root))
-            (void)json_array_append(
-                json_object_get(state_in(row, item->environment), "serving"), place);
-    }
-    json_decref(place);
-    return TALLY_OK;
+    if (state == NULL) return TALLY_OK;
+    if (item->how == TALLY_SERVING_APPROVED) return catalog_put_answer(state, item->answer);
+    return stored(json_array_append_new(
+        json_object_get(state, "serving"),
+        json_pack("{s:s, s:s, s:b}", "how", tally_serving_how_name(item->how), "at",
+                  item->how == TALLY_SERVING_ALIAS ? item->name : item->subject, "may_run",
+                  item->answer->check.answer == TALLY_OK)));
 }
 
 static enum tally_err read_items(const struct catalog *catalog,
@@ -303,6 +295,13 @@ static enum tally_err read_answers(const struct catalog *catalog, const char *en
 
 /* ---- the result ---- */
 
+const json_t *catalog_refused_place(const json_t *state)
+{
+    JSON_EACH (json_object_get(state, "serving"), place)
+        if (!out_true_in(place, "may_run")) return place;
+    return NULL;
+}
+
 /* Enters each version into the row of its model. */
 static void sum_up(const struct catalog *catalog)
 {
@@ -317,11 +316,12 @@ static void sum_up(const struct catalog *catalog)
         (void)json_integer_set(count, json_integer_value(count) + 1);
         json_object_foreach(json_object_get(row, "environments"), environment, state)
         {
-            const bool may_run = out_true_in(state, "may_run");
+            json_t *sum = state_in(model, environment);
 
-            if (may_run || json_array_size(json_object_get(state, "serving")) > 0)
-                out_append(state_in(model, environment), may_run ? "approved" : "must_stop",
-                           json_string(version));
+            if (out_true_in(state, "may_run"))
+                out_append(sum, "approved", json_string(version));
+            if (catalog_refused_place(state) != NULL)
+                out_append(sum, "must_stop", json_string(version));
         }
     }
 }
@@ -336,7 +336,8 @@ static json_t *values_of(json_t *object)
 }
 
 enum tally_err catalog_read(struct cluster cluster, const char *subject,
-                            const char *environment, json_t **ret_list, struct tally_diag *diag)
+                            const char *environment, bool with_serving, json_t **ret_list,
+                            struct tally_diag *diag)
 {
     const bool of_version =
         subject != NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
@@ -349,9 +350,8 @@ enum tally_err catalog_read(struct cluster cluster, const char *subject,
     if (err == TALLY_OK && subject != NULL) err = read_requests(&catalog);
     JSON_EACH (catalog.environments, name)
         if (err == TALLY_OK) err = read_answers(&catalog, json_string_value(name));
-    if (err == TALLY_OK)
-        err = read_items(&catalog, (struct tally_serving_query){environment, .after = "",
-                                                                .without_answers = true});
+    if (err == TALLY_OK && with_serving)
+        err = read_items(&catalog, (struct tally_serving_query){environment, .after = ""});
     if (err == TALLY_OK) {
         sum_up(&catalog);
         *ret_list = json_pack("{s:b, s:O, s:o, s:o*}", "verified", 0, "environments",
@@ -390,7 +390,7 @@ enum tally_err tally_models_list(struct tally_client *client, const char *model,
     if (model != NULL && event_subject_kind(model, NULL) != SUBJECT_MODEL)
         return fail(diag, TALLY_E_INVALID, "'%.200s' is not the subject of a model", model);
     const enum tally_err err = catalog_read((struct cluster){&cluster_client_calls, client},
-                                            model, environment, &list, diag);
+                                            model, environment, true, &list, diag);
 
     if (err != TALLY_OK) return err;
     *ret_json = json_dumps(list, JSON_COMPACT);

@@ -11,11 +11,11 @@ struct json_t;
 
 /* Reads {verified, environments, models, versions} about the model or the version `subject`. If
  * that is NULL, it reads all models, and leaves out `versions`. `environment` is the name of
- * the only one to list, or NULL. Release the result with json_decref(). Errors:
+ * the only one to list, or NULL. `with_serving` takes as long as `tally status`. Release the result with json_decref(). Errors:
  * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of the client. */
 TALLY_NODISCARD enum tally_err catalog_read(struct cluster cluster, const char *subject,
-                                            const char *environment, struct json_t **ret_list,
-                                            struct tally_diag *diag);
+                                            const char *environment, bool with_serving,
+                                            struct json_t **ret_list, struct tally_diag *diag);
 /* Adds only `request` and `rejection` to `states`, which has an object for each environment of
  * interest. Errors: as above. */
 TALLY_NODISCARD enum tally_err catalog_add_reviews(struct cluster cluster, const char *version,
@@ -25,6 +25,9 @@ TALLY_NODISCARD enum tally_err catalog_add_reviews(struct cluster cluster, const
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err catalog_put_answer(struct json_t *state,
                                                   const struct tally_answer *answer);
+
+/* Returns the first element of a state's `serving` that may not run, or NULL. */
+const struct json_t *catalog_refused_place(const struct json_t *state);
 
 /* The arguments of "%.*s%s" that print the subject of a version as MODEL/VERSION. */
 #define CATALOG_SHORT(version)                                                                 \

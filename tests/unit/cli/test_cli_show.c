@@ -52,7 +52,7 @@ START_TEST(the_next_steps_lead_to_a_yes_and_out_of_service)
     team_deploy("m/1", "a");
     must_show("list m", "approved, live");
     team_do("ria+rob", "revoke --version=m/1 --cause=safety");
-    must_show("list", "-, must stop: 1");
+    must_show("list", "  must stop: version 1");
     must_show("list m", "revoked, live");
     follow("ops", "deploy retire");
     follow(NULL, "list m");
@@ -63,7 +63,7 @@ END_TEST
 START_TEST(evidence_comes_before_a_request)
 {
     open_with_version(LEVEL_NEWEST);
-    team_do("ann", "model update --model=m --risk-tier=high");
+    team_do("ann+val", "model update --model=m --risk-tier=high");
     must_show("show m/1", "high risk");
     cli_must_print("  needs    ");
     follow(NULL, "help ");
@@ -75,9 +75,9 @@ START_TEST(a_rejection_is_shown_until_the_next_request)
 {
     open_with_version(LEVEL_NEWEST);
     follow("ann", "request");
-    team_do("val", "reject --version=m/1 --cause=other");
+    team_do("val", "reject --version=m/1 --cause=quality");
     must_show("list m", "rejected");
-    must_show("show m/1", "  rejected by principal/val: other");
+    must_show("show m/1", "  rejected by principal/val: quality");
     follow("ann", "request");
     must_show("list m", "requested");
     team_close();
@@ -114,8 +114,8 @@ static enum tally_err serve_as_released(struct tally_client *client,
                                         const struct tally_serving_result **ret_result,
                                         struct tally_diag *diag)
 {
-    return query->without_answers ? real->serving(client, query, ret_result, diag)
-                                  : TALLY_E_INVALID;
+    return query->after[0] == '\0' ? real->serving(client, query, ret_result, diag)
+                                   : TALLY_E_INVALID;
 }
 
 /* The versions fill more than one page. */

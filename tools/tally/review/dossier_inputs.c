@@ -56,7 +56,7 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
 
     if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
     if (err == TALLY_OK && kind == SUBJECT_VERSION)
-        err = catalog_read(cluster_of(client), subject, NULL, &list, NULL);
+        err = catalog_read(cluster_of(client), subject, NULL, false, &list, NULL);
     json_object_foreach(
         json_object_get(json_array_get(json_object_get(list, "versions"), 0), "environments"),
         environment, state)

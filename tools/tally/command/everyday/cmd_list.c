@@ -10,34 +10,31 @@
 #include "log/cluster.h"
 #include "output/out.h"
 
-/* The newest of some versions, such as "7" or "7 (+2)". */
-static void put_newest(struct text *text, const json_t *versions)
+/* Names the newest of some versions, as in "version 7 (+2)". */
+static void put_newest(struct text *text, const char *label, const json_t *versions)
 {
     const size_t count = json_array_size(versions);
-    const char *newest = json_string_value(json_array_get(versions, count - 1));
 
-    text_put(text, "%s", newest == NULL ? "-" : text_last_segment(newest));
+    if (count == 0) return;
+    text_put(text, "%s%s %s", text->at == 0 ? "" : ", ", label,
+             text_last_segment(json_string_value(json_array_get(versions, count - 1))));
     if (count > 1) text_put(text, " (+%zu)", count - 1);
 }
 
+/* `state` is that of a version, or the summary of a model. */
 static json_t *state_cell(const json_t *state)
 {
-    const json_t *stop = json_object_get(state, "must_stop");
     const json_t *serving = json_array_get(json_object_get(state, "serving"), 0);
-    char cell[2 * LIMIT_SUBJECT_SIZE];
+    char cell[2 * LIMIT_SUBJECT_SIZE] = "";
     struct text text = text_begin(cell, sizeof cell);
 
-    if (stop != NULL)
-        put_newest(&text, json_object_get(state, "approved"));
-    else
-        text_put(&text, "%s",
-                 out_is(state, "state", "not_approved") ? "-" : out_text_in(state, "state"));
-    if (serving != NULL) text_put(&text, ", %s", out_text_in(serving, "how"));
-    if (json_array_size(stop) > 0) {
-        text_put(&text, ", must stop: ");
-        put_newest(&text, stop);
-    }
-    return json_string(cell);
+    if (serving != NULL)
+        text_put(&text, "%s, %s", out_text_in(state, "state"), out_text_in(serving, "how"));
+    else if (!out_is(state, "state", "not_approved"))
+        text_put(&text, "%s", out_text_in(state, "state"));
+    put_newest(&text, "version", json_object_get(state, "approved"));
+    put_newest(&text, "must stop: version", json_object_get(state, "must_stop"));
+    return json_string(cell[0] == '\0' ? "-" : cell);
 }
 
 static json_t *cells_of(const json_t *row, const json_t *environments)
@@ -123,7 +120,7 @@ static enum tally_err run(struct cli *cli)
 
     if (err != TALLY_OK) return err;
     err = catalog_read(cluster_of(client), text_or_null(model),
-                       workflow_environment(&cli->context), &list, &diag);
+                       workflow_environment(&cli->context), true, &list, &diag);
     cluster_calls->close(client);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (cli_flag(cli, "json")) return out_json(cli->output, list);

@@ -70,15 +70,13 @@ static enum tally_err add_needs(struct show *show, const char *environment, json
 /* Returns the next step for a version that no new approval can help. */
 static json_t *after_stop(const struct show *show, const char *environment, const json_t *state)
 {
-    const json_t *serving = json_object_get(state, "serving");
-    const json_t *live = out_find(serving, "how", "live");
+    const json_t *place = catalog_refused_place(state);
 
-    if (live != NULL)
+    if (out_is(place, "how", "live"))
         return json_sprintf("tally deploy retire --version=%.*s%s --endpoint=%s",
                             CATALOG_SHORT(show->version),
-                            text_last_segment(out_text_in(live, "at")));
-    if (json_array_size(serving) > 0)
-        return json_sprintf("tally status --environment=%s", environment);
+                            text_last_segment(out_text_in(place, "at")));
+    if (place != NULL) return json_sprintf("tally status --environment=%s", environment);
     if (out_is(state, "state", "quarantined")) return json_string("tally help release");
     if (out_number_in(json_object_get(state, "answer"), "status") == TALLY_E_FAILED)
         return json_string("tally help evaluate");
@@ -139,8 +137,8 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
 {
     json_t *list = NULL, *facts = NULL, *state = NULL;
     const char *environment = workflow_environment(&cli->context);
-    enum tally_err err =
-        catalog_read(cluster_of(show->client), show->version, environment, &list, &show->diag);
+    enum tally_err err = catalog_read(cluster_of(show->client), show->version, environment,
+                                      true, &list, &show->diag);
 
     if (err != TALLY_OK) return err;
     *ret_row = json_incref(json_array_get(json_object_get(list, "versions"), 0));
