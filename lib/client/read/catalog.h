@@ -11,8 +11,8 @@ struct json_t;
 
 /* Reads {verified, environments, models, versions} about the model or the version `subject`. If
  * that is NULL, it reads all models, and leaves out `versions`. `environment` is the name of
- * the only one to list, or NULL. `with_serving` takes as long as `tally status`. Release the result with json_decref(). Errors:
- * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of the client. */
+ * the only one to list, or NULL. `with_serving` takes as long as `tally status`. Release the
+ * result with json_decref(). Errors: TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, the client's. */
 TALLY_NODISCARD enum tally_err catalog_read(struct cluster cluster, const char *subject,
                                             const char *environment, bool with_serving,
                                             struct json_t **ret_list, struct tally_diag *diag);

@@ -94,8 +94,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_delegations_explain(struct tally_
                                                                    struct tally_diag *diag);
 
 /* Lists the models, or the versions of `model` ("model/<name>"), as the JSON object of `tally
- * list --json`. `environment` is the name of the only one to list. Both may be NULL. The list is
- * an unverified response. Free it with tally_event_free(). The errors are TALLY_E_INVALID,
+ * list --json`. `environment` is the name of the only one to list. Both may be NULL. The list
+ * is an unverified response. Free it with tally_event_free(). The errors are TALLY_E_INVALID,
  * TALLY_E_NOT_FOUND and those of tally/client.h. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_models_list(struct tally_client *client,
                                                            const char *model,

@@ -25,6 +25,7 @@ def test_the_lists_are_those_of_the_command(ledger):
     assert versions[0]["environments"]["production"]["state"] == "approved"
     assert list(ledger.versions("scorer", environment="staging")[0]["environments"]) == ["staging"]
     assert printed("show", "scorer/1")["environments"]["production"]["answer"]["verified"]
+    assert "approved in production" in printed("get", "--subject=model/scorer/version/1")["state"]
     with pytest.raises(errors.NotFoundError):
         ledger.versions("absent")
     with pytest.raises(errors.InvalidError):

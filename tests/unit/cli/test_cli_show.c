@@ -9,6 +9,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
 #include "support/command/cli_team.h"
 
 static void must_show(const char *line, const char *text)
@@ -68,6 +69,19 @@ START_TEST(evidence_comes_before_a_request)
     cli_must_print("  needs    ");
     follow(NULL, "help ");
     team_close();
+}
+END_TEST
+
+START_TEST(a_policy_comes_before_a_request)
+{
+    cli_people_open();
+    cli_as("admin", 0, "environment register --environment=production --kind=production");
+    cli_as("author", 0, "base register --base=b bytes");
+    cli_as("author", 0, "model create --model=m --owner=author --risk-tier=low");
+    cli_serving_write("a", 8);
+    cli_as("author", 0, "register --model=m --version=1 --base=base/b a");
+    follow(NULL, "help policy publish");
+    cli_people_close();
 }
 END_TEST
 
@@ -162,6 +176,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, the_next_steps_lead_to_a_yes_and_out_of_service,
                         LEVEL_ELIGIBILITY, LEVEL_NEWEST + 1);
     tcase_add_test(cases, evidence_comes_before_a_request);
+    tcase_add_test(cases, a_policy_comes_before_a_request);
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
     tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);

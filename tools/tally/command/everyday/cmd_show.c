@@ -46,6 +46,7 @@ static const char *command_for(const char *requirement)
 static enum tally_err add_needs(struct show *show, const char *environment, json_t *state,
                                 const char **ret_command)
 {
+    static const uint8_t none[TALLY_HASH_BYTES];
     const struct tally_approvals_query query = {show->version, .environment = environment};
     const struct tally_approvals_result *result = NULL;
     const enum tally_err err =
@@ -55,6 +56,7 @@ static enum tally_err add_needs(struct show *show, const char *environment, json
     const struct tally_approval *item = result->approvals,
                                 *end = item + result->approvals_count;
 
+    if (memcmp(result->policy_digest, none, sizeof none) == 0) *ret_command = "policy publish";
     while (item < end && item->stuck[0] != '\0') item++; /* the last is without a request */
     for (size_t i = 0; item < end && i < item->demands_count; i++) {
         const struct tally_demand *demand = &item->demands[i];
