@@ -9,6 +9,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
 #include "support/command/cli_team.h"
 
 static void must_show(const char *line, const char *text)
@@ -52,7 +53,7 @@ START_TEST(the_next_steps_lead_to_a_yes_and_out_of_service)
     team_deploy("m/1", "a");
     must_show("list m", "approved, live");
     team_do("ria+rob", "revoke --version=m/1 --cause=safety");
-    must_show("list", "-, must stop: 1");
+    must_show("list", "  must stop: version 1");
     must_show("list m", "revoked, live");
     follow("ops", "deploy retire");
     follow(NULL, "list m");
@@ -63,7 +64,7 @@ END_TEST
 START_TEST(evidence_comes_before_a_request)
 {
     open_with_version(LEVEL_NEWEST);
-    team_do("ann", "model update --model=m --risk-tier=high");
+    team_do("ann+val", "model update --model=m --risk-tier=high");
     must_show("show m/1", "high risk");
     cli_must_print("  needs    ");
     follow(NULL, "help ");
@@ -71,13 +72,26 @@ START_TEST(evidence_comes_before_a_request)
 }
 END_TEST
 
+START_TEST(a_policy_comes_before_a_request)
+{
+    cli_people_open();
+    cli_as("admin", 0, "environment register --environment=production --kind=production");
+    cli_as("author", 0, "base register --base=b bytes");
+    cli_as("author", 0, "model create --model=m --owner=author --risk-tier=low");
+    cli_serving_write("a", 8);
+    cli_as("author", 0, "register --model=m --version=1 --base=base/b a");
+    follow(NULL, "help policy publish");
+    cli_people_close();
+}
+END_TEST
+
 START_TEST(a_rejection_is_shown_until_the_next_request)
 {
     open_with_version(LEVEL_NEWEST);
     follow("ann", "request");
-    team_do("val", "reject --version=m/1 --cause=other");
+    team_do("val", "reject --version=m/1 --cause=quality");
     must_show("list m", "rejected");
-    must_show("show m/1", "  rejected by principal/val: other");
+    must_show("show m/1", "  rejected by principal/val: quality");
     follow("ann", "request");
     must_show("list m", "requested");
     team_close();
@@ -114,8 +128,8 @@ static enum tally_err serve_as_released(struct tally_client *client,
                                         const struct tally_serving_result **ret_result,
                                         struct tally_diag *diag)
 {
-    return query->without_answers ? real->serving(client, query, ret_result, diag)
-                                  : TALLY_E_INVALID;
+    return query->after[0] == '\0' ? real->serving(client, query, ret_result, diag)
+                                   : TALLY_E_INVALID;
 }
 
 /* The versions fill more than one page. */
@@ -162,6 +176,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, the_next_steps_lead_to_a_yes_and_out_of_service,
                         LEVEL_ELIGIBILITY, LEVEL_NEWEST + 1);
     tcase_add_test(cases, evidence_comes_before_a_request);
+    tcase_add_test(cases, a_policy_comes_before_a_request);
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
     tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);
