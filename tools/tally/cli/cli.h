@@ -204,6 +204,8 @@ bool cli_parse_duration(const struct cli_option *option, const char *text, uint6
 #define CLI_TIMEOUT                                                                            \
     OPTION_DURATION("timeout", "DURATION", 1, 3600,                                            \
                     "give up after this time, such as 90s or 5m (default 30s)")
+/* The last options of most commands that contact a node. */
+#define CLI_CLIENT CLI_CA, CLI_TIMEOUT, CLI_JSON
 
 /* Warns of credentials that expire soon. It looks at the trust file and, if the command can
  * contact nodes, at the reader certificate and --ca. A command that runs for long calls it

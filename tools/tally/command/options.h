@@ -90,6 +90,7 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
     OPTION_FLAG("record-denial",                                                               \
                 "record the denial even if only a precondition failed (default: print it and " \
                 "record nothing)")
+#define SUBMIT_OPTIONS    SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL
 
 #define STORE_CREDENTIALS OPTION_FLAG(LEAK_OPTION, LEAK_OPTION_TEXT)
 

@@ -274,9 +274,7 @@ static const struct cli_option options_table[] = {
         "state", "DIR",
         "keep a verified copy of the log in DIR, and verify only the records that it lacks"),
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "an option is unusable, or --state contains other files"},

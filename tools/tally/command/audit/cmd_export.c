@@ -49,8 +49,8 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_CLUSTER, SOURCE_TRUST, EXPORT_WITH_DOCUMENTS, CLI_DOCUMENTS_AND_KEY,
-    AUDIT_JOBS,  CLI_CA,       CLI_TIMEOUT,           CLI_JSON,
+    CLI_CLUSTER,           SOURCE_TRUST, EXPORT_WITH_DOCUMENTS,
+    CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS,   CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains files that are not part of an export"},

@@ -189,9 +189,7 @@ static const struct cli_option prove_options[] = {
     OPTION_TEXT("from-log", "DIR|URL",
                 "with --refresh: any copy of the log (default: the URL in the trust file)"),
     CLI_TRUST("verify the proof against this trust file before writing it"),
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit prove_exits[] = {
     {TALLY_E_PROOF, "with --trust: the node sent an invalid proof"},

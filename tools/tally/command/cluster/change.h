@@ -18,8 +18,7 @@ struct change {
 };
 
 #define CHANGE_OPTIONS                                                                         \
-    CLI_CLUSTER, CLI_KEY, SIGNERS_WITH, SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK,           \
-        SUBMIT_TRUST, SUBMIT_DENIAL, SUBMIT_DRY_RUN,                                           \
+    CLI_CLUSTER, CLI_KEY, SIGNERS_WITH, SIGNERS_AS_ROOT, SUBMIT_OPTIONS, SUBMIT_DRY_RUN,       \
         OPTION_TEXT("policy", "FILE",                                                          \
                     "file with the 'group' and 'quorum' lines of the publication policy to "   \
                     "apply after the change (default: a custom policy in force, or else the "  \

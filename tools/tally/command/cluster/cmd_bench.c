@@ -330,9 +330,7 @@ static const struct cli_option options[] = {
                   "events per second of all clients together (default: as many as possible)"),
     OPTION_TEXT("subject", "S", "subject of the generated events (default model/bench)"),
     OPTION_TEXT("disk", "DIR", "first measure fdatasync latency in DIR, as a baseline"),
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the options are invalid or incompatible"},

@@ -108,7 +108,9 @@ static enum tally_err run_transfer(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_CLUSTER, CLI_KEY, CLI_CA, CLI_TIMEOUT, CLI_JSON,
+    CLI_CLUSTER,
+    CLI_KEY,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},

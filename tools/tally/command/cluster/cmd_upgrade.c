@@ -345,9 +345,7 @@ static const struct cli_option options[] = {
     SUBMIT_TRUST,
     SUBMIT_ACK,
     SUBMIT_DENIAL,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},

@@ -472,8 +472,7 @@ static enum tally_err run(struct cli *cli)
     OPTION_TEXT(                                                                               \
         "server-config", "FILE",                                                               \
         "file of 'tally serve', whose store is then used directly, in place of --documents"),  \
-        CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, \
-        CLI_JSON
+        CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CLIENT
 static const struct cli_option options[] = {SHARED_OPTIONS};
 #define COMMON(exits_)                                                                         \
     CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run

@@ -76,9 +76,7 @@ static const struct cli_option options[] = {
     SUBMIT_TRUST,
     SUBMIT_DENIAL,
     SUBMIT_DRY_RUN,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the options conflict, or the receipt file already exists"},

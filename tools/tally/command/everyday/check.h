@@ -66,8 +66,7 @@ void check_close(struct check *check);
             "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
             "when its yes is unconfirmed for this long (default 10m)"),                        \
         CLI_TRUST("trust file against which a yes is verified"),                               \
-        OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CA,     \
-        CLI_TIMEOUT, CLI_JSON
+        OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CLIENT
 
 #define CHECK_EXITS                                                                            \
     {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \

@@ -74,9 +74,7 @@ static const struct cli_option options[] = {
     CLI_DOCUMENTS,
     OPTION_FLAG("no-documents", "do not read the document store, and compare only the records"),
     CLI_CLUSTER,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the key file does not exist, or a version is not registered"},

@@ -133,9 +133,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("environment", "NAME",
                 "list only this environment (default: all environments)"),
     CLI_CLUSTER,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the model or the environment is not registered"},

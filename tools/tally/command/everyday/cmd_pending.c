@@ -497,9 +497,7 @@ static const struct cli_option options[] = {
                 "do not read the document store, and show no reasons, comments, model cards, "
                 "files or names"),
     CLI_CLUSTER,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the key file does not exist, or the version is not registered"},

@@ -239,9 +239,7 @@ static const struct cli_option get_options[] = {
     OPTION_TEXT("event", "HASH", "read the record of the event with this hash"),
     OPTION_TEXT("subject", "S", "show this subject's state, registration and latest change"),
     CLI_FRESH,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit read_exits[] = {
     {TALLY_E_INVALID, "the options conflict"},

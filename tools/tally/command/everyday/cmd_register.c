@@ -56,14 +56,9 @@ static const struct cli_option options[] = {
     WORKFLOW_ONCE,
     CLI_DOCUMENTS,
     STORE_CREDENTIALS,
-    SUBMIT_RECEIPT,
-    SUBMIT_ACK,
-    SUBMIT_TRUST,
-    SUBMIT_DENIAL,
+    SUBMIT_OPTIONS,
     SUBMIT_DRY_RUN,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,

@@ -245,9 +245,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("trust", "FILE", "trust file against which a yes is verified",
                 .variable = "TALLY_TRUST"),
     CLI_CLUSTER,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "the version or the environment is not registered"},

@@ -202,9 +202,7 @@ static const struct cli_option options[] = {
         "key", "FILE",
         "count the approval requests that are waiting for the owner of this secret key; "
         "only the key's name is used"),
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_NOT_APPROVED, "a serving artifact is not approved for its environment, is "

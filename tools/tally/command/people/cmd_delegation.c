@@ -88,9 +88,7 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     OPTION_TEXT("principal", "NAME", "list only the delegations to this service or robot"),
     OPTION_FLAG("all", "also list the delegations that have ended"),
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 const struct cli_command command_delegation_list = {
     .name = "delegation list",

@@ -138,9 +138,7 @@ static const struct cli_option options[] = {
                 "keep a verified copy of the log in DIR, as 'tally audit --state' does, and "
                 "verify only the records that it lacks"),
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the options conflict"},

@@ -228,8 +228,8 @@ static enum tally_err run_open(struct cli *cli)
 }
 
 #define CHANGE_OPTIONS                                                                         \
-    CLI_CLUSTER, CLI_KEY, SIGNERS_WITH, SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK,           \
-        SUBMIT_TRUST, SUBMIT_DENIAL, SUBMIT_DRY_RUN, CLI_CA, CLI_TIMEOUT, CLI_JSON
+    CLI_CLUSTER, CLI_KEY, SIGNERS_WITH, SIGNERS_AS_ROOT, SUBMIT_OPTIONS, SUBMIT_DRY_RUN,       \
+        CLI_CLIENT
 
 static const struct cli_option restrict_options[] = {
     OPTION_TEXT("authority", "DIR[,DIR]",
@@ -627,13 +627,8 @@ static const struct cli_option revoke_options[] = {
         "ledger"),
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
-    SUBMIT_RECEIPT,
-    SUBMIT_ACK,
-    SUBMIT_TRUST,
-    SUBMIT_DENIAL,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    SUBMIT_OPTIONS,
+    CLI_CLIENT,
 };
 static const struct cli_exit revoke_exits[] = {
     {TALLY_E_INVALID,

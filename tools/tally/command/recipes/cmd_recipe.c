@@ -234,9 +234,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     OPTION_TEXT("recipe", "NAME", "the recipe to show", .required = true),
     CLI_CLUSTER,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {{TALLY_E_NOT_FOUND, "the recipe was never proposed"}};
 

@@ -325,8 +325,7 @@ static enum tally_err run(struct cli *cli)
 /* ---- the commands ---- */
 
 #define COMMON_OPTIONS                                                                         \
-    SOURCE_FROM_LOG, SOURCE_TRUST, CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT,     \
-        CLI_JSON,                                                                              \
+    SOURCE_FROM_LOG, SOURCE_TRUST, CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS, CLI_CLIENT,              \
         OPTION_TEXT("state", "DIR",                                                            \
                     "keep a verified copy of the log here, and verify only new records"),      \
         OPTION_FLAG("csv",                                                                     \

@@ -377,9 +377,7 @@ static const struct cli_option update_options[] = {
                 .alias = "believe-admins"),
     STOLEN_KEYS,
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit update_exits[] = {
     {TALLY_E_INVALID, "the file must be edited by hand: a group or the quorum depends on a "
@@ -421,9 +419,7 @@ static const struct cli_option options[] = {
     EXPIRES,
     STOLEN_KEYS,
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},

@@ -260,9 +260,7 @@ static const struct cli_option options[] = {
     EXPORT_WITH_DOCUMENTS,
     CLI_DOCUMENTS_AND_KEY,
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains files that are not part of a snapshot"},
