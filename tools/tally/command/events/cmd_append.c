@@ -49,13 +49,16 @@ static enum tally_err run(struct cli *cli)
     struct submit submit;
     struct bytes file = {0};
     char key[PATH_MAX];
-    enum tally_err err = disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
+    const enum tally_err loaded =
+        disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
-    if (!pending_is(file) && memmem(file.data, file.size, listed, strlen(listed)) == NULL)
+    if (loaded == TALLY_OK && !pending_is(file) &&
+        memmem(file.data, file.size, listed, strlen(listed)) == NULL)
         cli_default(cli, "key", credentials_variable("TALLY_KEY", key));
-    err = options_open_submit(cli, &submit);
+    enum tally_err err = options_open_submit(cli, &submit);
+
+    if (err == TALLY_OK && loaded != TALLY_OK) err = cli_fail(cli, loaded, &diag);
     if (err == TALLY_OK) err = load_event(cli, &submit, file, &signers);
     if (err == TALLY_OK) err = signers_sign(&signers);
     signers_close(&signers);
