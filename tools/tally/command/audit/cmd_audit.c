@@ -274,9 +274,7 @@ static const struct cli_option options_table[] = {
         "state", "DIR",
         "keep a verified copy of the log in DIR, and verify only the records that it lacks"),
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "an option is unusable, or --state contains other files"},
@@ -310,13 +308,12 @@ const struct cli_command command_audit = {
     .summary = "verify a whole log: its encoding, Merkle tree, signatures and decisions",
     .description =
         "Verifies the log independently of the nodes. It reads from the first record or, with "
-        "--state, from the end of the copy that an earlier run has verified. Every "
-        "record must be canonically encoded and in the right position. The leaf hashes must "
-        "match the tiles and the root hash of the checkpoint. Every signature is verified with "
-        "the key that was enrolled at the time. Every decision is recomputed from the rules "
-        "and must equal the recorded one, as must the StateRoot and Config records. If a "
-        "record differs, the command reports the first such record and its expected "
-        "content.\n\n"
+        "--state, from the end of the copy that an earlier run has verified. Every record must "
+        "be canonically encoded and in the right position. The leaf hashes must match the "
+        "tiles and the root hash of the checkpoint. Every signature is verified with the key "
+        "that was enrolled at the time. Every decision is recomputed from the rules and must "
+        "equal the recorded one, as must the StateRoot and Config records. If a record "
+        "differs, the command reports the first such record and its expected content.\n\n"
         "With --trust, the checkpoint must carry the signatures that the trust file requires. "
         "Without --trust, the audit shows only that the log is self-consistent.\n\n"
         "For an https:// log, $TALLY_LOG_CA names a PEM file that replaces the system's "

@@ -49,8 +49,8 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_CLUSTER, SOURCE_TRUST, EXPORT_WITH_DOCUMENTS, CLI_DOCUMENTS_AND_KEY,
-    AUDIT_JOBS,  CLI_CA,       CLI_TIMEOUT,           CLI_JSON,
+    CLI_CLUSTER,           SOURCE_TRUST, EXPORT_WITH_DOCUMENTS,
+    CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS,   CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains files that are not part of an export"},
@@ -87,8 +87,7 @@ const struct cli_command command_export = {
         "export is interrupted, the same command resumes it.\n\n"
         "--cluster may also be the https:// URL of a log, which 'tally tiles' or a witness "
         "serves.",
-    .examples = "tally export --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--trust=acme.trust acme-log\n"
+    .examples = "tally export --trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",
     CLI_EXITS(exits),
     .run = run,

@@ -315,7 +315,9 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of a principal that is allowed to append annotation.added events"),
+    OPTION_TEXT("key", "FILE",
+                "secret key of a principal that is allowed to append annotation.added events",
+                .required = true),
     OPTION_NUMBER("clients", "N", 1, 1000,
                   "number of concurrent clients, each with one request in flight (default 1)"),
     OPTION_NUMBER("size", "BYTES", 256, LIMIT_EVENT_SIZE - 1024,
@@ -328,9 +330,7 @@ static const struct cli_option options[] = {
                   "events per second of all clients together (default: as many as possible)"),
     OPTION_TEXT("subject", "S", "subject of the generated events (default model/bench)"),
     OPTION_TEXT("disk", "DIR", "first measure fdatasync latency in DIR, as a baseline"),
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the options are invalid or incompatible"},

@@ -20,6 +20,7 @@
 #include "log/confirm.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+#include "review/dossier.h"
 #include "status/answer.h"
 #include "status/denial.h"
 
@@ -145,11 +146,18 @@ enum {
 
 /* ---- get ----------------------------------------------------------------------------- */
 
-static enum tally_err print_subject(struct cli *cli, const char *subject,
+static enum tally_err print_subject(struct record_reader *reader, const char *subject,
                                     const struct tally_subject_result *result)
 {
-    if (cli_flag(cli, "json")) return out_json(cli->output, out_json_subject(subject, result));
+    struct cli *cli = reader->cli;
+    json_t *object = out_json_subject(subject, result);
+
+    dossier_add_state(reader->client, cli->arena, object);
+    if (cli_flag(cli, "json")) return out_json(cli->output, object);
     out_line(cli->output, "subject", "%s", subject);
+    JSON_EACH (json_object_get(object, "state"), each)
+        out_line(cli->output, "state", "%s", json_string_value(each));
+    json_decref(object);
     out_line(cli->output, "event", "%s registered it", OUT_HEX(result->registered));
     out_line(cli->output, "head", "%s, record %llu", OUT_HEX(result->head),
              (unsigned long long)result->index);
@@ -170,7 +178,7 @@ static enum tally_err get_subject(struct record_reader *reader)
     enum tally_err err = tally_client_subject(reader->client, subject, &result, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    err = print_subject(cli, subject, result);
+    err = print_subject(reader, subject, result);
     tally_client_result_free(result);
     return err;
 }
@@ -229,11 +237,9 @@ static const struct cli_option get_options[] = {
     CLI_CLUSTER,
     OPTION_NUMBER("index", "N", 0, INT64_MAX, "read the record with this index"),
     OPTION_TEXT("event", "HASH", "read the record of the event with this hash"),
-    OPTION_TEXT("subject", "S", "show this subject's registration event and its latest change"),
+    OPTION_TEXT("subject", "S", "show this subject's state, registration and latest change"),
     CLI_FRESH,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit read_exits[] = {
     {TALLY_E_INVALID, "the options conflict"},
@@ -258,9 +264,8 @@ const struct cli_command command_get = {
     .summary = "show one record, or the current state of a subject",
     .description = "The output is an unverified response from a node. To verify a record, use "
                    "'tally prove' and 'tally verify'.",
-    .examples = "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 --json\n"
-                "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--subject=model/credit-scorer/version/7",
+    .examples = "tally get --index=12 --json\n"
+                "tally get --subject=model/credit-scorer/version/7",
     CLI_EXITS(read_exits),
     .run = run_get,
 };
@@ -515,8 +520,7 @@ static const struct cli_option log_options[] = {
     OPTION_FLAG("follow", "keep listing new records until interrupted"),
     OPTION_FLAG("complete",
                 "list all records about exactly this subject, and verify that none is missing"),
-    OPTION_TEXT("trust", "FILE", "with --complete: trust file of the ledger",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("with --complete: trust file of the ledger"),
     CLI_FRESH,
     CLI_CA,
     CLI_TIMEOUT,
@@ -531,8 +535,7 @@ const struct cli_command command_log = {
         "Denied events are listed too. The output is an unverified response from a node; to "
         "verify a record, use 'tally prove' and 'tally verify'. With --complete, which "
         "requires feature level 3, exit status 0 proves that no record is missing or altered.",
-    .examples = "tally log --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--subject=model/credit-scorer --follow\n"
+    .examples = "tally log --subject=model/credit-scorer --follow\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     CLI_EXITS(log_exits),
     .run = run_log,

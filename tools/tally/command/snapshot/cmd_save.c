@@ -260,9 +260,7 @@ static const struct cli_option options[] = {
     EXPORT_WITH_DOCUMENTS,
     CLI_DOCUMENTS_AND_KEY,
     AUDIT_JOBS,
-    CLI_CA,
-    CLI_TIMEOUT,
-    CLI_JSON,
+    CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains files that are not part of a snapshot"},
@@ -287,7 +285,7 @@ const struct cli_command command_snapshot_save = {
     .name = "snapshot save",
     .arguments = "DIR",
     CLI_OPTIONS(options),
-    .summary = "save the whole ledger to a directory, or update an earlier snapshot",
+    .summary = "save a backup of the whole ledger to a directory, or update it",
     .description =
         "A snapshot is an export (see 'tally help export') from which 'tally cluster recover' "
         "continues the ledger on new nodes. Each run downloads the new records, audits the "
