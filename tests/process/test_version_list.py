@@ -43,7 +43,8 @@ def add(version, evaluated=True, prompt=None):
     tally(f"model create --key=alice --model={model} --owner=alice --risk-tier=low --once")
     tally(f"register --key=alice --model={model} --version={number} --base=tiny-llama", folder)
     if evaluated:
-        tally(f"evaluate --key=alice --version={version} --category=quality --suite=s --tests=policy.yaml --result=passed")
+        tally(f"evaluate --key=alice --version={version} --category=quality --result=passed",
+              "--suite=s", "--tests=policy.yaml")  # fmt: skip
 
 
 def write(*versions):
@@ -153,7 +154,8 @@ def replace_request(version):
 def at_terminal(answer, meanwhile=lambda: None):
     """Runs `approve` at a terminal, and answers its question. Returns the status and the output."""
     ours, theirs = pty.openpty()
-    with subprocess.Popen([TALLY, "approve", "--key=bob", "--list=list.csv"], stdin=theirs, stdout=theirs) as process:
+    words = [TALLY, "approve", "--key=bob", "--list=list.csv"]
+    with subprocess.Popen(words, stdin=theirs, stdout=theirs, stderr=theirs) as process:
         os.close(theirs)
         shown = b""
         while b"Type yes" not in shown:

@@ -1,5 +1,5 @@
-/* Remarks on requests and votes: why they cannot lead to a promotion, now or after a change that
- * is already recorded, and what the policy still requires apart from votes. */
+/* Remarks on requests and votes: why they cannot lead to a promotion, now or after a change
+ * that is already recorded, and what the policy still requires apart from votes. */
 #include "base/text/out_values.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
