@@ -1,9 +1,11 @@
 """`tally import` with folder trees and lists, on real nodes. test_mlflow.py has a registry."""
 
+import contextlib
 import csv
 import json
 import random
 import shutil
+import sys
 import uuid
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,9 +14,10 @@ import pytest
 from support import good, run
 
 import tally_ledger
-from tally_ledger._import import names, table
+from tally_ledger._import import names, sources, table
 from tally_ledger._import.plan import Plan
 from tally_ledger._import.record import Recorder
+from tally_ledger._locations import Fetched, public
 from tally_ledger.importer import main
 
 FILL = ("--owner=author", "--risk-tier=low")
@@ -100,7 +103,8 @@ def test_untidy_names_become_valid_and_unique(site):
     assert "'=cmd()" in [row["name"] for row in read(site.plan)]
 
 
-def test_bases_are_found_and_registered_first(site, ledger):
+def test_bases_are_found_and_registered_first(site, ledger, monkeypatch):
+    monkeypatch.setattr(sources, "demand_client", lambda _: None)
     base = site.tree / "bases" / site.team
     base.mkdir(parents=True)
     (base / "config.json").write_text("{}")
@@ -230,3 +234,117 @@ def test_any_text_is_guarded_and_restored():
         cell = table.guarded(text)
         assert table.unguarded(cell) == text
         assert not any(part.lstrip(' "').startswith(tuple("=+-@")) for part in cell.split(";"))
+
+
+def test_files_that_change_after_the_plan_are_not_recorded_with_its_base(site, ledger):
+    version = f"{site.team}/v1"
+    folder = site.add(version)
+    site.run(site.source, *FILL)
+    shutil.rmtree(folder)
+    site.add(version, "/gone/other")
+    assert "changed since" in site.run("--apply", status=1)[version]["note"]
+    assert site.run("--apply", status=1)[version]["base"] == "/gone/other"
+    assert not ledger._history(f"model/{site.team}")
+
+
+def test_a_changed_version_is_recorded_under_a_new_name(site):
+    folder = site.add(f"{site.team}/v1")
+    site.run(site.source, "--apply", *FILL)
+    (folder / "README.md").write_text("edited")
+    site.run(site.source, status=1)
+    site.edit(f"{site.team}/v1", version=f"{site.team}/v2")
+    assert statuses(site.run("--apply", *FILL)) == ["recorded"]
+
+
+def test_the_plan_shows_absent_files_copies_and_unknown_environments(site):
+    shutil.copytree(site.add("planned/v1"), site.tree / "planned/v2")
+    site.add("planned/v3")
+    rows = site.run(site.source, "--owner=Author", "--risk-tier=low")
+    assert rows["planned/v2"]["note"] == "it has the same files as planned/v1"
+    site.edit("planned/v1", environment="Staging, prod")
+    site.edit("planned/v3", source="tree/??")
+    rows = site.run(status=1)
+    assert statuses(rows) == ["new", "new", "failed"]
+    assert "CSV UTF-8" in rows["planned/v3"]["note"]
+    row = rows["planned/v1"]
+    assert (row["environment"], row["note"]) == (
+        "staging prod",
+        "no environment prod is registered",
+    )
+
+
+@pytest.mark.parametrize("cell", ["", "no-prefix"])
+def test_a_base_that_is_left_out_or_misspelt_is_not_proposed_again(site, cell):
+    site.add(f"{site.team}/v1", f"acme/{site.team}")
+    site.run(site.source, *FILL)
+    site.edit(f"base/{site.team}", version=cell)
+    rows = site.run()
+    assert list(rows) == [cell, f"{site.team}/v1"]
+    assert rows[f"{site.team}/v1"]["status"] == "incomplete"
+
+
+@pytest.mark.parametrize(("tier", "status"), [("low", "recorded"), ("high", "failed")])
+def test_another_import_may_record_the_same_things_first(site, cluster, monkeypatch, tier, status):
+    site.add(f"{site.team}/v1")
+    run_alone = Recorder.run
+
+    def overtaken(self):
+        key = f"--key={cluster.key('author')}"
+        good("tally", "import", site.source, "--apply", key, *FILL, "other.csv")
+        return run_alone(self)
+
+    monkeypatch.setattr(Recorder, "run", overtaken)
+    options = site.source, "--apply", "--owner=author", f"--risk-tier={tier}"
+    assert statuses(site.run(*options, status=int(status == "failed"))) == [status]
+
+
+def test_the_approval_of_a_namesake_does_not_count_for_unread_files(site):
+    Path("list.csv").write_text("location,version,environment\nabsent,scorer/1,production\n")
+    assert "not known" in site.run("--from=list.csv")["scorer/1"]["unapproved"]
+
+
+def test_a_base_is_recorded_without_credentials_and_with_its_subfolder(site, ledger, monkeypatch):
+    bases = {"s3://bucket/a?token=1": "s3://bucket/a", "hf://acme/all@1/b": "acme/all/b"}
+
+    @contextlib.contextmanager
+    def files(location):
+        folder = Path(location)
+        if location in bases:
+            folder = Path(uuid.uuid4().hex)
+            folder.mkdir()
+            (folder / "weights").write_text(folder.name)
+        yield Fetched(folder, public(location))
+
+    monkeypatch.setattr(sources, "files", files)
+    monkeypatch.setattr(sources, "demand_client", lambda _: None)
+    for number, base in enumerate(bases):
+        site.add(f"{site.team}/v{number}", base)
+    rows = site.run(site.source, "--apply", *FILL)
+    events = [ledger._history(one)[0] for one in rows if one.startswith("base/")]
+    assert [event["base_model_registered"]["name"] for event in events] == list(bases.values())
+
+
+def test_a_folder_or_a_workbook_is_not_a_plan(site, capsys):
+    site.add("one")
+    assert main(["tree"]) == 1
+    assert "tally import --from=tree plan.csv" in capsys.readouterr().err
+    assert main([site.source, "plan.xlsx"]) == 1
+    assert not Path("plan.xlsx").exists()
+
+
+def test_a_missing_client_is_reported_before_anything_is_recorded(site, ledger, monkeypatch):
+    monkeypatch.setitem(sys.modules, "huggingface_hub", None)
+    site.add(f"{site.team}/v1")
+    site.add(f"{site.team}/v2", f"acme/{site.team}")
+    rows = site.run(site.source, "--apply", *FILL, status=1)
+    assert "tally-ledger[huggingface]" in rows[f"base/{site.team}"]["note"]
+    assert not ledger._history(f"model/{site.team}")
+
+
+def test_a_list_fills_the_empty_cells_of_a_plan(site):
+    site.add("listed")
+    Path("list.csv").write_text("location\ntree/listed\n")
+    site.run("--from=list.csv", "--risk-tier=high")
+    Path("list.csv").write_text("location,owner,risk_tier\ntree/listed,author,low\n")
+    row = site.run("--from=list.csv")["listed/1"]
+    assert (row["owner"], row["risk_tier"]) == ("author", "high")

@@ -12,7 +12,7 @@ import uuid
 import pytest
 
 from tally_ledger import _locations, _locations_oci, aio, errors, manifest_root
-from tally_ledger._locations import fetched, public, source_of
+from tally_ledger._locations import fetched, public
 
 FILES = {"config.json": b"{}", "empty": b"", "onnx/model bytes.bin": b"weights"}
 FILE, PACKED = "application/vnd.oci.image.layer.v1.tar", "application/vnd.cncf.model.weight.v1"
@@ -215,6 +215,13 @@ def test_a_path_is_used_in_place(tmp_path):
             assert (files.folder, files.origin) == (folder, str(folder))
     with pytest.raises(errors.NotFoundError), fetched(str(folder / "absent")):
         pass
+
+
+def source_of(event):
+    if "base_model_registered" in event:
+        return event["base_model_registered"]["source"]
+    media_type = event["artifacts"][0].get("media_type", "")
+    return media_type.removeprefix('message/external-body; access-type=URL; URL="')[:-1]
 
 
 def test_registrations_record_their_source(ledger, adapter, push):

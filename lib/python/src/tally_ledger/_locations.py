@@ -26,9 +26,14 @@ if TYPE_CHECKING:
 
     from ._options import Option
 
-DOWNLOADS = "tally-download-"
 # A version has no field for its source. RFC 2017 defines this media type for content at a URL.
 EXTERNAL = 'message/external-body; access-type=URL; URL="'
+_CLIENTS = {  # the module and the extra of each scheme that needs more than fsspec
+    "hf": ("huggingface_hub", "huggingface"),
+    "oci": ("oras", "oci"),
+    "s3": ("s3fs", "s3"),
+    "s3a": ("s3fs", "s3"),
+}
 _URL = re.compile(r"([a-z0-9]+::)*[a-z][a-z0-9+]+://", re.IGNORECASE)
 _HUB = re.compile(
     r"hf://(?P<data>datasets/)?(?P<repository>[\w.-]+(/[\w.-]+)?)"
@@ -66,6 +71,11 @@ def public(location: str) -> str:
     return _CREDENTIALS.sub("", location) if is_remote(location) else location
 
 
+def demand_client(location: str) -> Any:
+    """Import the client library of a URL, or raise an error that names its extra."""
+    return library(*_CLIENTS.get(location.partition("://")[0], ("fsspec", "fsspec")))
+
+
 @contextlib.contextmanager
 def fetched(location: str, progress: Callable[[int, int], None] | None = None) -> Iterator[Fetched]:
     """Provide the files of a location, and remove them on exit if they were downloaded.
@@ -83,9 +93,7 @@ def fetched(location: str, progress: Callable[[int, int], None] | None = None) -
     with contextlib.ExitStack() as stack:
         line = Progress()
         with _reading(location), line:
-            scratch, lock = _scratch.new_folder(DOWNLOADS)
-            stack.callback(_scratch.remove, scratch, lock, os.getpid())
-            download = Download(Path(scratch), progress or line.show)
+            download = Download(stack.enter_context(_scratch.download()), progress or line.show)
             origin = {"hf": _from_hub, "oci": pull}.get(scheme, _from_bucket)(location, download)
             if not any(download.folder.iterdir()):
                 raise NotFoundError("it contains no files")
@@ -116,9 +124,9 @@ def _reading(location: str) -> Iterator[None]:
 
 
 def _from_bucket(location: str, download: Download) -> str:
-    extra = "s3" if location.startswith(("s3://", "s3a://")) else "fsspec"
-    fsspec = library("fsspec", extra)
-    with needs(extra):  # fsspec's error names the protocol's package
+    demand_client(location)
+    fsspec = library("fsspec", "fsspec")
+    with needs("fsspec"):  # fsspec's error names the protocol's package
         store, top = fsspec.core.url_to_fs(location, skip_instance_cache=True)
     files = _objects(store, top)
     download.expect(sum(entry["size"] or 0 for entry in files.values()))
@@ -166,7 +174,7 @@ def _facts(entry: dict[str, Any]) -> dict[str, Any]:
 def _from_hub(location: str, download: Download) -> str:
     if not (parts := _HUB.fullmatch(location)):
         raise InvalidError("it is not valid", "write hf://ORG/NAME@REVISION[/FOLDER]")
-    hub = library("huggingface_hub", "huggingface")
+    hub = demand_client(location)
     repository, inside = parts["repository"], parts["inside"] or ""
     api, at = hub.HfApi(), {"repo_type": "dataset" if parts["data"] else "model"}
     at["revision"] = api.repo_info(
@@ -216,11 +224,3 @@ def set_source(event: dict[str, Any], source: str) -> None:
     """Record in a version's registration where its files came from."""
     escaped = re.sub(r'["\\\x00-\x1f\x7f]', lambda found: quote(found[0]), source)
     event["artifacts"][0]["media_type"] = f'{EXTERNAL}{escaped}"'
-
-
-def source_of(event: Mapping[str, Any]) -> str:
-    """Return the source that the registration of a version or a base records, or ""."""
-    for artifact in event.get("artifacts", ()):
-        if (media_type := str(artifact.get("media_type", ""))).startswith(EXTERNAL):
-            return media_type[len(EXTERNAL) : -1]
-    return str(event.get("base_model_registered", {}).get("source", ""))

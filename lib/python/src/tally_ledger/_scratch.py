@@ -5,6 +5,7 @@ import fcntl
 import os
 import shutil
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 
@@ -30,3 +31,14 @@ def remove(folder: str, lock: int, owner: int) -> None:
     if os.getpid() == owner:  # a forked worker must leave its parent's files
         shutil.rmtree(folder, ignore_errors=True)
     os.close(lock)
+
+
+@contextlib.contextmanager
+def download() -> Iterator[Path]:
+    """Provide a folder for a download. It contains a lock, so the files belong in a subfolder."""
+    folder, lock = new_folder("tally-download-")
+    owner = os.getpid()
+    try:
+        yield Path(folder)
+    finally:
+        remove(folder, lock, owner)

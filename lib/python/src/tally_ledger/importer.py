@@ -11,6 +11,7 @@ import logging
 import shlex
 import signal
 import sys
+import time
 from collections import Counter, defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 
 _USAGE, _INTERRUPTED = 64, 130  # exit statuses
 _ACCESS = ("ca", "trust", "documents", "cert", "cert_key")  # options for connect()
+_REPORT_S = 2  # between two reports of progress
 _EXAMPLES = 3  # the rows that are named for a problem that many share
 
 
@@ -75,25 +77,30 @@ def _say(text: str) -> None:
     print(_inert(text), file=sys.stderr, flush=True)
 
 
-class _Notes(logging.Handler):
-    """Prints each note of the library once, however many versions it concerns."""
+class _Progress(logging.Handler):
+    """Reports long steps, and collects the notes of the library with the rows that they concern."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._seen: set[str] = set()
+        self.notes: dict[tuple[Row, str], None] = {}  # in order, without repetitions
+        self._row: Row | None = None
 
     def emit(self, record: logging.LogRecord) -> None:
-        if (text := record.getMessage()) not in self._seen:
-            self._seen.add(text)
-            _say(f"note: {text}")
+        if self._row is None:
+            _say(f"note: {record.getMessage()}")
+        else:
+            self.notes[self._row, record.getMessage()] = None
 
-
-def _steps(what: str, rows: Sequence[Row]) -> Iterator[Row]:
-    """Yield the rows, and report every tenth part of a long step."""
-    for done, row in enumerate(rows):
-        if len(rows) > 10 and done % max(10, len(rows) // 10) == 0:
-            _say(f"{what}: {done} of {len(rows)}")
-        yield row
+    def steps(self, what: str, rows: Sequence[Row]) -> Iterator[Row]:
+        """Yield the rows, and report the progress of a step that has a name."""
+        due = time.monotonic() + _REPORT_S
+        for done, row in enumerate(rows):
+            if what and time.monotonic() > due:
+                _say(f"{what}: {done} of {len(rows)}")
+                due = time.monotonic() + _REPORT_S
+            self._row = row
+            yield row
+        self._row = None
 
 
 def _title(row: Row) -> str:
@@ -113,8 +120,11 @@ def _list(heading: str, notes: Iterable[tuple[Row, str]], *, brief: bool = False
         print(_inert(f"  {note}"), *(_inert(f"    {one}") for one in shown + more), sep="\n")
 
 
-def _report(review: Review, unapproved: dict[Row, str]) -> None:
+def _report(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, str]]) -> None:
     plan = shlex.quote(str(review.plan.path))
+    _list(
+        "Notes", notes + [(row, row.note) for row in review.having("new") if row.note], brief=True
+    )
     bases = (row for row in review.having("new") if row.is_base)
     _list("Bases to register first", ((row, f"from {row.source}") for row in bases))
     _list("Incomplete", ((row, row.note) for row in review.having("incomplete")), brief=True)
@@ -130,6 +140,8 @@ def _report(review: Review, unapproved: dict[Row, str]) -> None:
         step = f"complete {plan}; --owner, --risk-tier and --base fill all empty cells"
     elif counts["new"]:
         step = f"review {plan}, and run: tally import --apply {plan}"
+    elif any(map(review.unknown_environments, unapproved)):
+        step = f"correct the column environment of {plan}, or see: tally help environment register"
     elif any(row.status == "recorded" and row.environment for row in unapproved):
         step = f"tally request --list={plan}"
     else:
@@ -137,7 +149,9 @@ def _report(review: Review, unapproved: dict[Row, str]) -> None:
     print(_inert(f"next: {step}"))
 
 
-def _report_json(review: Review, unapproved: dict[Row, str]) -> None:
+def _report_json(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, str]]) -> None:
+    for row, note in notes:
+        _say(f"note: {_title(row)}: {note}")
     rows = [
         {"row": row.number}
         | {name: getattr(row, name) for name in COLUMNS}
@@ -159,7 +173,7 @@ def _apply(review: Review, withhold: str | None) -> None:
         _say(f"[{done}/{total}] {row.version}: {row.status}")
 
 
-def _import(options: argparse.Namespace) -> int:
+def _import(options: argparse.Namespace, progress: _Progress) -> int:
     plan = Plan(options.plan)
     if not plan.rows and not options.source:
         raise NotFoundError(f"{plan.path} is missing or has no rows", "create it with --from")
@@ -167,12 +181,12 @@ def _import(options: argparse.Namespace) -> int:
     if key is None:
         raise InvalidError("--apply needs a key", "pass --key, or set TALLY_KEY")
     given = {name: getattr(options, name) or "" for name in ("owner", "risk_tier", "base")}
-    given["owner"] = given["owner"].removeprefix("principal/")
+    given["owner"] = given["owner"].lower().removeprefix("principal/")
     if given["base"].startswith(("./", "../")):
         given["base"] = sources.absolute(given["base"], Path())
     access = {name: getattr(options, name) for name in _ACCESS}
     with connect(options.cluster, key=key, **access) as ledger:
-        review = Review(plan, ledger, _steps)
+        review = Review(plan, ledger, progress.steps)
         found = sources.find(options.source, options.live, plan.rows) if options.source else []
         if not found and not plan.rows:
             raise NotFoundError(f"no models were found in {options.source}")
@@ -184,7 +198,8 @@ def _import(options: argparse.Namespace) -> int:
             unapproved = review.unapproved()
         finally:
             plan.save()
-    (_report_json if options.json else _report)(review, unapproved)
+    notes = [(row, note) for row, note in progress.notes if row.status != "failed"]
+    (_report_json if options.json else _report)(review, unapproved, notes)
     refused = options.apply and review.having("incomplete")
     return 1 if refused or review.having("failed", "changed") else 0
 
@@ -192,12 +207,12 @@ def _import(options: argparse.Namespace) -> int:
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command with these arguments, or those of the process, and return its exit status."""
     options = _parser().parse_args(arguments)
-    notes, log = _Notes(), logging.getLogger("tally_ledger")
-    log.addHandler(notes)
+    progress, log = _Progress(), logging.getLogger("tally_ledger")
+    log.addHandler(progress)
     if arguments is None:  # remove the downloads and save the plan, as after Ctrl-C
         signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        return _import(options)
+        return _import(options, progress)
     except KeyboardInterrupt:
         _say("tally import: interrupted; run the command again to continue")
         return _INTERRUPTED
@@ -208,7 +223,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         _say(f"tally import: {error}")
         return SystemRefusedError.code
     finally:
-        log.removeHandler(notes)
+        log.removeHandler(progress)
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ import zstandard
 from support import SOURCE, good, until
 
 from tally_ledger import errors, manifest_root
-from tally_ledger._locations import fetched, source_of
+from tally_ledger._locations import fetched
 
 MINIO, REGISTRY = "127.0.0.1:9000", "127.0.0.1:5000"
 USER, PASSWORD = "dummy-user", "dummy-password"
@@ -122,7 +122,7 @@ def assert_registers(ledger, model, location, origin):
     ledger.register(location, model="scorer", version=version, base="base/tiny-llama")
     event = next(ledger.follow(subject=f"model/scorer/version/{version}"))["event"]["event"]
     assert event["artifacts"][0]["manifest_root"] == manifest_root(model)
-    assert source_of(event) == origin
+    assert event["artifacts"][0]["media_type"].endswith(f'URL="{origin}"')
 
 
 @pytest.mark.usefixtures("adapter", "bucket")

@@ -41,15 +41,17 @@ class Bases:
 
     def __init__(self, plan: Plan, known: Known) -> None:
         self._plan, self._known = plan, known
-        self._rows = {row.subject: row for row in plan.rows if row.is_base}
+        # A base's row keeps its name if somebody clears or misspells its version.
+        self._rows = {row.name: row for row in plan.rows if row.name and not row.subject}
+        self._rows |= {row.subject: row for row in plan.rows if row.is_base}
         self._rows |= {row.name: row for row in plan.rows if row.is_base and row.name}
 
     def row(self, cell: str) -> Row | None:
         return self._rows.get(cell) or self._rows.get(f"base/{cell}")
 
     def subject(self, cell: str) -> str:
-        """Return the subject of a base, or "" if it has no row and is not registered."""
-        if row := self.row(cell):
+        """Return the subject of a base, or "" if it has no valid row and is not registered."""
+        if (row := self.row(cell)) and row.subject:
             return row.subject
         subject = "base/" + cell.removeprefix("base/")
         if subject.lower() == NO_BASE:
@@ -60,7 +62,7 @@ class Bases:
         """Add the missing rows. A `new` row that turns out to be a base is replaced."""
         added = []
         for user in list(self._plan.rows):
-            if not user.model or not user.base or self.subject(user.base):
+            if not user.model or not user.base or self.row(user.base) or self.subject(user.base):
                 continue
             row = self._propose(user)
             self._rows[row.name] = self._rows[row.subject] = row

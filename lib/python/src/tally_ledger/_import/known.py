@@ -40,6 +40,8 @@ class Known:
             for event in self._events("base")
             if (base := event.get("base_model_registered")) is not None
         }
+        subjects = (event["subject"] for event in self._events("environment"))
+        self.environments = {subject.split("/")[1] for subject in subjects}
 
     @waits
     def _events(self, subject: str) -> list[dict[str, Any]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -34,7 +35,7 @@ class Row:
     name: str = ""
     live: str = ""
     source: str = ""
-    manifest_root: str = ""  # set once the source's files were seen to be the registered ones
+    manifest_root: str = ""  # of the source's files, when they were planned or found to be recorded
     number: int = 0  # as a spreadsheet shows it
     others: dict[int, str] = field(default_factory=dict)  # people's own cells, by position
 
@@ -69,6 +70,11 @@ class Plan:
     """The rows of a file, which need not exist yet."""
 
     def __init__(self, path: Path) -> None:
+        if path.is_dir():
+            how = f"run tally import --from={shlex.quote(str(path))} plan.csv"
+            raise InvalidError(f"{path} is a folder, but the plan is a CSV file", how)
+        if path.suffix.lower() in (".numbers", ".ods", ".xls", ".xlsx"):
+            raise InvalidError(f"{path} names a workbook", "give the plan the suffix .csv")
         self.path = path
         self.rows: list[Row] = []
         self._data = self._read()
@@ -143,6 +149,8 @@ class Plan:
             if row.live != one.row.live:
                 row.live, row.environment = one.row.live, one.row.environment
             row.name = one.row.name
+            for name in ("owner", "risk_tier", "base"):
+                setattr(row, name, getattr(row, name) or getattr(one.row, name))
             if row.version:
                 kept.add(row.name)
             if row.model:

@@ -5,8 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .._folder import manifest_root
-from .._mlflow.events import NO_BASE, NO_BASE_ROOT, create_placeholder, root_of, version_options
-from ..errors import InvalidError
+from .._locations import public
+from .._mlflow.events import (
+    NO_BASE,
+    NO_BASE_ROOT,
+    base_of,
+    create_placeholder,
+    root_of,
+    version_options,
+)
+from ..errors import ConflictError, DeniedError, InvalidError, MismatchError
 from . import sources
 from .bases import hub_name
 from .known import Base
@@ -36,6 +44,8 @@ class Recorder:
         for row in self._review.steps("checking models", absent):
             with attempt(row, "incomplete"):
                 expected = self._ledger._dry_run(self._model_event(row))
+                if "owner_absent" in expected.rules:
+                    raise InvalidError(f"the owner {row.owner} is not a registered principal")
                 if not expected.allowed:
                     why = f"the ledger would not create the model ({', '.join(expected.rules)})"
                     raise InvalidError(why, expected.why)
@@ -45,14 +55,25 @@ class Recorder:
 
     def run(self) -> Iterator[Row]:
         """Yield each new row when it has been recorded or has failed."""
-        for row in sorted(self._review.having("new"), key=lambda row: not row.is_base):
+        rows = sorted(self._review.having("new"), key=lambda row: not row.is_base)
+        for row in self._review.steps("", rows):
             with attempt(row, "failed"):
                 row.manifest_root = self._base(row) if row.is_base else self._version(row)
                 row.status = "recorded"
             yield row
 
     def _record(self, event: dict[str, Any]) -> None:
-        self._ledger.record(event, record_denial=False, skip_effects=True)
+        """Record an event, unless another import has just recorded the same facts."""
+        try:
+            self._ledger.record(event, record_denial=False, skip_effects=True)
+        except DeniedError as denial:
+            if "subject_exists" not in denial.rules:
+                raise
+            if _facts(event) not in map(_facts, self._ledger._history(event["subject"])[:1]):
+                raise ConflictError(
+                    f"somebody has just recorded a different {event['subject']}",
+                    "run the command again to see the difference",
+                ) from None
 
     def _model_event(self, row: Row) -> dict[str, Any]:
         return self._ledger.draft(
@@ -72,15 +93,17 @@ class Recorder:
                 row.remark("these files were already registered under this name")
                 return root
             name, revision = hub_name(found.origin)
-            if not revision:
-                name, revision = hub_name(row.name)[0], ""
+            if found.origin.startswith("hf://"):  # the name and the revision follow from the source
+                name = revision = ""
+            elif not revision:
+                name = hub_name(public(row.name))[0]
             event = self._ledger.draft(
                 "base register",
                 found.folder,
                 base=row.subject,
                 name=_text(name),
                 source=found.origin if sources.is_url(row.source) else None,
-                revision=_text(revision.partition("/")[0]),
+                revision=_text(revision),
                 licence=row.licence or None,
                 withhold=self._withhold,
             )
@@ -90,7 +113,7 @@ class Recorder:
 
     def _version(self, row: Row) -> str:
         base, model = self._review.bases.subject(row.base), self._known.model(row.model)
-        of_base = self._review.bases.row(row.base)
+        of_base = self._review.bases.row(base)
         if base == NO_BASE and base not in self._known.bases:
             create_placeholder(self._ledger)
             self._known.bases[base] = Base(NO_BASE_ROOT)
@@ -106,12 +129,25 @@ class Recorder:
                 withhold=self._withhold,
                 **version_options(found.folder, base),
             )
+        if row.manifest_root not in ("", root_of(event)):
+            row.base = row.manifest_root = ""
+            raise MismatchError(
+                "its files have changed since they were planned",
+                "run the command without --apply, and check its base",
+            )
         if not model.owner:  # only now, so that an invalid version leaves no model behind
             self._record(self._model_event(row))
             model.owner, model.risk_tier = row.owner, row.risk_tier
         self._record(event)
         model.roots[row.subject] = root_of(event)
         return root_of(event)
+
+
+def _facts(event: dict[str, Any]) -> tuple[str, ...]:
+    """Return what a plan states about a model, a version or a base."""
+    if model := event.get("model_created"):
+        return model["owner"], model["risk_tier"]
+    return root_of(event), base_of(event) if "version_registered" in event else ""
 
 
 def _text(text: str) -> str | None:

@@ -19,7 +19,7 @@ from .._mlflow.names import environments, segment, stages
 from .._mlflow.tags import BASE_TAG, TIER_TAG
 from ..errors import InvalidError, NotFoundError, SystemRefusedError
 from .plan import Found, Row
-from .sources import MLFLOW
+from .sources import MLFLOW, log, without_credentials
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -35,7 +35,7 @@ class RegistryError(SystemRefusedError):
 
 @functools.lru_cache(maxsize=1)
 def _client(registry: str) -> Any:
-    uri = registry.removeprefix(MLFLOW)
+    uri = without_credentials(registry).removeprefix(MLFLOW)
     if not uri:
         raise InvalidError("mlflow: lacks the registry's URI", "write mlflow:https://HOST")
     # MLflow resolves the URIs of artifacts with these global settings.
@@ -94,6 +94,9 @@ def find(registry: str, live: Mapping[str, str], rows: Collection[Row]) -> Itera
         if version.source in _PROMPT_SOURCE_PLACEHOLDERS:
             continue
         model, number = models[version.name], str(version.version)
+        if version.status != "READY":  # its files may be incomplete
+            log.warning("%s/%s is not listed, because it is %s", model.name, number, version.status)
+            continue
         labels = sorted(alias for alias, to in model.aliases.items() if str(to) == number)
         if version.current_stage in ("Staging", "Production"):
             labels.append(version.current_stage)

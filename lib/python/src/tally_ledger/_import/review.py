@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .._ledger import Ledger
     from .plan import Plan, Row
 
-    # Yields the rows, and shows the progress of the step that the text names.
+    # Yields the rows, and shows the progress of the step that the text names, if any.
     Steps = Callable[[str, Sequence[Row]], Iterator[Row]]
 
 TIERS = ("low", "medium", "high")
@@ -35,7 +35,10 @@ def attempt(row: Row, status: str) -> Iterator[None]:
     except (TallyError, OSError) as error:
         if getattr(error, "retry", False) or isinstance(error, FATAL):
             raise
-        row.remark(str(error), status)
+        text = str(error)
+        if "--any-files" in text or "--prompts-for" in text:
+            text += " (with `tally register`, under the name in the plan)"
+        row.remark(text, status)
 
 
 class Review:
@@ -63,13 +66,12 @@ class Review:
         suspect = set(self.having("changed", "missing", "failed"))
         for row in self.plan.rows:
             self._begin(row)
-            confirmed = row.subject and row.manifest_root == self.known.root(row.subject)
-            if not confirmed or (compare and row.model):
+            if not self._is_confirmed(row) or (compare and row.model):
                 suspect.add(row)
-        baseless = [row for row in self.having("new") if row.model and row.source and not row.base]
-        for row in self.steps("finding bases", baseless):
-            with attempt(row, "new"):
-                row.base = sources.base_hint(self.location(row)) or given.get("base", "")
+        unread = [row for row in self.having("new") if row.model and row.source]
+        for row in self.steps("reading new versions", unread):
+            with attempt(row, "failed"):
+                self._read(row, given.get("base", ""))
         self.bases.add_rows(new)
         for row in self.having(""):
             self._begin(row)
@@ -78,19 +80,37 @@ class Review:
             with attempt(row, "failed"):
                 self._compare(row)
         self._check_rows()
+        self._warn()
         for model, rows in self.plan.models().items():
             for column in ("owner", "risk_tier"):
                 self._check_model(model, rows, column, given.get(column, ""))
 
+    def _is_confirmed(self, row: Row) -> bool:
+        """Tell whether a row's files were the registered ones when they were last accepted."""
+        return bool(row.subject) and self.known.root(row.subject) == row.manifest_root != ""
+
     def _begin(self, row: Row) -> None:
+        if row.status in ("changed", "missing") and not self._is_confirmed(row):
+            row.manifest_root = ""  # it has a new name, for other files
         row.status, row.note = "new", ""
-        row.owner, row.risk_tier = row.owner.removeprefix("principal/"), row.risk_tier.lower()
+        row.owner = row.owner.lower().removeprefix("principal/")
+        row.risk_tier = row.risk_tier.lower()
+        row.environment = " ".join(row.environment.lower().replace(",", " ").split())
         if not row.version:
             row.status, row.environment = "left out", ""
         elif not row.subject:
-            row.remark(f"the version must be MODEL/VERSION, where {names.RULE}", "incomplete")
+            why = f"the version must be MODEL/VERSION or base/NAME, where {names.RULE}"
+            row.remark(why, "incomplete")
         elif self.known.root(row.subject):
             row.status = "recorded"
+
+    def _read(self, row: Row, default_base: str) -> None:
+        """Find a new version's base and manifest root. Only its base is worth a download."""
+        location = self.location(row)
+        sources.check(location)
+        if not row.base or not (row.manifest_root or sources.is_url(location)):
+            named, row.manifest_root = sources.inspect(location)
+            row.base = row.base or named or default_base
 
     def _compare(self, row: Row) -> None:
         registered = self.known.root(row.subject)
@@ -123,9 +143,27 @@ class Review:
                 row.remark(self._lacks_source(row), "incomplete")
             elif row.model and not row.base:
                 row.remark("enter the base, or none if it was trained from scratch", "incomplete")
+            elif row.model and not self.bases.subject(row.base):
+                why = f"the row of its base {row.base} has no valid version"
+                row.remark(f"{why}; enter one there, or another base here", "incomplete")
+            elif row.is_base:
+                with attempt(row, "incomplete"):
+                    sources.check(self.location(row))
         for row in self.plan.rows:
             if row.model and count[row.subject] > 1:
                 row.remark("another row has the same version name", "incomplete")
+
+    def _warn(self) -> None:
+        """Note what does not prevent recording, but is probably a mistake."""
+        first = {row.manifest_root: row for row in reversed(self.plan.rows) if row.model}
+        for row in self.having("new", "incomplete"):
+            if row.manifest_root and (same := first.get(row.manifest_root, row)) is not row:
+                row.remark(f"it has the same files as {same.version}")
+            for name in self.unknown_environments(row):
+                row.remark(f"no environment {name} is registered")
+
+    def unknown_environments(self, row: Row) -> list[str]:
+        return [name for name in row.environment.split() if name not in self.known.environments]
 
     def _lacks_source(self, row: Row) -> str:
         if row.model:
@@ -140,7 +178,7 @@ class Review:
         pending = {row for row in rows if not self.known.root(row.subject)}
         stated = {getattr(row, column) for row in pending} - {""}
         # A model that merely has the same name does not decide; one that this plan imported does.
-        if not stated and any(row.manifest_root for row in rows if row not in pending):
+        if not stated and any(map(self._is_confirmed, rows)):
             stated = {recorded}
         stated = (stated or {getattr(row, column) for row in rows} - {""} or {given}) - {""}
         value, problem = min(stated, default=""), ""
@@ -173,7 +211,9 @@ class Review:
             places = set(row.environment.split()) or places
             if not row.subject or not self.known.root(row.subject):
                 found[row] = "it is not recorded"
-            elif row.status in ("changed", "incomplete"):
+            elif row.status in ("changed", "incomplete") or (
+                row.source and not self._is_confirmed(row)
+            ):
                 found[row] = "its files are not known to be the registered ones"
             elif not places:
                 found[row] = f"no environment is given for {row.live}; pass --live"
@@ -184,8 +224,8 @@ class Review:
 
     def _no(self, gate: Gate, row: Row, environment: str) -> str:
         """Return why a version may not run in an environment, or "" if it may."""
-        if not names.is_valid(environment):
-            return f"{environment} is not the name of an environment"
+        if environment not in self.known.environments:
+            return f"no environment {environment} is registered"
         question = Question(strict=False, environment=environment, version=row.subject)
         try:
             answer = self.ledger._answer(gate, question.about(None)).answer

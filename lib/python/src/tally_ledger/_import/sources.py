@@ -10,7 +10,9 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .._locations import Fetched, fetched, is_remote, public
+from .._folder import manifest_root
+from .._locations import Fetched, demand_client, fetched, is_remote, public
+from .._locations_download import needs
 from .._mlflow.events import STANDALONE, flavours_of
 from ..errors import InvalidError, NotFoundError
 from .names import natural, tidy
@@ -45,19 +47,15 @@ def _registry() -> ModuleType:
     os.environ.setdefault("MLFLOW_DISABLE_TELEMETRY", "true")
     os.environ.setdefault("MLFLOW_ENABLE_ARTIFACTS_PROGRESS_BAR", "false")
     os.environ.setdefault("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "2")
-    try:
+    with needs("mlflow"):
         from . import registry
-    except ModuleNotFoundError as error:
-        raise InvalidError(
-            f"MLflow's client cannot be loaded: {error}", "install tally-ledger[mlflow]"
-        ) from None
     return registry
 
 
 def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
     """List the versions of a source. `rows` are those that the plan already has."""
     if source.startswith(MLFLOW):
-        return list(_registry().find(_public(source).rstrip("/"), live, rows))
+        return list(_registry().find(without_credentials(source).rstrip("/"), live, rows))
     if is_remote(source):
         raise InvalidError(
             "--from is a URL",
@@ -69,7 +67,8 @@ def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
     return _in_tree(path) if path.is_dir() else _in_list(path)
 
 
-def _public(location: str) -> str:
+def without_credentials(location: str) -> str:
+    """Return a location that a plan may contain, and refuse any other."""
     url = location.removeprefix(MLFLOW)
     if public(url) != url:
         raise InvalidError(
@@ -97,13 +96,28 @@ def files(location: str) -> Iterator[Fetched]:
         yield found
 
 
-def base_hint(location: str) -> str:
-    """Return what the files at a location call their base, or "" if they name none."""
+def check(location: str) -> None:
+    """Raise the errors of an absolute location that are evident without a download."""
+    if location.startswith(MLFLOW):
+        _registry()
+    elif is_remote(location):
+        if not location.startswith("file:"):
+            demand_client(location)
+    elif not os.path.exists(location):  # noqa: PTH110
+        how = "if a spreadsheet has replaced letters with ?, restore them and save it as CSV UTF-8"
+        raise NotFoundError(f"{location} does not exist", how if "?" in location else "")
+
+
+def inspect(location: str) -> tuple[str, str]:
+    """Return what the files at a location call their base, and their manifest root.
+
+    Either may be "". The versions of MLflow are not meant to change, so they are only sampled.
+    """
     if location.startswith(MLFLOW):
         with _registry().sampled(location, HINT_FILES) as folder:
-            return _hint(folder)
-    with fetched(location) as found:
-        return _hint(found.folder)
+            return _hint(folder), ""
+    with files(location) as found:
+        return _hint(found.folder), manifest_root(found.folder)
 
 
 # ---- what the files say ----
@@ -200,7 +214,7 @@ def _in_list(path: Path) -> list[Found]:
         given = {name: unguarded(cell.strip()) for name, cell in zip(columns, cells, strict=True)}
         if not given[key]:
             raise InvalidError(f"row {number} of {path} has no {key}")
-        row = Row(source=absolute(_public(given[key]), path.parent))
+        row = Row(source=absolute(without_credentials(given[key]), path.parent))
         for name in EDITED[1:]:
             setattr(row, name, given.get(name, ""))
         if row.base.startswith(("./", "../")):

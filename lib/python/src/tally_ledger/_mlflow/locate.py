@@ -14,6 +14,7 @@ from mlflow.store.artifact.local_artifact_repo import LocalArtifactRepository
 from mlflow.store.artifact.runs_artifact_repo import RunsArtifactRepository
 from mlflow.utils.uri import append_to_uri_path
 
+from .. import _scratch
 from ..errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -63,7 +64,7 @@ def downloaded(uri: str, repository: Any, path: str) -> Iterator[str]:
     with contextlib.ExitStack() as stack:
         with reading(uri):
             local = isinstance(repository, LocalArtifactRepository)
-            copy = None if local else stack.enter_context(tempfile.TemporaryDirectory())
+            copy = None if local else tempfile.mkdtemp(dir=stack.enter_context(_scratch.download()))
             folder = repository.download_artifacts(path, copy)
         yield folder
 
