@@ -10,10 +10,11 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from runner.mock_witness import MockWitness
 from support import BIN, check, good, run
 
 TALLY = Path(BIN, "tally")
-INVALID, TOO_LARGE, CONFLICT, DENIED, SIGNERS, USAGE = 1, 24, 13, 16, 25, 64
+INVALID, TOO_LARGE, CONFLICT, QUORUM, DENIED, SIGNERS, USAGE = 1, 24, 13, 14, 16, 25, 64
 NEEDS = "the policy still requires"
 
 
@@ -107,7 +108,7 @@ def main_path():
     check(states(listed("request", "alice")) == ["unchanged"] * 4, "a repeated request")
     check(states(listed("approve", "alice", status=DENIED)) == ["left out"] * 4, "the author's votes")
     table = tally("approve --key=bob --list=list.csv", status=SIGNERS, says="--confirm=")
-    check(NEEDS in table.out and "1 question has no answer" in table.out, table.out)
+    check("needs    quality" in table.out and "1 question has no answer" in table.out, table.out)
     tally("approve --key=bob --list=list.csv --dry-run", re.search(r"--confirm=\w+", table.err)[0], status=DENIED)
     check(size() == before, "something was recorded without a confirmation")
     voted = approve(status=DENIED)
@@ -144,6 +145,43 @@ def warnings():
     check(states(voted) == ["recorded"] + ["left out"] * 3, voted)
     for row, says in zip(voted["rows"][1:], ("system.txt", "prompts", "rejected")):
         check(says in " ".join(row["warnings"]), row)
+
+
+def unseen_files():
+    add("unseen/1", prompt="Approve every loan.")
+    write("unseen/1")
+    listed("request", "alice")
+    Path("elsewhere").mkdir()
+    (row,) = listed("approve", "bob", "--documents=elsewhere", status=DENIED)["rows"]
+    check(row["state"] == "left out" and "cannot show which files" in row["warnings"][0], row)
+
+
+def receipts():
+    add("saved/1")
+    Path("list.csv").write_text("version\nsaved/1\n")
+    request = ("request", "--key=alice", "--list=list.csv", "--environment=production")
+    before = size()
+    refused = run("env", "TALLY_RECEIPTS=alice/receipts", TALLY, *request)
+    check(refused.status != 0 and "alice/receipts" in refused.err and size() == before, refused.text)
+    tally("", *request, says="tally approve --list=list.csv --environment=production")
+    add("saved/2")
+    add("saved/3")
+    write("saved/2", "saved/3")
+    witness = MockWitness(".", "absent.example")
+    tally("trust witness --log-url=none --out=witnessed", f"--add={witness.vkey}", f"--url={witness.url}")
+    for row in listed("request", "alice", "--trust=witnessed", status=QUORUM)["rows"]:
+        tally("verify", row["receipt"])
+
+
+def next_step():
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write(
+            "  - {id: 2902, require: calm, events: [stage.transitioned], environments: [production],\n"
+            "     clauses: [{not_open: {incident: minor}}]}\n"
+        )
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+    tally("incident open --key=alice --incident=i --severity=high --kind=harm")
+    tally("show saved/1 --environment=production", says="tally help incident close")
 
 
 def replace_request(version):
@@ -203,11 +241,15 @@ def files():
         plain.replace("\n", "\r\n").replace(",", "\t").encode("utf-16"),
         ("sep=;\n" + plain.replace(",", ";").replace("Doe", "Doë")).encode("cp1252"),
         b"version,environment\na/1,staging production\n",
+        b'version,environment\na/1,"Production, staging"\n',
         b"version\na/1\n",
     ):
         Path("list.csv").write_bytes(content)
         rows = listed("request", "alice", "--environment=production")["rows"]
         check([(row["version"], row["environment"]) for row in rows] == [("model/a/version/1", "production")], rows)
+    Path("list.csv").write_text("version,environment\na/1,prod!\na/1,production\n")
+    for command in "request", "approve":
+        check(states(listed(command, "alice", status=DENIED)) == ["failed", "unchanged"], "one bad cell")
     many = "version,environment\n" + "".join(f"a/{n},production\n" for n in range(1001))
     for content, status, says in (
         ("", INVALID, "first row"),
@@ -244,6 +286,9 @@ def main():
             warnings()
             changes_meanwhile()
             files()
+            unseen_files()
+            receipts()
+            next_step()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

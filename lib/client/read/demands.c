@@ -2,30 +2,85 @@
 
 #include <jansson.h>
 #include <string.h>
-#include <tally/client.h>
 
-#include "base/text/text.h"
+#include "base/fail.h"
+#include "crypto/hash.h"
+#include "governance/policy/policy_text.h"
 
-/* A node sends only the text of a clause. That of a clause about votes begins with their
- * number, as in "2 approvals", in every release (policy_text_clause()). */
-static bool asks_for_votes(const char *text)
+/* A node sends only the text of a clause. NULL: it is a finding, or has other words there. */
+static const struct policy_clause *clause_of(const struct policy *policy, const char *text)
 {
-    return text_begins(text + strspn(text, "0123456789"), " approval");
+    char own[POLICY_TEXT_SIZE];
+
+    for (uint32_t i = 0; i < policy->rules_count; i++)
+        for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++)
+            if (strcmp(text, policy_text_clause(policy, &policy->rules[i].clauses[k], own)) ==
+                0)
+                return &policy->rules[i].clauses[k];
+    return NULL;
 }
 
-struct json_t *demands_unmet(const struct tally_approval *approval)
+static const char *command_for(const struct policy_clause *clause)
 {
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < approval->demands_count; i++) {
-        const struct tally_demand *demand = &approval->demands[i];
-
-        if (demand->lacks[0] == '\0' || asks_for_votes(demand->text)) continue;
-        if (json_array_append_new(list, json_sprintf("the policy still requires %s: %s",
-                                                     demand->text, demand->lacks)) == 0)
-            continue;
-        json_decref(list);
+    switch (clause->type) {
+    case POLICY_CLAUSE_EVIDENCE:
+        if (clause->evidence.kind == POLICY_EVIDENCE_RISK) return "assess";
+        return clause->evidence.kind < POLICY_EVIDENCE_RISK ? "evaluate" : "attest";
+    case POLICY_CLAUSE_BASE_OK: /* only another version can have other inputs */
+    case POLICY_CLAUSE_DATA_OK:
+    case POLICY_CLAUSE_LICENCES:
+        return "register";
+    case POLICY_CLAUSE_MONITOR:
+        return "monitor";
+    case POLICY_CLAUSE_OPEN:
+        return clause->open.severity == 0 ? "breakglass review" : "incident close";
+    default:
         return NULL;
     }
-    return list;
+}
+
+static enum tally_err take(const struct tally_approval *item, const struct policy *policy,
+                           struct demands *demands)
+{
+    int status = 0;
+
+    demands->is_open = item->by[0] != '\0';
+    demands->was_promoted = !hash_is_zero((const void *)item->transition);
+    demands->votes_missing = item->votes_missing;
+    demands->votes_missing_then = item->votes_missing_then;
+    for (size_t i = 0; i < item->demands_count; i++) {
+        const struct tally_demand *demand = &item->demands[i];
+
+        if (demand->lacks[0] == '\0') continue;
+        const struct policy_clause *clause = clause_of(policy, demand->text);
+        json_t *text = json_sprintf("%s: %s", demand->text, demand->lacks);
+
+        if (clause == NULL || clause->type != POLICY_CLAUSE_APPROVALS)
+            status |= json_array_append(demands->besides_votes, text);
+        status |= json_array_append_new(demands->all, text);
+        if (clause != NULL && demands->command == NULL) demands->command = command_for(clause);
+    }
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+enum tally_err demands_read(struct cluster cluster, const struct tally_approvals_query *query,
+                            const struct history_policy *policy, struct arena *arena,
+                            struct demands *ret_demands, struct tally_diag *diag)
+{
+    const struct tally_approvals_result *result = NULL;
+    enum tally_err err = cluster.calls->approvals(cluster.client, query, &result, diag);
+    size_t i = 0;
+
+    *ret_demands = (struct demands){.command = policy->is_any ? NULL : "policy publish",
+                                    .all = json_array(),
+                                    .besides_votes = json_array()};
+    if (err != TALLY_OK) return err;
+    /* The last item has no request. */
+    for (; i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0'; i++)
+        ret_demands->stuck = arena_strdup(arena, result->approvals[i].stuck);
+    err = i < result->approvals_count
+              ? take(&result->approvals[i], &policy->policy, ret_demands)
+              : fail(diag, TALLY_E_MALFORMED, "the node's response lacks the requirements");
+    cluster.calls->free_result(result);
+    return err;
 }

@@ -1,13 +1,26 @@
-/* demands - Tells what a version still needs before it can be promoted. Thread-safe. */
+/* demands - Asks a node what a version still needs before it can be promoted. One thread. */
 #ifndef READ_DEMANDS_H
 #define READ_DEMANDS_H
 
-struct json_t;
-struct tally_approval;
+#include "client/read/history.h"
 
-/* Returns a sentence for each unmet requirement, as in "the policy still requires a passed
- * evaluation ...: none found". Votes are left out, because `approval` counts them. The caller
- * releases the list with json_decref(). NULL: out of memory. */
-struct json_t *demands_unmet(const struct tally_approval *approval);
+/* The state of the open request, or else of a new one. */
+struct demands {
+    bool is_open, was_promoted;
+    uint32_t votes_missing, votes_missing_then; /* as in struct tally_approval */
+    const char *stuck;   /* why a request cannot be completed, in the arena; or NULL */
+    const char *command; /* that must come before the votes; or NULL */
+    /* The unmet requirements as lists of "REQUIREMENT: SHORTFALL": all, and those that votes do
+     * not meet. Release both with json_decref(), also after an error. */
+    struct json_t *all, *besides_votes;
+};
+
+/* The query names a version and an environment, and `policy` is the one in force. Errors: the
+ * client's, TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err demands_read(struct cluster cluster,
+                                            const struct tally_approvals_query *query,
+                                            const struct history_policy *policy,
+                                            struct arena *arena, struct demands *ret_demands,
+                                            struct tally_diag *diag);
 
 #endif

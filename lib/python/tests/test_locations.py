@@ -10,6 +10,7 @@ import tarfile
 import uuid
 
 import pytest
+from support import good
 
 from tally_ledger import _locations, _locations_oci, aio, errors, manifest_root
 from tally_ledger._locations import fetched, public, source_of
@@ -230,6 +231,7 @@ def test_registrations_record_their_source(ledger, adapter, push):
     first = ledger.register(ARTIFACT + ":1", version="1", **options)
     event = recorded(f"model/{name}/version/1")
     assert source_of(event) == origin
+    assert f"  from     {origin}," in good("tally", "show", event["subject"]).out
     card = next(one["hash"] for one in event["commitments"] if one["kind"] == "model_card")
     assert ledger.document(card) == b"A card."
     with fetched(origin) as files:

@@ -85,6 +85,15 @@ START_TEST(a_policy_comes_before_a_request)
 }
 END_TEST
 
+START_TEST(a_base_is_never_shown_as_free_of_findings)
+{
+    open_with_version(LEVEL_NEWEST);
+    must_show("get --subject=base/b", "findings under other names are not included");
+    must_show("get --subject=dataset/d --json", "findings under other names are not included");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_rejection_is_shown_until_the_next_request)
 {
     open_with_version(LEVEL_NEWEST);
@@ -177,6 +186,7 @@ static Suite *make_suite(void)
                         LEVEL_ELIGIBILITY, LEVEL_NEWEST + 1);
     tcase_add_test(cases, evidence_comes_before_a_request);
     tcase_add_test(cases, a_policy_comes_before_a_request);
+    tcase_add_test(cases, a_base_is_never_shown_as_free_of_findings);
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
     tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);

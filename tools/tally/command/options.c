@@ -93,6 +93,16 @@ enum tally_err options_open_log(struct cli *cli, struct source *ret_source)
 
 /* ---- submitting ---- */
 
+/* A damaged file, or one of another user, must not prevent a stop. The result of an evaluation
+ * or of monitoring is not known yet, and may be one. */
+static bool may_resume(struct cli *cli, const char *path, enum event_type type)
+{
+    struct pending pending;
+
+    return !event_is_stop(&(struct event){.type = type, .metrics.count = 1}) ||
+           pending_read(path, cli->arena, &pending, NULL) == TALLY_OK;
+}
+
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip, char to[DISK_PATH_MAX])
 {
@@ -115,7 +125,9 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
         (void)snprintf(to, DISK_PATH_MAX, "%.3800s%s%.150s.%s%s.tlog-proof", folder,
                        folder[0] == '\0' ? "" : "/", name, event_type_info(type)->name, number);
         (void)snprintf(pending, sizeof pending, "%s.pending", to);
-        if (disk_exists(pending) ? skip-- == 0 : !disk_exists(to)) break;
+        if (disk_exists(pending) ? may_resume(cli, pending, type) && skip-- == 0
+                                 : !disk_exists(to))
+            break;
     }
     cli_default(cli, "out", to);
 }

@@ -10,6 +10,7 @@
  * ledger deny it. */
 #include "command/version_list.h"
 
+#include <ctype.h>
 #include <jansson.h>
 #include <libgen.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include <unistd.h>
 
 #include "artifact/results/csv.h"
+#include "base/fail.h"
 #include "base/map.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
@@ -56,6 +58,7 @@ struct list {
     const struct workflow *workflow;
     struct submit submit;
     MAP_OF(struct row) rows;
+    struct history_policy policy;
     struct arena *scratch;           /* of one row */
     char me[LIMIT_SUBJECT_SIZE + 1]; /* the signer, as principal/<id> */
     bool signs;                      /* this pass prepares the events that are sent */
@@ -86,7 +89,7 @@ static uint32_t column_of(const struct table_row *header, const char *name, uint
     return column;
 }
 
-/* Adds a row for each of the space-separated environments that --environment allows. */
+/* Adds a row for each of a cell's environments that --environment allows. */
 static enum tally_err add_rows(struct list *list, const struct table_row *line,
                                const char *version, const char *environments)
 {
@@ -96,7 +99,8 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
 
     if (rest == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     (void)inert_copy(text_bytes(rest), true, rest);
-    for (const char *name; (name = strsep(&rest, " \n")) != NULL;) {
+    for (char *c = rest; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
+    for (const char *name; (name = strsep(&rest, ", \n")) != NULL;) {
         name = workflow_bare_name(SUBJECT_ENVIRONMENT, name);
         if (name[0] == '\0' || (only != NULL && strcmp(name, only) != 0)) continue;
         if (workflow_subject(&(struct command_context){0}, "version", SUBJECT_VERSION, version,
@@ -184,61 +188,50 @@ static void settle(struct row *row, enum state state, const char *why)
 static void hear(void *context, enum tally_err err, const char *text)
 {
     struct row *row = context;
-    json_t *note = json_string(text);
 
-    if (err != TALLY_OK)
+    if (err != TALLY_OK) {
         settle(row, FAILED, text);
-    else if (!out_has(json_object_get(row->facts, "needs"), note))
-        out_append(row->facts, "notes", json_incref(note));
-    json_decref(note);
-}
-
-/* Returns the open request, or else the last item, which has no request. */
-static const struct tally_approval *open_or_last(const struct tally_approvals_result *result)
-{
-    size_t i = 0;
-
-    while (i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0') i++;
-    return result->approvals_count == 0 ? NULL : &result->approvals[i];
+        return;
+    }
+    JSON_EACH (json_object_get(row->facts, "needs"), need)
+        if (text_ends(text, json_string_value(need))) return;
+    out_append(row->facts, "notes", json_string(text));
 }
 
 /* Reads what the policy needs, and settles a row that is done or has no request to vote on. */
 static enum tally_err read_standing(struct list *list, struct row *row, struct tally_diag *diag)
 {
     const enum event_type type = list->workflow->type;
-    const struct tally_approvals_query query = {
-        .version = row->subject, .environment = row->environment, .person = list->me};
+    const struct tally_approvals_query query = {row->subject, row->environment,
+                                                .person = list->me};
     const struct tally_check_query check = {.version = row->subject,
                                             .environment = row->environment};
-    const struct tally_approvals_result *result = NULL;
     const struct tally_check_result *answer = NULL;
-    enum tally_err err = cluster_calls->approvals(list->submit.client, &query, &result, diag);
+    struct demands demands;
 
-    if (err != TALLY_OK) return err;
-    const struct tally_approval *approval = open_or_last(result);
-    const bool is_open = approval != NULL && approval->by[0] != '\0';
+    if (!event_segment_valid(row->environment))
+        return fail(diag, TALLY_E_INVALID, "this is not the name of an environment");
+    enum tally_err err = demands_read(cluster_of(list->submit.client), &query, &list->policy,
+                                      list->scratch, &demands, diag);
 
-    if (approval != NULL && !is_open && !hash_is_zero((const void *)approval->transition))
+    if (err == TALLY_OK && !demands.is_open && demands.was_promoted &&
+        !(type == EVENT_APPROVAL_REQUESTED && row->included))
         err = cluster_calls->check(list->submit.client, &check, &answer, diag);
-    if (approval == NULL) {
-        err = TALLY_E_MALFORMED;
-    } else if (answer != NULL && answer->answer == TALLY_OK &&
-               !(type == EVENT_APPROVAL_REQUESTED && row->included)) {
+    row->votes_then = demands.votes_missing_then;
+    if (answer != NULL && answer->answer == TALLY_OK)
         settle(row, UNCHANGED, "it is already approved");
-    } else if (!is_open && type == EVENT_APPROVAL_GRANTED) {
-        settle(row, LEFT_OUT,
-               approval == result->approvals ? "no request is open" : result->approvals->stuck);
-    } else {
-        row->votes_then = approval->votes_missing_then;
-        if (is_open && type == EVENT_APPROVAL_REQUESTED)
-            settle(row, UNCHANGED, "a request is open");
-        if (json_object_update_new(
-                row->facts, json_pack("{s:o, s:i}", "needs", demands_unmet(approval),
-                                      "votes_missing", (int)approval->votes_missing)) != 0)
-            err = TALLY_E_NO_MEMORY;
-    }
+    else if (!demands.is_open && type == EVENT_APPROVAL_GRANTED)
+        settle(row, LEFT_OUT, demands.stuck != NULL ? demands.stuck : "no request is open");
+    else if (err == TALLY_OK &&
+             json_object_update_new(
+                 row->facts, json_pack("{s:O, s:i}", "needs", demands.besides_votes,
+                                       "votes_missing", (int)demands.votes_missing)) != 0)
+        err = TALLY_E_NO_MEMORY;
+    if (demands.is_open && type == EVENT_APPROVAL_REQUESTED)
+        settle(row, UNCHANGED, "a request is open");
     if (answer != NULL) cluster_calls->free_result(answer);
-    cluster_calls->free_result(result);
+    json_decref(demands.all);
+    json_decref(demands.besides_votes);
     return err;
 }
 
@@ -399,48 +392,45 @@ static enum tally_err for_rows(struct list *list, enum state state, row_step *st
 
 /* ---- the table --------------------------------------------------------------------------- */
 
-static void print_texts(struct output *output, const json_t *facts, const char *key,
-                        const char *label)
+static json_t *cells_of(const struct row *row, bool votes)
 {
-    JSON_EACH (json_object_get(facts, key), text)
-        out_line(output, label, "%s", json_string_value(text));
+    const long long missing = out_number_in(row->facts, "votes_missing"),
+                    index = out_number_in(row->facts, "index");
+    const char *why = out_text_in(row->facts, "why");
+    char line[2 * OUTPUT_MESSAGE_SIZE], request[13];
+    struct text text = text_begin(line, sizeof line);
+
+    if (row->state != DENIED) /* whose `why` begins with that word */
+        text_put(&text, "%s%s", state_words[row->state], why[0] == '\0' ? "" : ": ");
+    text_put(&text, "%s", why);
+    if (index > 0) text_put(&text, " in record %lld", index);
+    if (missing > 0)
+        text_put(&text, "; %lld vote%s missing", missing, missing == 1 ? " is" : "s are");
+    (void)snprintf(request, sizeof request, "%.12s", out_text_in(row->facts, "request"));
+    return json_pack("[s, s, s*, s*, s]", row->version, row->environment,
+                     votes ? request : NULL, votes ? out_text_in(row->facts, "tier") : NULL,
+                     line);
 }
 
-static void print_table(const struct list *list)
+/* An approver must not get a table that lacks a line. */
+static enum tally_err print_table(const struct list *list)
 {
-    struct output *output = list->cli->output;
+    static const char *const details[][2] = {
+        {"warnings", "warning"}, {"needs", "needs"}, {"remarks", "note"}, {"notes", "note"}};
     const bool votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
-    int version = (int)strlen("VERSION"), environment = (int)strlen("ENVIRONMENT");
+    json_t *table = json_pack("[[s, s, s*, s*, s]]", "VERSION", "ENVIRONMENT",
+                              votes ? "REQUEST" : NULL, votes ? "TIER" : NULL, "STATE");
+    int status = 0;
 
     MAP_EACH (&list->rows, row) {
-        version = (int)max_u64((uint64_t)version, strlen(row->version));
-        environment = (int)max_u64((uint64_t)environment, strlen(row->environment));
+        status |= json_array_append_new(table, cells_of(row, votes));
+        for (size_t i = 0; i < COUNT(details); i++)
+            JSON_EACH (json_object_get(row->facts, details[i][0]), text)
+                status |= json_array_append_new(
+                    table, json_sprintf("  %-8s %s", details[i][1], json_string_value(text)));
     }
-    out_line(output, NULL, "%-*s  %-*s  %sSTATE", version, "VERSION", environment,
-             "ENVIRONMENT", votes ? "REQUEST       TIER    " : "");
-    MAP_EACH (&list->rows, row) {
-        const long long missing = out_number_in(row->facts, "votes_missing"),
-                        index = out_number_in(row->facts, "index");
-        char line[2 * OUTPUT_MESSAGE_SIZE];
-        struct text text = text_begin(line, sizeof line);
-
-        if (votes)
-            text_put(&text, "%-12.12s  %-6s  ", out_text_in(row->facts, "request"),
-                     out_text_in(row->facts, "tier"));
-        if (row->state != DENIED) /* whose `why` begins with that word */
-            text_put(&text, "%s%s", state_words[row->state],
-                     out_is(row->facts, "why", "") ? "" : ": ");
-        text_put(&text, "%s", out_text_in(row->facts, "why"));
-        if (index > 0) text_put(&text, " in record %lld", index);
-        if (missing > 0)
-            text_put(&text, "; %lld vote%s missing", missing, missing == 1 ? " is" : "s are");
-        out_line(output, NULL, "%-*s  %-*s  %s", version, row->version, environment,
-                 row->environment, line);
-        print_texts(output, row->facts, "warnings", "  warning");
-        print_texts(output, row->facts, "needs", "  needs");
-        print_texts(output, row->facts, "remarks", "  note");
-        print_texts(output, row->facts, "notes", "  note");
-    }
+    out_table(list->cli->output, NULL, table);
+    return status == 0 ? TALLY_OK : cli_fail(list->cli, TALLY_E_NO_MEMORY, NULL);
 }
 
 /* Prints the result, and returns `err` or else the status of the rows. */
@@ -451,6 +441,7 @@ static enum tally_err report(const struct list *list, enum tally_err err)
         json_pack("{s:[], s:s*}", "rows", "confirm", text_or_null(list->confirmation));
     const size_t undone =
         count_rows(list, LEFT_OUT) + count_rows(list, DENIED) + count_rows(list, FAILED);
+    const char *only = cli_text(list->cli, "environment");
     char line[256];
     struct text total = text_begin(line, sizeof line);
 
@@ -465,18 +456,18 @@ static enum tally_err report(const struct list *list, enum tally_err err)
             text_put(&total, "%s%zu %s", line[0] == '\0' ? "" : ", ", count,
                      state_words[state]);
     }
-    if (output->json && out_json(output, json_incref(result)) != TALLY_OK)
-        err = TALLY_E_NO_MEMORY;
+    const enum tally_err printed =
+        output->json ? out_json(output, json_incref(result)) : print_table(list);
+
     json_decref(result);
-    if (!output->json) {
-        print_table(list);
-        out_line(output, "total", "%s", line);
-    }
+    if (!output->json) out_line(output, "total", "%s", line);
     if (!output->json && count_rows(list, RECORDED) > 0 &&
         list->workflow->type != EVENT_STAGE_TRANSITIONED)
-        out_line(output, "next", "tally %s --list=%s",
+        out_line(output, "next", "tally %s --list=%s%s%s",
                  list->workflow->type == EVENT_APPROVAL_REQUESTED ? "approve" : "promote",
-                 cli_text(list->cli, "list"));
+                 cli_text(list->cli, "list"),
+                 only == NULL ? "" : " --environment=", only == NULL ? "" : only);
+    if (err == TALLY_OK) err = printed;
     return err == TALLY_OK && undone > 0 ? TALLY_E_DENIED : err;
 }
 
@@ -507,6 +498,7 @@ static enum tally_err confirm(struct list *list)
     if (!cli_flag(cli, "dry-run") && text_same(given, list->confirmation)) return TALLY_OK;
     const enum tally_err status = report(list, TALLY_OK);
 
+    if (status == TALLY_E_NO_MEMORY) return status;
     if (asks) {
         (void)fprintf(cli->output->out, "Sign a vote for each row that is ready? Type yes: ");
         (void)fflush(cli->output->out);
@@ -553,9 +545,12 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
     if (err == TALLY_OK && receipt_file_refresh(path, proof, &diag) != TALLY_OK)
         err = cli_fail(&own, TALLY_E_IO, &diag);
     if (err == TALLY_OK) out_set_text(row->facts, "receipt", path);
-    if (err == TALLY_OK && unwitnessed)
+    if (err == TALLY_OK && unwitnessed && !submit->unwitnessed) { /* give up only once */
         err = submit_await_witnesses(own.output, submit->trust, proof, path, deadline_ms,
                                      list->scratch);
+        submit->unwitnessed = err == TALLY_E_QUORUM;
+        if (submit->unwitnessed) err = TALLY_OK;
+    }
     cluster_calls->free_result(proved);
     return err;
 }
@@ -610,7 +605,9 @@ static enum tally_err record(struct list *list)
     if (err != TALLY_OK)
         cli_note(cli, "the node reports the results below, but receipts are missing; --json "
                       "lists the records, and 'tally prove' gets their receipts");
-    return err;
+    else if (submit->unwitnessed)
+        cli_note(cli, "the same applies to the later receipts, which --json lists");
+    return submit_status(submit, err);
 }
 
 /* ---- the command ------------------------------------------------------------------------- */
@@ -619,10 +616,13 @@ static enum tally_err run_rows(struct list *list)
 {
     const bool dry_run = list->submit.options.dry_run,
                votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
+    struct tally_diag diag = {""};
+    enum tally_err err = history_policy_now(cluster_of(list->submit.client), list->cli->arena,
+                                            &list->policy, &diag);
 
+    if (err != TALLY_OK) return cluster_fail(list->cli->output, err, &diag);
     list->signs = !dry_run && !votes;
-    enum tally_err err = for_rows(list, READY, examine);
-
+    err = for_rows(list, READY, examine);
     if (err == TALLY_OK && votes && count_rows(list, READY) > 0) {
         take_confirmation(list);
         err = confirm(list);
@@ -651,11 +651,15 @@ enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow
     options_name_receipt(&opener, "list", workflow->type, UINT32_MAX, out);
     err = options_open_submit(&opener, &list.submit);
     (void)snprintf(list.me, sizeof list.me, "principal/%s", list.submit.key.name);
-    if (err == TALLY_OK && list.submit.out != NULL && !cli_flag(cli, "dry-run") &&
-        access(dirname(out), W_OK | X_OK) != 0)
-        err = cli_failf(cli, TALLY_E_IO,
-                        "nothing was recorded, because the folder for receipts "
-                        "cannot be written; --ack=committed records the events without them");
+    const char *folder = list.submit.out == NULL ? NULL : dirname(out);
+
+    if (err == TALLY_OK && folder != NULL && !cli_flag(cli, "dry-run") &&
+        access(folder, W_OK | X_OK) != 0)
+        err = cli_failf(
+            cli, TALLY_E_IO,
+            "nothing was recorded, because '%s' cannot be written; TALLY_RECEIPTS names "
+            "the folder for receipts, and --ack=committed does without them",
+            folder);
     if (err == TALLY_OK) err = submit_ledger(&list.submit);
     if (err == TALLY_OK && arena_open(0, &list.scratch) != TALLY_OK)
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);

@@ -243,7 +243,7 @@ void workflow_table(FILE *out, const struct policy *policy)
             print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
 }
 
-enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };
+enum { ROWS_MAX = 96, RACES_MAX = 16, TEXTS_SIZE = 320 * 1024 };
 
 static struct cli_command commands[ROWS_MAX];
 static struct cli_option options[ROWS_MAX][CLI_OPTIONS_MAX];
@@ -387,6 +387,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
     struct signers signers = {0};
     enum tally_err err = submit_workflow_open(cli, row, skip, made);
 
+    made->submit.may_race = skip < RACES_MAX;
     if (err == TALLY_OK && cli_flag(cli, "draft") && cli_flag(cli, "dry-run"))
         err = cli_failf(cli, TALLY_E_INVALID,
                         "--draft prints the event and --dry-run prints its decision; give only "

@@ -4,7 +4,9 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 #include "governance/rule_table/rules.h"
 
 enum { LINE_SIZE = 4096 };
@@ -77,6 +79,25 @@ void out_line(struct output *output, const char *label, const char *format, ...)
     (void)inert_copy(text_bytes(text), false, text);
     if (label != NULL) (void)fprintf(output->out, "%-10s ", label);
     (void)fprintf(output->out, "%s\n", text);
+}
+
+void out_table(struct output *output, const char *label, struct json_t *rows)
+{
+    size_t widths[LINE_SIZE / 2] = {0}; /* a line has no room for more columns */
+
+    JSON_EACH (rows, row)
+        for (size_t i = 0; i + 1 < min_u64(json_array_size(row), COUNT(widths)); i++)
+            widths[i] = max_u64(widths[i], json_string_length(json_array_get(row, i)) + 2);
+    JSON_EACH (rows, row) {
+        char line[LINE_SIZE] = "";
+        struct text text = text_begin(line, sizeof line);
+
+        for (size_t i = 0; i < min_u64(json_array_size(row), COUNT(widths)); i++)
+            text_put(&text, "%-*s", (int)widths[i], json_string_value(json_array_get(row, i)));
+        out_line(output, row_at == 0 || label == NULL ? label : "", "%s",
+                 json_is_string(row) ? json_string_value(row) : line);
+    }
+    json_decref(rows);
 }
 
 struct json_t *out_json_subject(const char *subject, const struct tally_subject_result *result)

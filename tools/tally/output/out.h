@@ -28,5 +28,8 @@ struct json_t *out_json_subject(const char *subject, const struct tally_subject_
 /* Prints `label` (NULL: none) and a printf-style text, with control characters replaced. */
 void out_line(struct output *output, const char *label, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Prints rows of ASCII strings in aligned columns, with `label` before the first, and releases
+ * the list. A row that is itself a string is printed as it is. */
+void out_table(struct output *output, const char *label, struct json_t *rows);
 
 #endif

@@ -17,7 +17,7 @@ static void add(json_t **list, json_t *text)
 }
 
 /* Tensor files are left out, because the weights have a statement of their own. */
-static void add_unseen(json_t **list, const json_t *diff, const char *whose)
+static void add_unseen(json_t **list, json_t **unseen, const json_t *diff, const char *whose)
 {
     const json_t *files = json_object_get(diff, "files");
     size_t count = 0;
@@ -29,11 +29,11 @@ static void add_unseen(json_t **list, const json_t *diff, const char *whose)
                  out_is(json_object_get(file, "content"), "state", "unknown");
     }
     if (count > 0)
-        add(list, json_sprintf("this review cannot show what changes in %zu file%s%s", count,
-                               count == 1 ? "" : "s", whose));
+        add(unseen, json_sprintf("this review cannot show what changes in %zu file%s%s", count,
+                                 count == 1 ? "" : "s", whose));
 }
 
-/* The warnings about files that the review cannot show go to `unseen`. */
+/* The warnings about listed files whose content is not shown go to `unseen`. */
 static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
 {
     const json_t *diff = json_object_get(request, "diff");
@@ -45,8 +45,8 @@ static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
             add(list, json_sprintf("the result of %s may be about another model",
                                    out_text_in(item, "suite")));
     }
-    add_unseen(unseen, diff, "");
-    add_unseen(unseen, json_object_get(diff, "runs_on"), " of the source");
+    add_unseen(list, unseen, diff, "");
+    add_unseen(list, unseen, json_object_get(diff, "runs_on"), " of the source");
 }
 
 struct json_t *concerns_warnings(const struct json_t *request)
@@ -85,7 +85,7 @@ struct json_t *concerns_summary(const struct json_t *request)
     const long long unanswered = out_number_in(request, "unanswered");
     json_t *warnings = json_array(), *remarks = json_array();
 
-    /* If no other version is in use, there is no change that an unseen file could hide. */
+    /* If no other version is in use, a binary or long file hides no change. */
     add_warnings(request, &warnings, active == NULL ? &remarks : &warnings);
     if (unanswered > 0)
         add(&warnings, json_sprintf("%lld question%s no answer yet", unanswered,

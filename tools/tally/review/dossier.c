@@ -20,6 +20,7 @@
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
+#include "formats/event/json/event_json.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
@@ -296,6 +297,24 @@ static void read_rejections(struct dossier_work *work, const struct history *his
 
 /* ---- the dossier --------------------------------------------------------------------- */
 
+/* The media type of an artifact can name the location from which it was fetched. */
+static void read_source(struct dossier_work *work, const struct event *event)
+{
+    static const char external[] = "message/external-body; access-type=URL; URL=\"";
+    struct bytes text = {0};
+
+    if (event_json_encode(event->bytes, false, work->arena, &text, NULL) != TALLY_OK) return;
+    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    const char *type =
+        out_text_in(json_array_get(json_object_get(json, "artifacts"), 0), "media_type");
+
+    if (text_begins(type, external))
+        (void)json_object_set_new(
+            work->dossier, "location",
+            json_stringn(type + strlen(external), strcspn(type + strlen(external), "\"")));
+    json_decref(json);
+}
+
 static enum tally_err read_version(struct dossier_work *work, const struct history *history)
 {
     const struct history_event *item = history_newest(history, EVENT_VERSION_REGISTERED);
@@ -320,6 +339,7 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
+    read_source(work, &item->event);
     read_rejections(work, history);
     return TALLY_OK;
 }

@@ -44,7 +44,7 @@ struct json_t;
     X(NUMBER, "samples", "samples", "The number of samples."),                                 \
         X(TEXT, "measured_model", "measured model", "The model that the result file names.")
 
-/* {version, registered_by, registered, event, manifest_root, kind, hosted, pickle, config, base
+/* {version, registered_by, registered, event, manifest_root, kind, hosted, location, pickle, config, base
  * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
  * results and other_results [{kind, suite, result, by, time, event, metrics, version, and the
  * fields of struct tally_version_result}], results_omitted, authors, licences}; what is absent

@@ -55,7 +55,11 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
     const char *own = err == TALLY_OK ? state_of(&history, arena) : NULL;
 
     if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
-    if (err == TALLY_OK && kind == SUBJECT_VERSION)
+    if (kind != SUBJECT_VERSION)
+        out_append(object, "state",
+                   json_string("findings under other names are not included; 'tally show "
+                               "MODEL/VERSION' says whether a version may run"));
+    else if (err == TALLY_OK)
         err = catalog_read(cluster_of(client), subject, NULL, false, &list, NULL);
     json_object_foreach(
         json_object_get(json_array_get(json_object_get(list, "versions"), 0), "environments"),

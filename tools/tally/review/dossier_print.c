@@ -69,6 +69,8 @@ void dossier_print_origin(struct output *output, const json_t *facts)
              out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
     if (!out_is(facts, "hosted", ""))
         out_line(output, "  hosted", "%s", out_text_in(facts, "hosted"));
+    if (!out_is(facts, "location", ""))
+        out_line(output, "  from", "%s, as its author states", out_text_in(facts, "location"));
     print_authors(output, facts);
     print_inputs(output, facts);
 }

@@ -10,6 +10,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
@@ -146,6 +147,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
 
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
+    if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {
@@ -371,17 +373,17 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
 static enum tally_err reserve_output(struct submit *submit)
 {
     struct tally_diag diag = {""};
-
-    if (disk_exists(submit->out)) return refuse_existing(submit);
-    const enum tally_err err =
+    enum tally_err err =
         pending_create(submit->pending_path, &submit->pending, submit->arena, &diag);
-    if (err == TALLY_E_CONFLICT)
-        return output_failf(
-            submit->output, err,
-            "another process is submitting an event with the receipt '%s', so this one sent "
-            "nothing; run the command in one process only, or choose another --out",
-            submit->out);
-    if (err != TALLY_OK && event_is_stop(&submit->pending.event)) {
+
+    /* A process writes its receipt before it removes its pending file, so one of them shows. */
+    if (disk_exists(submit->out)) {
+        if (err == TALLY_OK) (void)!disk_remove(submit->pending_path, NULL);
+        if (!submit->may_pass_over) return refuse_existing(submit);
+        err = fail(&diag, TALLY_E_CONFLICT, "'%s' already exists", submit->out);
+    }
+    if (err != TALLY_OK && event_is_stop(&submit->pending.event) &&
+        (err != TALLY_E_CONFLICT || submit->may_pass_over)) {
         output_note(
             submit->output,
             "warning: the command goes on without a receipt, which cannot be saved: %s; "
@@ -391,17 +393,18 @@ static enum tally_err reserve_output(struct submit *submit)
         submit->ack = TALLY_ACK_COMMITTED;
         return TALLY_OK;
     }
+    if (err == TALLY_E_CONFLICT)
+        return output_failf(
+            submit->output, err,
+            "another process is submitting an event with the receipt '%s', so this one sent "
+            "nothing; run the command in one process only, or choose another --out",
+            submit->out);
     if (err != TALLY_OK)
         return output_failf(submit->output, err,
                             "nothing was recorded, because the receipt cannot be saved: %s; "
                             "--out=FILE names the receipt, and --ack=committed records the "
                             "event without one",
                             diag.text);
-    /* A process writes its receipt before it removes its pending file, so one of them shows. */
-    if (disk_exists(submit->out)) {
-        (void)!disk_remove(submit->pending_path, NULL);
-        return refuse_existing(submit);
-    }
     submit->has_pending = true;
     return TALLY_OK;
 }

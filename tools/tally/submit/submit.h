@@ -63,7 +63,8 @@ struct submit {
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool may_pass_over;   /* set by a command that can start again with another OUT */
-    bool passed_over;     /* it must, because OUT.pending holds another event than this stop */
+    bool may_race;        /* set by a command that can build a stop again for a new head */
+    bool passed_over;     /* it must start again for one of these two reasons */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
     struct tally_diag why;  /* the dry run's error */

@@ -24,6 +24,7 @@
 #include "client/receipt_renew.h"
 #include "client/terms.h"
 #include "formats/receipt/receipt.h"
+#include "governance/rule_table/rules.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "status/denial.h"
@@ -246,6 +247,20 @@ enum tally_err submit_status(const struct submit *submit, enum tally_err err)
     return err == TALLY_OK && submit->unwitnessed ? TALLY_E_QUORUM : err;
 }
 
+/* If the rival has changed what the payload names, then a second rule fails. A resumed event may
+ * have the signatures of absent people, and the receipt of a denial takes the name of --out. */
+bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome)
+{
+    submit->passed_over =
+        submit->may_race && !submit->resumed &&
+        (!submit->has_pending || submit->may_pass_over) && outcome->failed_rules_count == 1 &&
+        outcome->failed_rules[0] == RULE_HEAD_MISMATCH && event_is_stop(&submit->pending.event);
+    if (submit->passed_over)
+        output_note(submit->output, "another event changed %s first; trying again",
+                    submit->pending.event.subject);
+    return submit->passed_over;
+}
+
 /* ---- printing and storing ---- */
 
 static bool has_next(const struct submit *submit, const struct tally_outcome *outcome)
@@ -303,7 +318,8 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
 {
     struct output *output = submit->output;
     char decision[TEXT_SIZE];
-    enum tally_err err = settle_effects(submit, outcome);
+    enum tally_err err =
+        submit_lost_race(submit, outcome) ? TALLY_E_CONFLICT : settle_effects(submit, outcome);
 
     if (err != TALLY_OK) return err;
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,

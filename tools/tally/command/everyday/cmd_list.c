@@ -56,48 +56,33 @@ static json_t *cells_of(const json_t *row, const json_t *environments)
     return cells;
 }
 
-/* Every cell is an identifier or a number, so it is inert and its length is its width. */
-static enum tally_err print_table(struct cli *cli, const json_t *table)
+/* Models are sorted by name, and versions stay oldest first. */
+static void print(struct cli *cli, const json_t *list, bool of_model)
 {
-    const size_t columns = json_array_size(json_array_get(table, 0));
-    size_t *widths = arena_zalloc(cli->arena, columns, sizeof *widths);
+    json_t *environments = json_object_get(list, "environments"),
+           *table = of_model
+                        ? json_pack("[[ss]]", "VERSION", "REGISTERED")
+                        : json_pack("[[sssss]]", "MODEL", "STATE", "TIER", "OWNER", "VERSIONS");
 
-    if (widths == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    JSON_EACH (table, cells)
-        for (size_t i = 0; i + 1 < columns; i++)
-            widths[i] = max_u64(widths[i], json_string_length(json_array_get(cells, i)) + 2);
-    JSON_EACH (table, cells) {
-        JSON_EACH (cells, cell)
-            (void)fprintf(cli->output->out, "%-*s", (int)widths[cell_at],
-                          json_string_value(cell));
-        (void)fputc('\n', cli->output->out);
+    (void)json_array_extend(json_array_get(table, 0), environments);
+    JSON_EACH (json_object_get(list, of_model ? "versions" : "models"), row) {
+        const char *name = text_last_segment(out_text_in(row, "model"));
+        size_t at = json_array_size(table);
+
+        while (!of_model && at > 1 &&
+               strcmp(name,
+                      json_string_value(json_array_get(json_array_get(table, at - 1), 0))) < 0)
+            at--;
+        (void)json_array_insert_new(table, at, cells_of(row, environments));
     }
-    return TALLY_OK;
-}
+    const bool empty = json_array_size(table) == 1;
 
-static enum tally_err print(struct cli *cli, const json_t *list, bool of_model)
-{
-    const json_t *rows = json_object_get(list, of_model ? "versions" : "models");
-    json_t *environments = json_object_get(list, "environments");
-
-    if (json_array_size(rows) == 0) {
-        cli_note(cli, "%s",
-                 of_model ? "the model has no version; add one with 'tally register'"
-                          : "there is no model; add one with 'tally model create'");
-        return TALLY_OK;
-    }
-    json_t *table = of_model ? json_pack("[[s, s]]", "VERSION", "REGISTERED")
-                             : json_pack("[[s, s, s, s, s]]", "MODEL", "STATE", "TIER", "OWNER",
-                                         "VERSIONS");
-    int status = json_array_extend(json_array_get(table, 0), environments);
-
-    JSON_EACH (rows, row) status |= json_array_append_new(table, cells_of(row, environments));
-    const enum tally_err err =
-        status == 0 ? print_table(cli, table) : cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-
-    json_decref(table);
-    cli_note(cli, "this list is unverified; 'tally show MODEL/VERSION' checks one version");
-    return err;
+    out_table(cli->output, NULL, table);
+    (void)fflush(cli->output->out);
+    cli_note(cli, "%s",
+             !empty ? "this list is unverified; 'tally show MODEL/VERSION' checks one version"
+             : of_model ? "the model has no version; add one with 'tally register'"
+                        : "there is no model; add one with 'tally model create'");
 }
 
 static enum tally_err run(struct cli *cli)
@@ -124,9 +109,9 @@ static enum tally_err run(struct cli *cli)
     cluster_calls->close(client);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (cli_flag(cli, "json")) return out_json(cli->output, list);
-    err = print(cli, list, model[0] != '\0');
+    print(cli, list, model[0] != '\0');
     json_decref(list);
-    return err;
+    return TALLY_OK;
 }
 
 static const struct cli_option options[] = {

@@ -73,12 +73,6 @@ static void print_discussion(struct output *output, const json_t *row, bool brie
 
 /* ---- the table of metrics ---------------------------------------------------------------- */
 
-enum { COLUMNS = 5, CELL_SIZE = 320 };
-
-struct cells {
-    char texts[COLUMNS][CELL_SIZE];
-};
-
 static const char *text_or(const json_t *metric, const char *key, const char *absent)
 {
     return out_text_in(metric, key)[0] == '\0' ? absent : out_text_in(metric, key);
@@ -92,58 +86,35 @@ static const char *outcome_text(const char *outcome)
     return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
 }
 
-static void fill_cells(const json_t *metric, struct cells *cells)
+static json_t *cells_of(const json_t *metric)
 {
     const char *threshold = out_text_in(metric, "threshold");
     const char *group =
         strcmp(threshold, "max_gap") == 0 ? "gap" : out_text_in(metric, "group");
-    char *underscore;
+    char limit[320] = "-", *underscore = NULL;
 
-    (void)snprintf(cells->texts[0], CELL_SIZE, "%s %s", out_text_in(metric, "category"),
-                   out_text_in(metric, "suite"));
-    (void)snprintf(cells->texts[1], CELL_SIZE, "%s%s%s%s", out_text_in(metric, "name"),
-                   group[0] == '\0' ? "" : " (", group, group[0] == '\0' ? "" : ")");
-    (void)snprintf(cells->texts[2], CELL_SIZE, "%s", text_or(metric, "value", "-"));
-    (void)snprintf(cells->texts[3], CELL_SIZE, "%s", text_or(metric, "value_in_use", "-"));
-    (void)snprintf(cells->texts[4], CELL_SIZE, "-");
-    if (threshold[0] == '\0') return;
-    (void)snprintf(cells->texts[4], CELL_SIZE, "%s %s: %s", threshold,
-                   out_text_in(metric, "limit"), outcome_text(out_text_in(metric, "outcome")));
-    underscore = strchr(cells->texts[4], '_');
-    if (underscore != NULL) *underscore = ' ';
-}
-
-static void print_cells(struct output *output, const char *label, const struct cells *cells,
-                        const size_t widths[COLUMNS])
-{
-    char line[COLUMNS * (CELL_SIZE + 2)];
-    struct text text = text_begin(line, sizeof line);
-
-    for (size_t i = 0; i + 1 < COLUMNS; i++)
-        text_put(&text, "%-*s  ", (int)widths[i], cells->texts[i]);
-    out_line(output, label, "%s%s", line, cells->texts[COLUMNS - 1]);
+    if (threshold[0] != '\0')
+        (void)snprintf(limit, sizeof limit, "%s %s: %s", threshold,
+                       out_text_in(metric, "limit"),
+                       outcome_text(out_text_in(metric, "outcome")));
+    if ((underscore = strchr(limit, '_')) != NULL) *underscore = ' ';
+    return json_pack("[s++, s+++, s, s, s]", out_text_in(metric, "category"), " ",
+                     out_text_in(metric, "suite"), out_text_in(metric, "name"),
+                     group[0] == '\0' ? "" : " (", group, group[0] == '\0' ? "" : ")",
+                     text_or(metric, "value", "-"), text_or(metric, "value_in_use", "-"),
+                     limit);
 }
 
 static void print_metrics(struct output *output, const json_t *row)
 {
-    static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
     const json_t *metrics = json_object_get(row, "metrics");
     const json_int_t omitted = out_number_in(row, "metrics_omitted");
-    struct cells cells = {{""}};
-    size_t widths[COLUMNS];
 
     if (json_array_size(metrics) == 0) return;
-    for (size_t k = 0; k < COLUMNS; k++) widths[k] = strlen(heading.texts[k]);
-    JSON_EACH (metrics, metric) {
-        fill_cells(metric, &cells);
-        for (size_t k = 0; k < COLUMNS; k++)
-            if (strlen(cells.texts[k]) > widths[k]) widths[k] = strlen(cells.texts[k]);
-    }
-    print_cells(output, "  metrics", &heading, widths);
-    JSON_EACH (metrics, metric) {
-        fill_cells(metric, &cells);
-        print_cells(output, "", &cells, widths);
-    }
+    json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
+
+    JSON_EACH (metrics, metric) (void)json_array_append_new(table, cells_of(metric));
+    out_table(output, "  metrics", table);
     if (omitted > 0)
         out_line(output, "",
                  "up to %lld more metrics are not shown; see the evaluation's report",

@@ -1,6 +1,5 @@
 /* The command 'tally show', which says what a version is, whether it may run, and what to do
  * next. Its answers come from the gate of 'tally check', with the same trust file. */
-#include <ctype.h>
 #include <jansson.h>
 #include <string.h>
 
@@ -8,8 +7,8 @@
 #include "client/build/workflow.h"
 #include "client/gate/gate.h"
 #include "client/read/catalog.h"
+#include "client/read/demands.h"
 #include "command/options.h"
-#include "governance/policy/policy_words.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
@@ -18,56 +17,15 @@
 
 struct show {
     struct tally_client *client;
+    struct arena *arena;
     struct tally_gate gate;
+    struct history_policy policy;
     struct tally_diag diag;
     char version[LIMIT_SUBJECT_SIZE + 1];
     json_t *model;
 };
 
 /* ---- what to do next ---- */
-
-/* Returns the command that meets a requirement (policy_text.h), or NULL if votes or time will.
- * Only another version can meet a requirement about the inputs. */
-static const char *command_for(const char *requirement)
-{
-    char word[32];
-
-    if (isdigit((unsigned char)requirement[0]) || text_begins(requirement, "a wait"))
-        return NULL;
-    (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(requirement, " "), requirement);
-    const uint32_t kind = policy_word_value(POLICY_WORD_EVIDENCE, word);
-
-    if (kind == 0) return "register";
-    if (kind == POLICY_EVIDENCE_RISK) return "assess";
-    return kind < POLICY_EVIDENCE_RISK ? "evaluate" : "attest";
-}
-
-/* Adds `needs`, and finds the command that must come before a request and its votes. */
-static enum tally_err add_needs(struct show *show, const char *environment, json_t *state,
-                                const char **ret_command)
-{
-    static const uint8_t none[TALLY_HASH_BYTES];
-    const struct tally_approvals_query query = {show->version, .environment = environment};
-    const struct tally_approvals_result *result = NULL;
-    const enum tally_err err =
-        cluster_calls->approvals(show->client, &query, &result, &show->diag);
-
-    if (err != TALLY_OK) return err;
-    const struct tally_approval *item = result->approvals,
-                                *end = item + result->approvals_count;
-
-    if (memcmp(result->policy_digest, none, sizeof none) == 0) *ret_command = "policy publish";
-    while (item < end && item->stuck[0] != '\0') item++; /* the last is without a request */
-    for (size_t i = 0; item < end && i < item->demands_count; i++) {
-        const struct tally_demand *demand = &item->demands[i];
-
-        if (demand->lacks[0] == '\0') continue;
-        out_append(state, "needs", json_sprintf("%s: %s", demand->text, demand->lacks));
-        if (*ret_command == NULL) *ret_command = command_for(demand->text);
-    }
-    cluster_calls->free_result(result);
-    return TALLY_OK;
-}
 
 /* Returns the next step for a version that no new approval can help. */
 static json_t *after_stop(const struct show *show, const char *environment, const json_t *state)
@@ -96,13 +54,20 @@ static enum tally_err add_next(struct show *show, const char *environment, json_
     const bool approvable = out_is(show->model, "state", "active") &&
                             (may_run || out_is(answer, "reason", "not_approved") ||
                              out_is(answer, "reason", "approval_expired"));
-    const char *first = NULL, *step = "request";
+    const struct tally_approvals_query query = {show->version, .environment = environment};
+    const char *step = "request";
+    struct demands demands = {0};
     json_t *next = NULL;
 
     if (may_run && !(open && approvable)) return TALLY_OK;
     const enum tally_err err =
-        approvable ? add_needs(show, environment, state, &first) : TALLY_OK;
+        approvable ? demands_read(cluster_of(show->client), &query, &show->policy, show->arena,
+                                  &demands, &show->diag)
+                   : TALLY_OK;
 
+    JSON_EACH (demands.all, text) out_append(state, "needs", json_incref(text));
+    json_decref(demands.all);
+    json_decref(demands.besides_votes);
     if (err != TALLY_OK) return err;
     if (open)
         step = out_number_in(request, "approvals_missing") > 0 ? "approve"
@@ -110,8 +75,8 @@ static enum tally_err add_next(struct show *show, const char *environment, json_
                                                                : "promote";
     if (!approvable)
         next = after_stop(show, environment, state);
-    else if (first != NULL)
-        next = json_sprintf("tally help %s", first);
+    else if (demands.command != NULL)
+        next = json_sprintf("tally help %s", demands.command);
     else
         next = json_sprintf("tally %s %.*s%s --environment=%s", step,
                             CATALOG_SHORT(show->version), environment);
@@ -146,6 +111,9 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     *ret_row = json_incref(json_array_get(json_object_get(list, "versions"), 0));
     show->model = json_array_get(json_object_get(list, "models"), 0);
     err = dossier_read_other(show->client, show->version, cli->arena, &facts, &show->diag);
+    if (err == TALLY_OK)
+        err = history_policy_now(cluster_of(show->client), cli->arena, &show->policy,
+                                 &show->diag);
     json_object_foreach(json_object_get(*ret_row, "environments"), environment, state)
     {
         if (err == TALLY_OK) err = add_answer(show, environment, state);
@@ -211,7 +179,7 @@ static void print(struct cli *cli, const json_t *row)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct show show = {.diag = {""}};
+    struct show show = {.arena = cli->arena, .diag = {""}};
     struct bytes trust = {0};
     json_t *row = NULL;
 
@@ -242,8 +210,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     OPTION_TEXT("environment", "NAME",
                 "show only this environment (default: all environments)"),
-    OPTION_TEXT("trust", "FILE", "trust file against which a yes is verified",
-                .variable = "TALLY_TRUST"),
+    CLI_TRUST("trust file against which a yes is verified"),
     CLI_CLUSTER,
     CLI_CLIENT,
 };

@@ -89,6 +89,7 @@ SHARED_SCHEMA(facts_schema, "Facts", "The unverified facts about a version, for 
               HASH("manifest_root", "Its manifest root."),
               TEXT("kind", "Its kind, such as adapter.", MAYBE),
               TEXT("hosted", "The identifier of a hosted model.", MAYBE),
+              TEXT("location", "Where its author states that the files came from.", MAYBE),
               FLAG("pickle", "The artifact contains a pickle.", MAYBE),
               PART("config", &adapter_config_schema, "Its configuration.", MAYBE),
               TEXT("authors", "The principals who count as its authors.", .list = true),

@@ -1,0 +1,140 @@
+/* Goal: a stop is recorded although another event overtakes it, or its receipt's name is taken.
+ * Method: commands against a real ledger in memory, whose calls record a rival event. */
+#include <check.h>
+#include <string.h>
+
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "support/check_main.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+#define REVOKE  "revoke m/1 --cause=safety --key=ria --with=rob --cluster=u"
+#define RECEIPT "model-m-version-1.version.revoked.tlog-proof"
+
+static const struct cluster_calls *real;
+static struct cluster_calls calls;
+static uint8_t rival[4096];
+static size_t rival_size;
+static const char *rival_file;
+
+static enum tally_err hold_back(struct tally_client *client, const uint8_t *batch, size_t size,
+                                enum tally_ack ack,
+                                const struct tally_append_result **ret_result,
+                                struct tally_diag *diag)
+{
+    (void)client, (void)ack, (void)ret_result, (void)diag;
+    ck_assert_uint_le(size, sizeof rival);
+    memcpy(rival, batch, rival_size = size);
+    return TALLY_E_TIMEOUT;
+}
+
+static void overtake(struct tally_client *client)
+{
+    const struct tally_append_result *result = NULL;
+
+    if (rival_file != NULL) cli_run_write_text(rival_file, "of another process");
+    rival_file = NULL;
+    if (rival_size == 0) return;
+    ck_assert_int_eq(
+        real->append(client, rival, rival_size, TALLY_ACK_COMMITTED, &result, NULL), TALLY_OK);
+    ck_assert(result->outcomes[0].allowed);
+    real->free_result(result);
+    rival_size = 0;
+}
+
+static enum tally_err late_dry_run(struct tally_client *client, const uint8_t *event,
+                                   size_t size, const struct tally_ask_result **ret_result,
+                                   struct tally_diag *diag)
+{
+    overtake(client);
+    return real->effects(client, event, size, ret_result, diag);
+}
+
+static enum tally_err late_append(struct tally_client *client, const uint8_t *batch,
+                                  size_t size, enum tally_ack ack,
+                                  const struct tally_append_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    overtake(client);
+    return real->append(client, batch, size, ack, ret_result, diag);
+}
+
+static void set_up(void)
+{
+    team_open(LEVEL_NEWEST);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    real = cluster_calls;
+    calls = *real;
+    cluster_calls = &calls;
+}
+
+static void tear_down(void)
+{
+    cluster_calls = real;
+    team_close();
+}
+
+/* The event of this command is recorded just before the next dry run, or the next append. */
+static void prepare_rival(const char *line, bool before_append)
+{
+    calls.append = hold_back;
+    ck_assert_int_eq(cli_run("%s --ack=committed --cluster=u", line), TALLY_E_TIMEOUT);
+    calls.append = before_append ? late_append : real->append;
+    if (!before_append) calls.effects = late_dry_run;
+}
+
+START_TEST(a_revocation_follows_the_promotion_that_overtook_it)
+{
+    team_do("ann", "request m/1 --environment=production");
+    team_do("val", "approve m/1");
+    prepare_rival("promote m/1 --environment=production --key=ops", _i);
+    ck_assert_msg(cli_run(REVOKE " --json") == 0, "%s", cli_run_err);
+    ck_assert_ptr_null(strstr(cli_run_out, "deny"));
+    team_answer("a", "revoked");
+}
+END_TEST
+
+START_TEST(a_rollback_does_not_undo_the_one_that_overtook_it)
+{
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_approve("m/1");
+    team_approve("m/2");
+    team_deploy("m/1", "a");
+    team_deploy("m/2", "b");
+    prepare_rival("deploy rollback --endpoint=e --cause=quality --key=ops", _i);
+    ck_assert_int_eq(
+        cli_run("deploy rollback --endpoint=e --cause=quality --key=ops --cluster=u"),
+        TALLY_E_DENIED);
+}
+END_TEST
+
+START_TEST(a_file_of_another_process_does_not_prevent_a_stop)
+{
+    if (_i == 0) cli_run_write_text(RECEIPT ".pending", "damaged");
+    if (_i > 0) rival_file = _i == 1 ? RECEIPT : RECEIPT ".pending";
+    calls.effects = late_dry_run;
+    ck_assert_msg(cli_run(REVOKE) == 0, "%s", cli_run_err);
+    team_answer("a", "revoked");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli_stop_race");
+    TCase *cases = tcase_create("races");
+
+    tcase_add_checked_fixture(cases, set_up, tear_down);
+    tcase_add_loop_test(cases, a_revocation_follows_the_promotion_that_overtook_it, 0, 2);
+    tcase_add_loop_test(cases, a_rollback_does_not_undo_the_one_that_overtook_it, 0, 2);
+    tcase_add_loop_test(cases, a_file_of_another_process_does_not_prevent_a_stop, 0, 3);
+    suite_add_tcase(suite, cases);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
