@@ -12,7 +12,7 @@ from pathlib import Path
 
 from support import check, good, run
 
-INVALID, NOT_FOUND, NOT_APPROVED, SIGNERS, USAGE = 1, 7, 20, 25, 64
+INVALID, NOT_FOUND, NOT_APPROVED, REVOKED, SIGNERS, USAGE = 1, 7, 20, 21, 25, 64
 HERE = "--environment=production"
 
 
@@ -85,6 +85,34 @@ def pending_files():
     check(Path("late").exists(), "--out does not override the folder")
 
 
+def stops_and_the_folder():
+    # A file that cannot be read, as that of another user cannot, only takes its name.
+    Path("receipts/model-scorer-version-1.version.deprecated.tlog-proof.pending").symlink_to("unreadable")
+    expect(0, "deprecate scorer/1 --cause=replaced", "version.deprecated.2.tlog-proof")
+    revoke = "env TALLY_RECEIPTS=gone/receipts tally revoke scorer/1 --cause=safety --key=carol --with=bob.pub".split()
+    result = run(*revoke)
+    check(result.status == SIGNERS and "gone/receipts" in result.err, result.text)
+    (pending,) = Path().glob("*.pending")
+    good("tally", "sign", "--key=bob", pending)
+    good(*revoke)
+    expect(REVOKED, f"check adapter {HERE}")
+
+
+def a_forgotten_attempt_is_no_stop():
+    Path("report").write_text("No harm was found.")
+    stop = "quarantine assistant/1 --cause=safety --key=bob --json --with=carol"
+    pending = expect(SIGNERS, stop + ".pub").json()["pending"]
+    good("tally", "sign", "--key=carol", pending)
+    first = expect(0, f"append {pending} --ack=committed --json").json()["index"]
+    shutil.copy(pending, "kept")
+    check(expect(0, stop).json()["index"] == first, "a retry is recorded twice")
+    shutil.move("kept", pending)
+    expect(0, "release assistant/1 --report=report --key=bob --with=carol")
+    expect(0, f"check live-adapter {HERE}")
+    expect(0, stop, "was undone")
+    check(run("tally", "check", "live-adapter", HERE).status != 0, "the new stop is not recorded")
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         dump = "import json, os; print(json.dumps(dict(os.environ)))"
@@ -92,8 +120,13 @@ def main():
         os.environ.update(json.loads(good("sh", "-c", script, home).out))
         try:
             os.chdir(os.environ["TALLY_SANDBOX"])
-            for test in (versions, a_missing_directory_is_no_version, missing_options, keys, pending_files):
-                test()
+            versions()
+            a_missing_directory_is_no_version()
+            missing_options()
+            keys()
+            pending_files()
+            stops_and_the_folder()
+            a_forgotten_attempt_is_no_stop()
         finally:
             os.chdir(home)
             good("tally", "sandbox", "stop")

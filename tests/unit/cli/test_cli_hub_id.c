@@ -1,4 +1,4 @@
-/* Tests that a hub id names a registered base in every command, and never by a guess. */
+/* Tests that a hub id names a registered base in an event, and never by a guess. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -145,17 +145,17 @@ START_TEST(a_missing_base_is_proposed)
 }
 END_TEST
 
-START_TEST(a_check_reads_an_id_without_files_as_a_name)
+/* Whoever registers a base can give it any hub id. */
+START_TEST(a_check_takes_an_id_only_for_the_cached_files)
 {
-    team_do("ann", REGISTER "--base=old a");
+    team_do("ann", REGISTER "--base=org/Chat a");
     team_approve("m/9");
-    ck_assert_int_eq(cli_run(CHECK "--base=org/two@" FIRST " a"), TALLY_OK);
-    cli_must_print("no files of the base were read");
-    ck_assert_int_eq(cli_run(CHECK "--base=org/Chat a"), TALLY_E_NOT_APPROVED);
-    ck_assert_int_eq(cli_run(CHECK "--base=org/two a"), TALLY_E_NOT_FOUND);
-    ck_assert_int_eq(cli_run(CHECK "--strict --base=org/two@" FIRST " a"), TALLY_E_NOT_FOUND);
-    ck_assert_int_eq(symlink("gone", "org"), 0);
-    ck_assert_int_eq(cli_run(CHECK "--base=org/two@" FIRST " a"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run(CHECK "--base=org/Chat a"), TALLY_E_NOT_FOUND);
+    cache("w2", "Chat", FIRST);
+    ck_assert_int_eq(cli_run(CHECK "--base=org/Chat a"), TALLY_OK);
+    team_whole("w6", 6);
+    team_do("ann", "base register --base=rival --name=org/Chat --revision=" FIRST " w6");
+    ck_assert_int_eq(cli_run(CHECK "--base=org/Chat a"), TALLY_OK);
 }
 END_TEST
 
@@ -171,7 +171,7 @@ int main(void)
     tcase_add_test(all, a_base_without_the_id_is_found_by_its_files);
     tcase_add_test(all, a_valid_name_stays_a_name);
     tcase_add_loop_test(all, a_missing_base_is_proposed, 0, (int)COUNT(proposals));
-    tcase_add_test(all, a_check_reads_an_id_without_files_as_a_name);
+    tcase_add_test(all, a_check_takes_an_id_only_for_the_cached_files);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -245,8 +245,8 @@ bool cli_help_group(const char *word, FILE *out)
 
 enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
 
-/* Count the edits from `typed` to a command's name, or to one of its words. A word of the
- * summary is a last resort. */
+/* Count the edits from `typed` to a command's name or its first word. The second word must
+ * match exactly, and a word of the summary is a last resort. */
 static size_t edits(const struct cli_command *command, const char *typed)
 {
     char first[CLI_SYNTAX_SIZE];
@@ -255,8 +255,7 @@ static size_t edits(const struct cli_command *command, const char *typed)
 
     (void)snprintf(first, sizeof first, "%.*s", (int)size, command->name);
     least = text_distance(typed, first, least);
-    if (command->name[size] == ' ')
-        least = text_distance(typed, command->name + size + 1, least);
+    if (command->name[size] == ' ' && text_same(typed, command->name + size + 1)) return 0;
     if (least < UNLIKE && 2 * least <= strlen(typed)) return least;
     return text_word_in(command->summary, typed, strlen(typed)) ? UNLIKE - 1 : UNLIKE;
 }

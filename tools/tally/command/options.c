@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -93,18 +94,27 @@ enum tally_err options_open_log(struct cli *cli, struct source *ret_source)
 
 /* ---- submitting ---- */
 
+/* Creates $TALLY_RECEIPTS, and returns it or "". If it is unusable, only a stop goes on: the
+ * folder may hold an earlier attempt, and another event must not be recorded twice. */
+static const char *receipts_folder(struct cli *cli, enum event_type type, char to[PATH_MAX])
+{
+    if (credentials_variable("TALLY_RECEIPTS", to) == NULL) return "";
+    if (mkdir(to, 0777) == 0) (void)!file_sync_directory(to, NULL);
+    if (access(to, W_OK | X_OK) == 0 || !event_is_stop(&(struct event){.type = type}))
+        return to;
+    cli_note(cli, "warning: cannot write to %s, so the working directory gets the receipt", to);
+    return "";
+}
+
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip, char to[DISK_PATH_MAX])
 {
-    const char *ack = cli_text(cli, "ack");
-    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], folder[PATH_MAX];
-    struct tally_diag diag = {""};
+    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], variable[PATH_MAX];
 
-    if (text_same(ack, "committed") || cli_flag(cli, "out")) return;
-    /* If the folder cannot be made, writing the .pending file fails before anything is sent. */
-    if (credentials_variable("TALLY_RECEIPTS", folder) != NULL && mkdir(folder, 0777) == 0 &&
-        file_sync_directory(folder, &diag) != TALLY_OK)
-        cli_note(cli, "warning: %s", diag.text);
+    if (text_same(cli_text(cli, "ack"), "committed")) return;
+    if (cli_flag(cli, "out") && cli_text(cli, "out") != to) return; /* not an earlier default */
+    const char *folder = receipts_folder(cli, type, variable);
+
     (void)snprintf(name, sizeof name, "%.150s", subject); /* a file name is at most 255 long */
     for (char *c = name; *c != '\0'; c++)
         if (*c == '/') *c = '-';
@@ -115,7 +125,9 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
         (void)snprintf(to, DISK_PATH_MAX, "%.3800s%s%.150s.%s%s.tlog-proof", folder,
                        folder[0] == '\0' ? "" : "/", name, event_type_info(type)->name, number);
         (void)snprintf(pending, sizeof pending, "%s.pending", to);
-        if (disk_exists(pending) ? skip-- == 0 : !disk_exists(to)) break;
+        /* In a shared folder, an unreadable attempt is that of another user. */
+        if (disk_exists(pending) ? access(pending, R_OK) == 0 && skip-- == 0 : !disk_exists(to))
+            break;
     }
     cli_default(cli, "out", to);
 }

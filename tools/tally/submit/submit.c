@@ -10,11 +10,13 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/event/event_leaks.h"
@@ -144,8 +146,45 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
+/* Has a later event undone the pending one, which is the stop with this index? */
+static bool is_undone(const struct submit *submit, uint64_t index)
+{
+    static const enum event_type undoers[][2] = {
+        {EVENT_APPROVAL_REJECTED, EVENT_APPROVAL_REQUESTED},
+        {EVENT_APPROVAL_WITHDRAWN, EVENT_STAGE_TRANSITIONED},
+        {EVENT_BASE_MODEL_STATUS, EVENT_BASE_MODEL_STATUS},
+        {EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED},
+        {EVENT_DELEGATION_REVOKED, EVENT_DELEGATION_GRANTED},
+        {EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED},
+        {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED},
+        {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED},
+    };
+    const struct event *event = &submit->pending.event;
+    struct history later;
+
+    for (size_t i = 0; i < COUNT(undoers); i++)
+        if (undoers[i][0] == event->type)
+            return history_read(cluster_of(submit->client), event->subject, undoers[i][1],
+                                submit->arena, &later, NULL) == TALLY_OK &&
+                   later.count > 0 && later.events[later.count - 1].index > index;
+    return false;
+}
+
+/* Makes the command start again with another OUT. */
+static enum tally_err pass_over(struct submit *submit, const char *holds, const char *remedy)
+{
+    output_note(submit->output, "warning: '%s' holds %s, so this one gets another receipt; %s",
+                submit->pending_path, holds, remedy);
+    submit->passed_over = true;
+    return TALLY_E_CONFLICT;
+}
+
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
+    /* Sending a forgotten file again would report success and stop nothing. */
+    if (submit->may_pass_over && submit->resumed && result->outcome.repeated &&
+        is_undone(submit, result->outcome.index))
+        return pass_over(submit, "an earlier stop that was undone", "delete the file");
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {
@@ -351,14 +390,10 @@ enum tally_err submit_ledger(struct submit *submit)
 static enum tally_err require_same_event(struct submit *submit, struct bytes event)
 {
     if (bytes_equal(event, submit->pending.event.bytes)) return TALLY_OK;
-    if (submit->may_pass_over && tally_event_is_stop(event.data, event.size)) {
-        output_note(submit->output,
-                    "warning: '%s' holds a different event, so this one gets another receipt; "
-                    "complete that event with the command that created it, or delete the file",
-                    submit->pending_path);
-        submit->passed_over = true;
-        return TALLY_E_CONFLICT;
-    }
+    if (submit->may_pass_over && tally_event_is_stop(event.data, event.size))
+        return pass_over(
+            submit, "a different event",
+            "complete that event with the command that created it, or delete the file");
     return output_failf(
         submit->output, TALLY_E_CONFLICT,
         "'%s' contains a different event, which may already have been recorded; "
@@ -370,18 +405,21 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
 /* Creates OUT.pending, which reserves OUT for this event among concurrent commands. */
 static enum tally_err reserve_output(struct submit *submit)
 {
-    struct tally_diag diag = {""};
+    struct tally_diag diag = {"another command has taken its name"};
+    enum tally_err err =
+        disk_exists(submit->out)
+            ? TALLY_E_CONFLICT
+            : pending_create(submit->pending_path, &submit->pending, submit->arena, &diag);
 
-    if (disk_exists(submit->out)) return refuse_existing(submit);
-    const enum tally_err err =
-        pending_create(submit->pending_path, &submit->pending, submit->arena, &diag);
-    if (err == TALLY_E_CONFLICT)
-        return output_failf(
-            submit->output, err,
-            "another process is submitting an event with the receipt '%s', so this one sent "
-            "nothing; run the command in one process only, or choose another --out",
-            submit->out);
-    if (err != TALLY_OK && event_is_stop(&submit->pending.event)) {
+    /* A process writes its receipt before it removes its pending file, so one of them shows. */
+    if (err == TALLY_OK && disk_exists(submit->out)) {
+        (void)!disk_remove(submit->pending_path, NULL);
+        err = TALLY_E_CONFLICT;
+    }
+    submit->has_pending = err == TALLY_OK;
+    if (err == TALLY_OK) return TALLY_OK;
+    if (event_is_stop(&submit->pending.event) &&
+        (err != TALLY_E_CONFLICT || submit->may_pass_over)) {
         output_note(
             submit->output,
             "warning: the command goes on without a receipt, which cannot be saved: %s; "
@@ -391,19 +429,18 @@ static enum tally_err reserve_output(struct submit *submit)
         submit->ack = TALLY_ACK_COMMITTED;
         return TALLY_OK;
     }
-    if (err != TALLY_OK)
-        return output_failf(submit->output, err,
-                            "nothing was recorded, because the receipt cannot be saved: %s; "
-                            "--out=FILE names the receipt, and --ack=committed records the "
-                            "event without one",
-                            diag.text);
-    /* A process writes its receipt before it removes its pending file, so one of them shows. */
-    if (disk_exists(submit->out)) {
-        (void)!disk_remove(submit->pending_path, NULL);
-        return refuse_existing(submit);
-    }
-    submit->has_pending = true;
-    return TALLY_OK;
+    if (disk_exists(submit->out)) return refuse_existing(submit);
+    if (err == TALLY_E_CONFLICT)
+        return output_failf(
+            submit->output, err,
+            "another process is submitting an event with the receipt '%s', so this one sent "
+            "nothing; run the command in one process only, or choose another --out",
+            submit->out);
+    return output_failf(submit->output, err,
+                        "nothing was recorded, because the receipt cannot be saved: %s; "
+                        "--out=FILE names the receipt, and --ack=committed records the "
+                        "event without one",
+                        diag.text);
 }
 
 /* Signs with `key` unless it is NULL, and writes OUT.pending if anything changed. */
@@ -422,7 +459,10 @@ static enum tally_err sign_pending(struct submit *submit, const struct tally_sig
     if (submit->out == NULL || (!added && !changed)) return TALLY_OK;
     if (!submit->has_pending) return reserve_output(submit);
     err = pending_write(submit->pending_path, &submit->pending, submit->arena, &diag);
-    return err == TALLY_OK ? err : output_fail(output, err, &diag);
+    if (err == TALLY_OK) return TALLY_OK;
+    if (!event_is_stop(&submit->pending.event)) return output_fail(output, err, &diag);
+    output_note(output, "warning: the new signature is not saved: %s", diag.text);
+    return TALLY_OK;
 }
 
 static enum tally_err store_documents(struct submit *submit)

@@ -63,9 +63,9 @@ struct submit {
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool may_pass_over;   /* set by a command that can start again with another OUT */
-    bool passed_over;     /* it must, because OUT.pending holds another event than this stop */
-    bool unasked;         /* the dry run failed */
-    bool unheard;         /* the dry run timed out, so the event is not sent */
+    bool passed_over; /* it must, because OUT.pending holds another event, or an undone stop */
+    bool unasked;     /* the dry run failed */
+    bool unheard;     /* the dry run timed out, so the event is not sent */
     struct tally_diag why;  /* the dry run's error */
     const char *causes;     /* the facts behind the dry run's denial, in the arena; or NULL */
     struct json_t *notes;   /* the remarks of the dry run, for --json; NULL: it had none */

@@ -1,14 +1,12 @@
 #include "command/everyday/question.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <tally/inputs.h>
 
 #include "artifact/location.h"
 #include "base/os/disk.h"
-#include "client/build/defaults/defaults.h"
 #include "client/build/register/folder.h"
 #include "client/build/workflow.h"
 #include "log/cluster.h"
@@ -76,18 +74,16 @@ static enum tally_err take_hosted(struct cli *cli, struct question *question)
     return TALLY_OK;
 }
 
-/* Is the text NAME, base/NAME or a hub id, and certainly not a path? A path that cannot be
- * examined, or that leads through a broken link, still means a directory. */
+/* Is the text NAME or base/NAME, and certainly not a path? A path that cannot be examined, or
+ * that leads through a broken link, still means a directory. */
 static bool is_base_name(const char *text)
 {
-    char first[LIMIT_SUBJECT_SIZE + 1];
     struct stat info;
 
     if (lstat(text, &info) == 0 || errno != ENOENT) return false;
     if (event_segment_valid(text)) return true;
-    (void)snprintf(first, sizeof first, "%.*s", (int)strcspn(text, "/"), text);
-    return (event_subject_kind(text, NULL) == SUBJECT_BASE || find_is_hub_id(text, false)) &&
-           (!disk_exists(first) || stat(first, &info) == 0);
+    return event_subject_kind(text, NULL) == SUBJECT_BASE &&
+           (!disk_exists("base") || stat("base", &info) == 0);
 }
 
 /* A folder can be named after a root or a base, so an existing path is always read. */
@@ -106,10 +102,8 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
         return TALLY_OK;
     }
     if (take_hosted_base(text, to)) return TALLY_OK; /* openai/NAME can also be a hub id */
-    if (accept_name && is_base_name(text)) {
-        (void)snprintf(question->base_name, sizeof question->base_name, "%s", text);
-        return TALLY_OK;
-    }
+    if (accept_name && is_base_name(text))
+        return workflow_subject(&cli->context, "base", SUBJECT_BASE, text, question->base_name);
     return cli_failf(
         cli, TALLY_E_NOT_FOUND,
         "--base=%s: the directory does not exist; give the base model's "
@@ -178,17 +172,12 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
 enum tally_err question_find_base(struct cli *cli, struct tally_client *client,
                                   struct question *question)
 {
-    struct workflow_run run = {
-        .context = &cli->context, .cluster = cluster_of(client), .arena = cli->arena};
-    char *name = question->base_name;
+    const char *name = question->base_name;
     const struct tally_subject_result *result = NULL;
     struct tally_diag diag = {""};
 
     if (name[0] == '\0') return TALLY_OK;
-    enum tally_err err = find_base(&run, cli_text(cli, "base"), TALLY_E_NOT_FOUND, name);
-
-    if (err != TALLY_OK) return err;
-    err = cluster_calls->subject(client, name, &result, &diag);
+    const enum tally_err err = cluster_calls->subject(client, name, &result, &diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND)
         return cluster_fail(cli->output, err, &diag);
     const bool found = err == TALLY_OK && result->has_manifest_root;

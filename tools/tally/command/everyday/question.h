@@ -26,8 +26,7 @@ struct question {
     struct question_artifact artifact, base;
     struct tally_hosted hosted; /* with --hosted; `artifact` then has its prompts, if any */
     char environment[LIMIT_SUBJECT_SIZE + 1], endpoint[LIMIT_SUBJECT_SIZE + 1];
-    /* The name that --base gives instead of files or a root, or "". question_find_base()
-     * replaces it with the subject. */
+    /* The subject that --base names instead of files or a root, or "". */
     char base_name[LIMIT_SUBJECT_SIZE + 1];
     char model[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
 };
