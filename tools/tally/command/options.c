@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -93,28 +94,41 @@ enum tally_err options_open_log(struct cli *cli, struct source *ret_source)
 
 /* ---- submitting ---- */
 
-/* A damaged file, or one of another user, must not prevent a stop. The result of an evaluation
- * or of monitoring is not known yet, and may be one. */
+/* The result of an evaluation or of monitoring is not known yet, and may be a stop. */
+static bool may_stop(enum event_type type)
+{
+    return event_is_stop(&(struct event){.type = type, .metrics.count = 1});
+}
+
+/* A damaged file, or one of another user, must not prevent a stop. */
 static bool may_resume(struct cli *cli, const char *path, enum event_type type)
 {
     struct pending pending;
 
-    return !event_is_stop(&(struct event){.type = type, .metrics.count = 1}) ||
-           pending_read(path, cli->arena, &pending, NULL) == TALLY_OK;
+    return may_stop(type) ? pending_read(path, cli->arena, &pending, NULL) == TALLY_OK
+                          : access(path, R_OK) == 0;
+}
+
+/* Creates $TALLY_RECEIPTS, and returns it or "". If it is unusable, only a stop goes on: the
+ * folder may hold an earlier attempt, and another event must not be recorded twice. */
+static const char *receipts_folder(struct cli *cli, enum event_type type, char to[PATH_MAX])
+{
+    if (credentials_variable("TALLY_RECEIPTS", to) == NULL) return "";
+    if (mkdir(to, 0777) == 0) (void)!file_sync_directory(to, NULL);
+    if (access(to, W_OK | X_OK) == 0 || !may_stop(type)) return to;
+    cli_note(cli, "warning: cannot write to %s, so the working directory gets the receipt", to);
+    return "";
 }
 
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip, char to[DISK_PATH_MAX])
 {
-    const char *ack = cli_text(cli, "ack");
-    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], folder[PATH_MAX];
-    struct tally_diag diag = {""};
+    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], variable[PATH_MAX];
 
-    if (text_same(ack, "committed") || cli_flag(cli, "out")) return;
-    /* If the folder cannot be made, writing the .pending file fails before anything is sent. */
-    if (credentials_variable("TALLY_RECEIPTS", folder) != NULL && mkdir(folder, 0777) == 0 &&
-        file_sync_directory(folder, &diag) != TALLY_OK)
-        cli_note(cli, "warning: %s", diag.text);
+    if (text_same(cli_text(cli, "ack"), "committed")) return;
+    if (cli_flag(cli, "out") && cli_text(cli, "out") != to) return; /* not an earlier default */
+    const char *folder = receipts_folder(cli, type, variable);
+
     (void)snprintf(name, sizeof name, "%.150s", subject); /* a file name is at most 255 long */
     for (char *c = name; *c != '\0'; c++)
         if (*c == '/') *c = '-';
