@@ -298,7 +298,7 @@ static void read_rejections(struct dossier_work *work, const struct history *his
 /* ---- the dossier --------------------------------------------------------------------- */
 
 /* The media type of an artifact can name the location from which it was fetched. */
-static void read_source(struct dossier_work *work, const struct event *event)
+static void read_location(struct dossier_work *work, const struct event *event)
 {
     static const char external[] = "message/external-body; access-type=URL; URL=\"";
     struct bytes text = {0};
@@ -339,7 +339,7 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
-    read_source(work, &item->event);
+    read_location(work, &item->event);
     read_rejections(work, history);
     return TALLY_OK;
 }
