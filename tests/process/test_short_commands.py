@@ -109,7 +109,7 @@ def a_forgotten_attempt_is_no_stop():
     shutil.move("kept", pending)
     expect(0, "release assistant/1 --report=report --key=bob --with=carol")
     expect(0, f"check live-adapter {HERE}")
-    expect(0, stop, "was undone")
+    expect(0, stop, "may have been undone")
     check(run("tally", "check", "live-adapter", HERE).status != 0, "the new stop is not recorded")
 
 

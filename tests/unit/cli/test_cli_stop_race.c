@@ -1,4 +1,5 @@
-/* Goal: a stop is recorded although another event overtakes it, or its receipt's name is taken.
+/* Goal: a stop is recorded although another event overtakes it, its receipt's name is taken,
+ * or an earlier attempt has left its file.
  * Method: commands against a real ledger in memory, whose calls record a rival event. */
 #include <check.h>
 #include <string.h>
@@ -121,6 +122,62 @@ START_TEST(a_file_of_another_process_does_not_prevent_a_stop)
 }
 END_TEST
 
+/* Runs a stop that is recorded, although its command sees a timeout and keeps its file. */
+static void forget(const char *line)
+{
+    calls.append = hold_back;
+    ck_assert_int_eq(cli_run("%s", line), TALLY_E_TIMEOUT);
+    calls.append = late_append;
+    team_do("ann", "model create --model=later --owner=ann --risk-tier=low");
+}
+
+static void must_record_again(const char *line)
+{
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
+    ck_assert_ptr_null(strstr(cli_run_out, "already recorded"));
+}
+
+START_TEST(a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one)
+{
+    const char *line = _i == 0 ? "deploy retire --endpoint=e --key=ops --cluster=u"
+                               : "deploy rollback --endpoint=e --cause=quality --key=ops "
+                                 "--cluster=u";
+
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_approve("m/1");
+    team_approve("m/2");
+    team_deploy("m/1", "a");
+    team_deploy("m/2", "b");
+    forget(line);
+    team_deploy("m/2", "b");
+    must_record_again(line);
+}
+END_TEST
+
+START_TEST(a_forgotten_failure_does_not_replace_that_of_a_new_rollout)
+{
+    static const char line[] = "deploy fail --endpoint=e --cause=quality --key=ops --cluster=u";
+
+    team_approve("m/1");
+    team_do("ops", "deploy start m/1 --endpoint=e --deployment=first");
+    forget(line);
+    team_do("ops", "deploy start m/1 --endpoint=e --deployment=second");
+    must_record_again(line);
+}
+END_TEST
+
+START_TEST(a_forgotten_withdrawal_does_not_replace_that_of_a_new_request)
+{
+    static const char line[] = "withdraw m/1 --key=ann --cluster=u";
+
+    team_do("ann", "request m/1 --environment=production");
+    forget(line);
+    team_do("ann", "request m/1 --environment=production");
+    must_record_again(line);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_stop_race");
@@ -130,6 +187,10 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_revocation_follows_the_promotion_that_overtook_it, 0, 2);
     tcase_add_loop_test(cases, a_rollback_does_not_undo_the_one_that_overtook_it, 0, 2);
     tcase_add_loop_test(cases, a_file_of_another_process_does_not_prevent_a_stop, 0, 3);
+    tcase_add_loop_test(cases, a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one, 0,
+                        2);
+    tcase_add_test(cases, a_forgotten_failure_does_not_replace_that_of_a_new_rollout);
+    tcase_add_test(cases, a_forgotten_withdrawal_does_not_replace_that_of_a_new_request);
     suite_add_tcase(suite, cases);
     return suite;
 }

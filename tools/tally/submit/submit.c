@@ -146,15 +146,19 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
-/* Has a later event undone the pending one, which is the stop with this index? */
+/* Can a later event have undone the pending one, which is the stop with this index? */
 static bool is_undone(const struct submit *submit, uint64_t index)
 {
-    static const enum event_type undoers[][2] = {
+    static const enum event_type undoers[][4] = {
         {EVENT_APPROVAL_REJECTED, EVENT_APPROVAL_REQUESTED},
-        {EVENT_APPROVAL_WITHDRAWN, EVENT_STAGE_TRANSITIONED},
+        {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_REQUESTED, EVENT_STAGE_TRANSITIONED},
         {EVENT_BASE_MODEL_STATUS, EVENT_BASE_MODEL_STATUS},
         {EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED},
         {EVENT_DELEGATION_REVOKED, EVENT_DELEGATION_GRANTED},
+        {EVENT_DEPLOYMENT_FAILED, EVENT_DEPLOYMENT_STARTED},
+        {EVENT_DEPLOYMENT_RETIRED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK},
+        {EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_ACTIVATED},
+        {EVENT_HOLD_PLACED, EVENT_HOLD_RELEASED},
         {EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED},
         {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED},
         {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED},
@@ -164,8 +168,9 @@ static bool is_undone(const struct submit *submit, uint64_t index)
 
     for (size_t i = 0; i < COUNT(undoers); i++)
         if (undoers[i][0] == event->type)
-            return history_read(cluster_of(submit->client), event->subject, undoers[i][1],
-                                submit->arena, &later, NULL) == TALLY_OK &&
+            return history_read_types(cluster_of(submit->client), event->subject,
+                                      &undoers[i][1], submit->arena, &later,
+                                      NULL) == TALLY_OK &&
                    later.count > 0 && later.events[later.count - 1].index > index;
     return false;
 }
@@ -185,7 +190,7 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     /* Sending a forgotten file again would report success and stop nothing. */
     if (submit->may_pass_over && submit->resumed && result->outcome.repeated &&
         is_undone(submit, result->outcome.index))
-        return pass_over(submit, "an earlier stop that was undone", "delete the file");
+        return pass_over(submit, "a stop that may have been undone", "delete the file");
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {

@@ -247,8 +247,8 @@ enum tally_err submit_status(const struct submit *submit, enum tally_err err)
     return err == TALLY_OK && submit->unwitnessed ? TALLY_E_QUORUM : err;
 }
 
-/* If the rival has changed what the payload names, then a second rule fails. A resumed event may
- * have the signatures of absent people, and the receipt of a denial takes the name of --out. */
+/* A second rule fails if the rival has changed what the payload names. A resumed event may have
+ * the signatures of absent people, and the receipt of a denial takes the name of --out. */
 bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome)
 {
     submit->passed_over =
