@@ -156,6 +156,19 @@ def unseen_files():
     check(row["state"] == "left out" and "cannot show which files" in row["warnings"][0], row)
 
 
+def unseen_metadata():
+    """A tensor file's metadata can hold a chat template."""
+    folder = Path("folders/a/hidden")
+    shutil.copytree("folders/a/1", folder)
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-16] + b"hidden".rjust(16))
+    tally(f"register a/hidden --key=alice --base=tiny-llama --withhold={weights.name}", folder)
+    write("a/hidden")
+    listed("request", "alice")
+    (row,) = listed("approve", "bob", status=DENIED)["rows"]
+    check(row["state"] == "left out" and weights.name in " ".join(row["warnings"]), row)
+
+
 def receipts():
     add("saved/1")
     Path("list.csv").write_text("version\nsaved/1\n")
@@ -287,6 +300,7 @@ def main():
             changes_meanwhile()
             files()
             unseen_files()
+            unseen_metadata()
             receipts()
             next_step()
         finally:

@@ -66,6 +66,7 @@ static bool may_hold_prompts(const json_t *file)
 
     if (metadata == NULL && strcmp(path, "adapter_config.json") != 0)
         return strcmp(path, "README.md") != 0;
+    if (out_is(metadata, "state", "unknown")) return true;
     JSON_EACH (
         json_object_get(metadata != NULL ? metadata : json_object_get(file, "content"), "keys"),
         key) {
