@@ -19,9 +19,7 @@ static const struct cli_section sections[] = {
     {NULL, "Try Tally", "sandbox start, sandbox stop"},
     {NULL, "Everyday commands",
      "import, register, list, show, evaluate, request, pending, approve, promote, check, exec, "
-     "revoke, "
-     "status, "
-     "verify, get, log, console"},
+     "revoke, status, verify, get, log, console"},
     {"models", "Register models and their inputs",
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "

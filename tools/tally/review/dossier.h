@@ -44,14 +44,14 @@ struct json_t;
     X(NUMBER, "samples", "samples", "The number of samples."),                                 \
         X(TEXT, "measured_model", "measured model", "The model that the result file names.")
 
-/* {version, registered_by, registered, event, manifest_root, kind, hosted, location, pickle, config, base
- * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
- * results and other_results [{kind, suite, result, by, time, event, metrics, version, and the
- * fields of struct tally_version_result}], results_omitted, authors, licences}; what is absent
- * is left out. `results` has one result for each kind and suite, judged for `environment`,
- * which may be NULL. `data` and `sources` include inherited inputs, and `sources` the other
- * bases of those. json_decref() it. Errors: of the client, TALLY_E_NOT_FOUND,
- * TALLY_E_NO_MEMORY. */
+/* {version, registered_by, registered, event, manifest_root, kind, hosted, location, pickle,
+ * config, base {subject, state}, data and sources [{subject, state}], rejections [{by, time,
+ * event, cause}], results and other_results [{kind, suite, result, by, time, event, metrics,
+ * version, and the fields of struct tally_version_result}], results_omitted, authors,
+ * licences}; what is absent is left out. `results` has one result for each kind and suite,
+ * judged for `environment`, which may be NULL. `data` and `sources` include inherited inputs,
+ * and `sources` the other bases of those. json_decref() it. Errors: of the client,
+ * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
                                             const char *environment, struct arena *arena,
                                             struct json_t **ret_dossier,

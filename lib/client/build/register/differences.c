@@ -318,9 +318,8 @@ enum tally_err tally_client_differences(struct tally_client *client, const char 
                                         char to[TALLY_DIFFERENCES_SIZE],
                                         struct tally_diag *diag)
 {
-    const struct cluster cluster = {&cluster_client_calls, client};
-
-    return differences_describe(cluster, subject, directory, manifest, to, diag);
+    return differences_describe((struct cluster){&cluster_client_calls, client}, subject,
+                                directory, manifest, to, diag);
 }
 
 /* ---- same weights ------------------------------------------------------------------------ */

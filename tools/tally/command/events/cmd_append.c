@@ -1,6 +1,5 @@
 #include <jansson.h>
 #include <limits.h>
-#include <string.h>
 
 #include "base/limits.h"
 #include "base/os/disk.h"
@@ -43,7 +42,6 @@ static enum tally_err load_event(struct cli *cli, struct submit *submit, struct 
 
 static enum tally_err run(struct cli *cli)
 {
-    static const char listed[] = "\"required_signers\"";
     struct tally_diag diag = {""};
     struct signers signers = {0};
     struct submit submit;
@@ -53,8 +51,7 @@ static enum tally_err run(struct cli *cli)
         disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
 
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
-    if (loaded == TALLY_OK && !pending_is(file) &&
-        memmem(file.data, file.size, listed, strlen(listed)) == NULL)
+    if (loaded == TALLY_OK && !pending_is(file) && !bytes_contain(file, "\"required_signers\""))
         cli_default(cli, "key", credentials_variable("TALLY_KEY", key));
     enum tally_err err = options_open_submit(cli, &submit);
 
