@@ -88,8 +88,9 @@ END_TEST
 START_TEST(a_base_is_never_shown_as_free_of_findings)
 {
     open_with_version(LEVEL_NEWEST);
-    must_show("get --subject=base/b", "findings under other names are not included");
-    must_show("get --subject=dataset/d --json", "findings under other names are not included");
+    must_show("get --fresh --subject=base/b", "findings under other names are not included");
+    must_show("get --fresh --subject=dataset/d --json",
+              "findings under other names are not included");
     team_close();
 }
 END_TEST

@@ -67,7 +67,7 @@ static void wait_for_prefetch(struct record_reader *reader)
 static void record_reader_close(struct record_reader *reader)
 {
     pool_close(reader->pool);
-    tally_client_close(reader->client);
+    cluster_calls->close(reader->client);
     arena_close(reader->names.arena);
     arena_close(reader->arena);
 }
@@ -175,11 +175,11 @@ static enum tally_err get_subject(struct record_reader *reader)
     struct tally_diag diag = {""};
 
     confirm_reads(reader);
-    enum tally_err err = tally_client_subject(reader->client, subject, &result, &diag);
+    enum tally_err err = cluster_calls->subject(reader->client, subject, &result, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     err = print_subject(reader, subject, result);
-    tally_client_result_free(result);
+    cluster_calls->free_result(result);
     return err;
 }
 
