@@ -44,7 +44,7 @@ static struct config_location location_of(yaml_mark_t mark)
 /* The result of one pass over the parser's events. */
 struct scan {
     struct config *config;
-    uint32_t documents, nodes, depth;
+    uint32_t documents, depth;
     uint32_t faults;
     bool ended;
 };
@@ -61,7 +61,6 @@ static void scan_tag(struct scan *scan, const yaml_event_t *event, const yaml_ch
     if (tag != NULL) scan_fault(scan, event->start_mark, "YAML tags (!...) are not supported");
     if (anchor != NULL)
         scan_fault(scan, event->start_mark, "YAML anchors (&...) are not supported");
-    scan->nodes++;
 }
 
 static void scan_event(struct scan *scan, const yaml_event_t *event)
@@ -421,34 +420,23 @@ void config_close(struct config *config)
 
 /* ---- values ---------------------------------------------------------------------------- */
 
-static const char *type_text(enum config_type type)
-{
-    switch (type) {
-    case CONFIG_TEXT:
-    case CONFIG_CHOICE:
-        return "a string";
-    case CONFIG_PATH:
-        return "a path";
-    case CONFIG_NUMBER:
-        return "a whole number";
-    case CONFIG_BOOL:
-        return "true or false";
-    case CONFIG_TEXTS:
-        return "a list of strings";
-    case CONFIG_PATHS:
-        return "a list of paths";
-    case CONFIG_MAP:
-        return "a mapping";
-    case CONFIG_MAPS:
-        return "a list of mappings";
-    }
-    return "?";
-}
+static const char *const type_texts[] = {
+    [CONFIG_TEXT] = "a string",
+    [CONFIG_CHOICE] = "a string",
+    [CONFIG_PATH] = "a path",
+    [CONFIG_NUMBER] = "a whole number",
+    [CONFIG_BOOL] = "true or false",
+    [CONFIG_TEXTS] = "a list of strings",
+    [CONFIG_PATHS] = "a list of paths",
+    [CONFIG_MAP] = "a mapping",
+    [CONFIG_MAPS] = "a list of mappings",
+};
 
 static void wrong_type(struct config *config, const struct config_yaml_node *node,
                        const struct config_field *field)
 {
-    config_fault(config, node->location, "'%s' must be %s", field->key, type_text(field->type));
+    config_fault(config, node->location, "'%s' must be %s", field->key,
+                 type_texts[field->type]);
 }
 
 /* Is the node one of YAML's unquoted spellings of null? */

@@ -202,27 +202,17 @@ static const struct config_field cases_fields[] = {
 static const struct config_table file_table = CONFIG_TABLE(cases_fields, struct raw_cases);
 static const struct config_table persons_table = {cases_fields, 1, sizeof(struct raw_cases)};
 
-/* The size of the member of struct raw_case that a key of this type is read into. */
-static size_t value_size(enum config_type type)
-{
-    switch (type) {
-    case CONFIG_TEXT:
-    case CONFIG_PATH:
-    case CONFIG_CHOICE:
-        return sizeof(struct config_text);
-    case CONFIG_NUMBER:
-    case CONFIG_BOOL:
-        return sizeof(struct config_number);
-    case CONFIG_TEXTS:
-    case CONFIG_PATHS:
-        return sizeof(struct config_texts);
-    case CONFIG_MAPS:
-        return sizeof(struct config_maps);
-    case CONFIG_MAP:
-        break;
-    }
-    return 0; /* a case has none */
-}
+/* The size of the member of struct raw_case for each type of key that a case has. */
+static const size_t value_sizes[] = {
+    [CONFIG_TEXT] = sizeof(struct config_text),
+    [CONFIG_PATH] = sizeof(struct config_text),
+    [CONFIG_CHOICE] = sizeof(struct config_text),
+    [CONFIG_NUMBER] = sizeof(struct config_number),
+    [CONFIG_BOOL] = sizeof(struct config_number),
+    [CONFIG_TEXTS] = sizeof(struct config_texts),
+    [CONFIG_PATHS] = sizeof(struct config_texts),
+    [CONFIG_MAPS] = sizeof(struct config_maps),
+};
 
 /* ---- conversion ------------------------------------------------------------------------ */
 
@@ -596,7 +586,7 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
 
         if (((const struct config_location *)(const void *)into)->line == 0)
             memcpy(into, (const uint8_t *)&templates[at] + field->offset,
-                   value_size(field->type));
+                   value_sizes[field->type]);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "formats/event/canon.h"
 #include "ledger.pb-c.h"
@@ -12,21 +13,11 @@ _Static_assert((int)RECORD_VOID == (int)TALLY__RECORD__BODY_VOID, "kinds");
 
 const char *record_kind_name(enum record_kind kind)
 {
-    switch (kind) {
-    case RECORD_EVENT:
-        return "event";
-    case RECORD_STATE:
-        return "state";
-    case RECORD_CONFIG:
-        return "config";
-    case RECORD_TERM:
-        return "term";
-    case RECORD_TICK:
-        return "tick";
-    case RECORD_VOID:
-        return "void";
-    }
-    return "?";
+    static const char *const names[] = {
+        [RECORD_EVENT] = "event", [RECORD_STATE] = "state", [RECORD_CONFIG] = "config",
+        [RECORD_TERM] = "term",   [RECORD_TICK] = "tick",   [RECORD_VOID] = "void"};
+
+    return (size_t)kind < COUNT(names) && names[kind] != NULL ? names[kind] : "?";
 }
 
 /* ---- assertions ---- */
