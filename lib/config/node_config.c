@@ -286,8 +286,7 @@ static void check_file(struct config *config, const struct node_file *file)
         check_same_scheme(config, &file->listen.peers, &peers[i].peer_url);
         check_same_scheme(config, &file->listen.clients, &peers[i].client_url);
         for (uint32_t j = 0; j < i; j++)
-            if (peers[i].name.text != NULL && peers[j].name.text != NULL &&
-                strcmp(peers[i].name.text, peers[j].name.text) == 0)
+            if (peers[i].name.text != NULL && text_same(peers[i].name.text, peers[j].name.text))
                 config_fault(config, peers[i].name.location, "'%s' appears twice",
                              peers[i].name.text);
     }
@@ -317,9 +316,8 @@ static const char *find_nowhere(const struct node_file *file, const char *advert
 /* Return the index of `text` in `choices`, or `absent` if it is NULL. */
 static uint32_t index_of_choice(const char *text, const char *const *choices, uint32_t absent)
 {
-    if (text == NULL) return absent;
     for (uint32_t i = 0; choices[i] != NULL; i++)
-        if (strcmp(choices[i], text) == 0) return i;
+        if (text_same(choices[i], text)) return i;
     return absent;
 }
 
@@ -361,10 +359,10 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
 
 /* ---- printing -------------------------------------------------------------------------- */
 
-/* Print a string as a double-quoted YAML scalar. */
-static void print_text(FILE *out, const char *text)
+/* Print `text` as a double-quoted YAML scalar, between `before` and `after`. */
+static void print_pair(FILE *out, const char *before, const char *text, const char *after)
 {
-    (void)fputc('"', out);
+    (void)fprintf(out, "%s\"", before);
     for (const char *c = text; *c != '\0'; c++) {
         if (*c == '"' || *c == '\\')
             (void)fprintf(out, "\\%c", *c);
@@ -373,14 +371,7 @@ static void print_text(FILE *out, const char *text)
         else
             (void)fputc(*c, out);
     }
-    (void)fputc('"', out);
-}
-
-static void print_pair(FILE *out, const char *before, const char *text, const char *after)
-{
-    (void)fputs(before, out);
-    print_text(out, text);
-    (void)fputs(after, out);
+    (void)fprintf(out, "\"%s", after);
 }
 
 static void print_tls(FILE *out, const char *name, const struct node_config_tls *tls)

@@ -5,9 +5,7 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
-
-static const char tcp_scheme[] = "tcp://";
-static const char tls_scheme[] = "tls+tcp://";
+#include "base/text/text.h"
 
 static struct {
     pthread_mutex_t lock;
@@ -32,12 +30,12 @@ void wire_tls_tell(wire_tell *tell, void *context)
 
 bool wire_url_tls(const char *url)
 {
-    return strncmp(url, tls_scheme, sizeof tls_scheme - 1) == 0;
+    return text_begins(url, "tls+tcp://");
 }
 
 enum tally_err wire_url_check(const char *url, struct tally_diag *diag)
 {
-    const bool tcp = strncmp(url, tcp_scheme, sizeof tcp_scheme - 1) == 0;
+    const bool tcp = text_begins(url, "tcp://");
     const char *colon = strrchr(url, ':');
     const bool port = colon != NULL && colon[1] >= '0' && colon[1] <= '9';
 

@@ -65,15 +65,10 @@ static void public_file_challenge(const struct public_file *file,
 /* Removes the first line from `text` if it begins with `start`, and returns the rest of it. */
 static bool take_line(struct bytes *text, const char *start, struct bytes *ret_value)
 {
-    const size_t skip = strlen(start);
+    struct bytes rest = *text;
 
-    if (text->size <= skip || memcmp(text->data, start, skip) != 0) return false;
-    const uint8_t *end = memchr(text->data + skip, '\n', text->size - skip);
-    if (end == NULL) return false;
-    const size_t size = (size_t)(end - text->data);
-
-    *ret_value = bytes_of(text->data + skip, size - skip);
-    *text = bytes_of(end + 1, text->size - size - 1);
+    if (!bytes_skip(&rest, text_bytes(start)) || !lines_take(&rest, ret_value)) return false;
+    *text = rest;
     return true;
 }
 
@@ -173,12 +168,10 @@ static enum tally_err parse_vkey(struct bytes text, struct public_file *file,
 enum tally_err public_file_parse(struct bytes text, struct public_file *ret_file,
                                  struct tally_diag *diag)
 {
-    const size_t skip = sizeof typed_start - 1;
     struct public_file file = {.name = ""};
-    const enum tally_err err =
-        text.size >= skip && memcmp(text.data, typed_start, skip) == 0
-            ? parse_typed(bytes_of(text.data + skip, text.size - skip), &file, diag)
-            : parse_vkey(text, &file, diag);
+    const enum tally_err err = bytes_skip(&text, text_bytes(typed_start))
+                                   ? parse_typed(text, &file, diag)
+                                   : parse_vkey(text, &file, diag);
 
     if (err == TALLY_OK) *ret_file = file;
     return err;

@@ -46,12 +46,11 @@ static struct bytes blob_of(struct bytes key, uint8_t to[BLOB_SIZE_MAX])
 
 static bool take_word(struct bytes *text, const char *word)
 {
-    const size_t size = strlen(word);
+    struct bytes rest = *text;
 
-    if (!bytes_begin_with(*text, bytes_of(word, size)) || text->size == size ||
-        text->data[size] != ' ')
+    if (!bytes_skip(&rest, text_bytes(word)) || !bytes_skip(&rest, text_bytes(" ")))
         return false;
-    *text = bytes_of(text->data + size + 1, text->size - size - 1);
+    *text = rest;
     return true;
 }
 

@@ -47,11 +47,9 @@ bool fork_file_is(struct bytes data)
 /* Get the rest of the next line if it starts with `word`. The line is not consumed. */
 static bool peek(const struct parser *parser, const char *word, struct bytes *ret_value)
 {
-    struct bytes rest = parser->rest, line;
+    struct bytes rest = parser->rest;
 
-    if (!lines_take(&rest, &line) || !bytes_begin_with(line, text_bytes(word))) return false;
-    *ret_value = bytes_of(line.data + strlen(word), line.size - strlen(word));
-    return true;
+    return lines_take(&rest, ret_value) && bytes_skip(ret_value, text_bytes(word));
 }
 
 static bool consume(struct parser *parser)
