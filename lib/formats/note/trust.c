@@ -12,19 +12,23 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "base/text/redact.h"
+#include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/cosignature.h"
 #include "formats/note/note.h"
 #include "formats/note/trust_history.h"
+#include "formats/note/trust_text.h"
 
 /* ---- the quorum ------------------------------------------------------------------------ */
 
@@ -129,15 +133,8 @@ static uint32_t sum_smallest(uint32_t *costs, uint32_t costs_count, uint32_t cou
 {
     uint32_t sum = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
-        for (uint32_t j = i + 1; j < costs_count; j++) {
-            if (costs[j] >= costs[i]) continue;
-            const uint32_t smaller = costs[j];
-            costs[j] = costs[i];
-            costs[i] = smaller;
-        }
-        sum += costs[i];
-    }
+    qsort(costs, costs_count, sizeof *costs, compare_u32);
+    for (uint32_t i = 0; i < count; i++) sum += costs[i];
     return sum;
 }
 
@@ -530,14 +527,7 @@ static void copy_word(struct bytes word, char *to, size_t capacity)
 static bool split_words(struct parser *parser, struct bytes line)
 {
     parser->words_count = 0;
-    for (size_t at = 0; at < line.size;) {
-        if (line.data[at] == ' ' || line.data[at] == '\t') {
-            at++;
-            continue;
-        }
-        const size_t begin = at;
-        while (at < line.size && line.data[at] != ' ' && line.data[at] != '\t') at++;
-        const struct bytes word = bytes_of(line.data + begin, at - begin);
+    for (struct bytes word; (word = trust_take_word(&line)).size > 0;) {
         if (parser->words_count >= 2 && word.data[0] == '#' &&
             trust_find_name(parser->trust, word) == TRUST_NOBODY)
             return true;
@@ -572,9 +562,7 @@ static void parse_roots(struct parser *parser)
             add_fault(parser, "a root key id is not 64 hex digits");
             return;
         }
-        for (uint32_t j = 0; j < i; j++) {
-            if (memcmp(&trust->roots[i], &trust->roots[j], sizeof trust->roots[i]) != 0)
-                continue;
+        if (hash_among(&trust->roots[i], trust->roots, i)) {
             add_fault(parser, "a root key is listed twice");
             return;
         }

@@ -10,10 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/fail.h"
-#include "base/text/lines.h"
 #include "formats/note/trust_history.h"
+#include "formats/note/trust_text.h"
 
 /* ---- carrying the outsiders over to new members ---------------------------------------- */
 
@@ -85,24 +84,6 @@ static void choose_group_name(const struct outside *outside, const struct trust 
         (void)snprintf(ret_name, NAME_SIZE, "%s-%u", wanted, n);
 }
 
-/* lines_take(), but the last line may lack its newline. `text` must not be empty. */
-static struct bytes take_line(struct bytes *text)
-{
-    struct bytes line;
-
-    ASSERT(text->size > 0);
-    if (lines_take(text, &line)) return line;
-    line = *text;
-    text->size = 0;
-    return line;
-}
-
-static void put_word(struct bytes_writer *writer, const char *word)
-{
-    bytes_put_text(writer, " ");
-    bytes_put_text(writer, word);
-}
-
 static bool begins_with(struct bytes line, const char *word)
 {
     return bytes_begin_with(trust_unindent(line), text_bytes(word));
@@ -130,31 +111,25 @@ static bool is_foreign_key(const struct outside *outside, uint32_t number, struc
 static void copy_lines(const struct outside *outside, struct bytes text, bool comments,
                        struct bytes_writer *writer)
 {
-    for (uint32_t number = 1; text.size > 0; number++) {
-        struct bytes line = take_line(&text);
+    struct bytes line;
 
-        if (comments ? !is_comment(line) : !is_foreign_key(outside, number, line)) continue;
-        bytes_put(writer, line.data, line.size);
-        bytes_put_text(writer, "\n");
-    }
+    for (uint32_t number = 1; trust_take_line(&text, &line); number++)
+        if (comments ? is_comment(line) : is_foreign_key(outside, number, line))
+            trust_put_line(writer, line);
 }
 
 static void put_groups(const struct outside *outside, struct bytes_writer *writer)
 {
     const struct trust *old = outside->old;
-    char threshold[NAME_SIZE];
 
     for (uint32_t g = 0; g < old->groups_count; g++) {
         if (!outside->used[TRUST_GROUP + g]) continue;
-        (void)snprintf(threshold, sizeof threshold, "%u",
-                       (unsigned)outside->threshold[TRUST_GROUP + g]);
-        bytes_put_text(writer, "group");
-        put_word(writer, old->groups[g].name);
-        put_word(writer, threshold);
+        trust_printf(writer, "group %s %d", old->groups[g].name,
+                     outside->threshold[TRUST_GROUP + g]);
         for (uint32_t i = 0; i < old->groups[g].members_count; i++) {
             const uint8_t part = outside->stands_for[old->groups[g].members[i]];
 
-            if (part != TRUST_NOBODY) put_word(writer, trust_member_name(old, part));
+            if (part != TRUST_NOBODY) trust_printf(writer, " %s", trust_member_name(old, part));
         }
         bytes_put_text(writer, "\n");
     }
@@ -182,17 +157,10 @@ void trust_carry(struct bytes text, const struct trust *old, struct trust *now,
     trust_put_definitions(writer, now);
     copy_lines(&outside, text, false, writer);
     put_groups(&outside, writer);
-    if (outside.quorum != TRUST_NOBODY) {
-        bytes_put_text(writer, "group");
-        put_word(writer, both);
-        put_word(writer, "all");
-        put_word(writer, members);
-        put_word(writer, trust_member_name(old, outside.quorum));
-        bytes_put_text(writer, "\n");
-    }
-    bytes_put_text(writer, "quorum");
-    put_word(writer, outside.quorum != TRUST_NOBODY ? both : members);
-    bytes_put_text(writer, "\n");
+    if (outside.quorum != TRUST_NOBODY)
+        trust_printf(writer, "group %s all %s %s\n", both, members,
+                     trust_member_name(old, outside.quorum));
+    trust_printf(writer, "quorum %s\n", outside.quorum != TRUST_NOBODY ? both : members);
 }
 
 bool trust_has_custom_members(const struct trust *trust)
@@ -206,28 +174,10 @@ bool trust_has_custom_members(const struct trust *trust)
 
 /* ---- the line of the document store ---------------------------------------------------- */
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t';
-}
-
-static struct bytes take_word(struct bytes *line)
-{
-    size_t from = 0;
-
-    while (from < line->size && is_blank(line->data[from])) from++;
-    size_t to = from;
-    while (to < line->size && !is_blank(line->data[to])) to++;
-    if (to == 0) return bytes_of(NULL, 0);
-    const struct bytes word = bytes_of(line->data + from, to - from);
-    *line = bytes_of(line->data + to, line->size - to);
-    return word;
-}
-
 static bool take_head(struct bytes *line)
 {
-    return bytes_equal(take_word(line), bytes_of("#", 1)) &&
-           bytes_equal(take_word(line), text_bytes(TRUST_DOCUMENTS_WORD));
+    return bytes_equal(trust_take_word(line), bytes_of("#", 1)) &&
+           bytes_equal(trust_take_word(line), text_bytes(TRUST_DOCUMENTS_WORD));
 }
 
 static bool is_documents_line(struct bytes line)
@@ -238,12 +188,12 @@ static bool is_documents_line(struct bytes line)
 enum tally_err trust_documents_url(struct bytes text, char ret_url[TRUST_URL_MAX + 1],
                                    struct tally_diag *diag)
 {
-    ret_url[0] = '\0';
-    for (unsigned number = 1; text.size > 0; number++) {
-        struct bytes line = take_line(&text);
+    struct bytes line;
 
+    ret_url[0] = '\0';
+    for (unsigned number = 1; trust_take_line(&text, &line); number++) {
         if (!take_head(&line)) continue;
-        const struct bytes url = take_word(&line), rest = take_word(&line);
+        const struct bytes url = trust_take_word(&line), rest = trust_take_word(&line);
 
         if (ret_url[0] != '\0' || url.size == 0 || url.size > TRUST_URL_MAX ||
             (rest.size > 0 && rest.data[0] != '#'))
@@ -372,21 +322,6 @@ static enum tally_err choose_need(struct editing *editing, struct tally_diag *di
 
 /* ---- editing: the new file ------------------------------------------------------------- */
 
-static void put_words(struct bytes_writer *writer, const char *first, const char *second)
-{
-    bytes_put_text(writer, first);
-    bytes_put_text(writer, second);
-}
-
-static void put_key(struct bytes_writer *writer, const struct vkey *key, const char *url)
-{
-    char text[VKEY_TEXT_MAX];
-
-    vkey_format(key, text);
-    put_words(writer, " ", text);
-    if (url[0] != '\0') put_words(writer, " ", url);
-}
-
 static bool name_taken(const struct editing *editing, const char *name)
 {
     const struct trust *old = editing->old;
@@ -415,28 +350,22 @@ static void put_quorum(const struct editing *editing, struct bytes_writer *write
     const struct trust *old = editing->old;
     const struct trust_witness *add = editing->edit->add;
     const char *members = trust_member_name(old, editing->members);
-    char outside[NAME_SIZE], both[NAME_SIZE], need[NAME_SIZE];
+    char outside[NAME_SIZE], both[NAME_SIZE];
 
     if (add != NULL) {
-        put_words(writer, "witness ", add->name);
-        put_key(writer, &add->key, add->url);
+        trust_printf(writer, "witness %s", add->name);
+        trust_put_key(writer, &add->key, add->url);
         bytes_put_text(writer, "\n");
     }
     if (editing->need > 0) {
         choose_name(editing, "outside", outside);
         choose_name(editing, "both", both);
-        (void)snprintf(need, sizeof need, " %u", (unsigned)editing->need);
-        put_words(writer, "group ", outside);
-        bytes_put_text(writer, need);
+        trust_printf(writer, "group %s %u", outside, (unsigned)editing->need);
         for (uint32_t i = 0; i < editing->outsiders_count; i++)
-            put_words(writer, " ", editing->outsiders[i]->name);
-        put_words(writer, "\ngroup ", both);
-        put_words(writer, " all ", members);
-        put_words(writer, " ", outside);
-        bytes_put_text(writer, "\n");
+            trust_printf(writer, " %s", editing->outsiders[i]->name);
+        trust_printf(writer, "\ngroup %s all %s %s\n", both, members, outside);
     }
-    put_words(writer, "quorum ", editing->need > 0 ? both : members);
-    bytes_put_text(writer, "\n");
+    trust_printf(writer, "quorum %s\n", editing->need > 0 ? both : members);
 }
 
 static bool is_replaced(const struct editing *editing, uint32_t number, struct bytes line)
@@ -468,11 +397,10 @@ static void put_line(const struct editing *editing, uint32_t number, struct byte
     for (uint32_t i = 0; i < old->logs_count && editing->edit->log_url != NULL; i++) {
         if (old->logs[i].line != number) continue;
         bytes_put_text(writer, "log");
-        put_key(writer, &old->logs[i].key, editing->edit->log_url);
+        trust_put_key(writer, &old->logs[i].key, editing->edit->log_url);
         line = comment_of(line);
     }
-    bytes_put(writer, line.data, line.size);
-    bytes_put_text(writer, "\n");
+    trust_put_line(writer, line);
 }
 
 static enum tally_err plan(struct editing *editing, struct tally_diag *diag)
@@ -496,17 +424,16 @@ enum tally_err trust_edit(struct bytes text, const struct trust *old,
                                   edit->add != NULL || edit->remove != NULL || edit->has_need};
     const enum tally_err err = editing.regroups ? plan(&editing, diag) : TALLY_OK;
     const char *documents = edit->documents_url;
+    struct bytes line;
 
     if (err != TALLY_OK) return err;
     if (edit->require_proofs) bytes_put_text(writer, TRUST_REQUIRE_LINE "\n");
-    for (uint32_t number = 1; text.size > 0; number++) {
-        struct bytes line = take_line(&text);
-
+    for (uint32_t number = 1; trust_take_line(&text, &line); number++) {
         if (edit->require_proofs && trust_requirement_line(line)) continue;
         if (documents != NULL && is_documents_line(line)) continue;
         if (documents != NULL && documents[0] != '\0' && number == old->logs[0].line) {
-            put_words(writer, "# " TRUST_DOCUMENTS_WORD " ", documents);
-            bytes_put_text(writer, "\n");
+            bytes_put_text(writer, "# " TRUST_DOCUMENTS_WORD " ");
+            trust_put_line(writer, text_bytes(documents));
         }
         if (!editing.regroups || !is_replaced(&editing, number, line))
             put_line(&editing, number, line, writer);

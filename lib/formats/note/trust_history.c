@@ -1,12 +1,11 @@
 #include "formats/note/trust_history.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/text/decimal.h"
-#include "base/text/lines.h"
+#include "formats/note/trust_text.h"
 
 static const char former[] = "# tally-former ", recovery[] = "# tally-recovery ";
 
@@ -15,13 +14,8 @@ static const char former[] = "# tally-former ", recovery[] = "# tally-recovery "
 /* Take the next line without its indentation. The last line may lack its newline. */
 static bool take_line(struct bytes *rest, struct bytes *ret_line)
 {
-    if (rest->size == 0) return false;
-    if (!lines_take(rest, ret_line)) {
-        *ret_line = *rest;
-        rest->size = 0;
-    }
-    while (ret_line->size > 0 && (ret_line->data[0] == ' ' || ret_line->data[0] == '\t'))
-        *ret_line = bytes_of(ret_line->data + 1, ret_line->size - 1);
+    if (!trust_take_line(rest, ret_line)) return false;
+    *ret_line = trust_unindent(*ret_line);
     return true;
 }
 
@@ -45,20 +39,10 @@ static bool parse_end(struct bytes text, struct trust_end *ret_end)
            decimal_parse(space + 1, text.size - size - 1, INT64_MAX, &ret_end->time_ms);
 }
 
-static void put_line(struct bytes_writer *writer, const char *prefix, struct bytes line)
-{
-    bytes_put_text(writer, prefix);
-    bytes_put(writer, line.data, line.size);
-    bytes_put_text(writer, "\n");
-}
-
 static void put_end(struct bytes_writer *writer, const char *prefix, struct trust_end end)
 {
-    char line[96];
-
-    (void)snprintf(line, sizeof line, "%suntil %llu %llu\n", prefix,
-                   (unsigned long long)end.records, (unsigned long long)end.time_ms);
-    bytes_put_text(writer, line);
+    trust_printf(writer, "%suntil %llu %llu\n", prefix, (unsigned long long)end.records,
+                 (unsigned long long)end.time_ms);
 }
 
 bool trust_history_line(struct bytes line)
@@ -91,7 +75,7 @@ enum tally_err trust_history_read(struct bytes text, struct bytes_writer *writer
         if (!valid)
             return fail(diag, TALLY_E_MALFORMED,
                         "trust file: line %u: expected `until <records> <time>`", number);
-        put_line(writer, "", line);
+        trust_put_line(writer, line);
     }
     return TALLY_OK;
 }
@@ -133,7 +117,10 @@ void trust_history_put_change(struct bytes_writer *writer, struct bytes before,
     struct bytes line;
 
     if (same_policy(before, after)) return;
-    while (take_policy_line(&before, &line)) put_line(writer, former, line);
+    while (take_policy_line(&before, &line)) {
+        bytes_put_text(writer, former);
+        trust_put_line(writer, line);
+    }
     put_end(writer, former, end);
 }
 
@@ -169,7 +156,7 @@ enum tally_err trust_history_find(struct bytes history, struct bytes note,
 
         if (!is_recovery && !bytes_skip(&line, text_bytes(former))) continue;
         if (!bytes_skip(&line, text_bytes("until ")) || !parse_end(line, &end)) {
-            put_line(&policy, "", line);
+            trust_put_line(&policy, line);
             continue;
         }
         if (is_recovery) recovered_ms = end.time_ms;

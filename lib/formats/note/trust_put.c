@@ -2,74 +2,51 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
-#include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/note/trust.h"
 #include "formats/note/trust_history.h"
+#include "formats/note/trust_text.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-/* Write the end of a `log` or `witness` line. `url` may be "". */
-static void put_key(struct bytes_writer *writer, const struct vkey *key, const char *url)
+/* Write a `witness` line, or a `log` line if `name` is NULL. `url` may be "". */
+static void put_key(struct bytes_writer *writer, const char *name, const struct vkey *key,
+                    const char *url)
 {
-    char text[VKEY_TEXT_MAX];
-
-    vkey_format(key, text);
-    bytes_put_text(writer, text);
-    if (url[0] != '\0') bytes_put_text(writer, " ");
-    bytes_put_text(writer, url);
+    if (name == NULL)
+        bytes_put_text(writer, "log");
+    else
+        trust_printf(writer, "witness %s", name);
+    trust_put_key(writer, key, url);
     bytes_put_text(writer, "\n");
 }
 
 /* Write the `# tally` lines, which only Tally reads. */
 static void put_comments(struct bytes_writer *writer, const struct trust *trust)
 {
-    if (trust->has_ledger) {
-        bytes_put_text(writer, "# tally ledger ");
-        bytes_put_text(writer, OUT_HEX(trust->ledger_id.bytes));
-        bytes_put_text(writer, "\n");
-    }
-    if (trust->config_version != 0) {
-        bytes_put_text(writer, "# tally config ");
-        decimal_put(writer, trust->config_version);
-        bytes_put_text(writer, "\n");
-    }
+    if (trust->has_ledger)
+        trust_printf(writer, "# tally ledger %s\n", OUT_HEX(trust->ledger_id.bytes));
+    if (trust->config_version != 0)
+        trust_printf(writer, "# tally config %" PRIu64 "\n", trust->config_version);
     if (trust->roots_count > 0) {
-        bytes_put_text(writer, "# tally root ");
-        decimal_put(writer, trust->roots_threshold);
-        for (uint32_t i = 0; i < trust->roots_count; i++) {
-            bytes_put_text(writer, " ");
-            bytes_put_text(writer, OUT_HEX(trust->roots[i].bytes));
-        }
+        trust_printf(writer, "# tally root %u", (unsigned)trust->roots_threshold);
+        for (uint32_t i = 0; i < trust->roots_count; i++)
+            trust_printf(writer, " %s", OUT_HEX(trust->roots[i].bytes));
         bytes_put_text(writer, "\n");
     }
     if (trust->has_checkpoint) {
-        char root[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)];
-
-        base64_encode(trust->checkpoint_root.bytes, TALLY_HASH_BYTES, root);
-        bytes_put_text(writer, "# tally checkpoint ");
-        decimal_put(writer, trust->checkpoint_size);
-        bytes_put_text(writer, " ");
-        bytes_put(writer, root, sizeof root);
+        trust_printf(writer, "# tally checkpoint %" PRIu64 " ", trust->checkpoint_size);
+        base64_put(writer, bytes_of(trust->checkpoint_root.bytes, TALLY_HASH_BYTES));
         bytes_put_text(writer, "\n");
     }
-    if (trust->expires_s != 0) {
-        bytes_put_text(writer, "# tally expires ");
-        decimal_put(writer, trust->expires_s);
-        bytes_put_text(writer, "\n");
-    }
-    for (uint32_t i = 0; i < trust->tls_count; i++) {
-        char hex[2 * SIGN_PUBLIC_BYTES + 1];
-
-        bytes_hex(trust->tls[i].key, SIGN_PUBLIC_BYTES, hex);
-        bytes_put_text(writer, "# tally-tls ");
-        bytes_put_text(writer, trust->tls[i].name);
-        bytes_put_text(writer, " ");
-        bytes_put_text(writer, hex);
-        bytes_put_text(writer, "\n");
-    }
+    if (trust->expires_s != 0)
+        trust_printf(writer, "# tally expires %" PRIu64 "\n", trust->expires_s);
+    for (uint32_t i = 0; i < trust->tls_count; i++)
+        trust_printf(writer, "# tally-tls %s %s\n", trust->tls[i].name,
+                     OUT_HEX(trust->tls[i].key));
 }
 
 void trust_put_definitions(struct bytes_writer *writer, const struct trust *trust)
@@ -77,27 +54,17 @@ void trust_put_definitions(struct bytes_writer *writer, const struct trust *trus
     ASSERT(trust_valid(trust));
     if (trust->needs_proofs) bytes_put_text(writer, TRUST_REQUIRE_LINE "\n");
     put_comments(writer, trust);
-    for (uint32_t i = 0; i < trust->logs_count; i++) {
-        bytes_put_text(writer, "log ");
-        put_key(writer, &trust->logs[i].key, trust->log_url);
-    }
-    for (uint32_t i = 0; i < trust->witnesses_count; i++) {
-        bytes_put_text(writer, "witness ");
-        bytes_put_text(writer, trust->witnesses[i].name);
-        bytes_put_text(writer, " ");
-        put_key(writer, &trust->witnesses[i].key, trust->witnesses[i].url);
-    }
+    for (uint32_t i = 0; i < trust->logs_count; i++)
+        put_key(writer, NULL, &trust->logs[i].key, trust->log_url);
+    for (uint32_t i = 0; i < trust->witnesses_count; i++)
+        put_key(writer, trust->witnesses[i].name, &trust->witnesses[i].key,
+                trust->witnesses[i].url);
     for (uint32_t g = 0; g < trust->groups_count; g++) {
         const struct trust_group *group = &trust->groups[g];
 
-        bytes_put_text(writer, "group ");
-        bytes_put_text(writer, group->name);
-        bytes_put_text(writer, " ");
-        decimal_put(writer, group->threshold);
-        for (uint32_t i = 0; i < group->members_count; i++) {
-            bytes_put_text(writer, " ");
-            bytes_put_text(writer, trust_member_name(trust, group->members[i]));
-        }
+        trust_printf(writer, "group %s %d", group->name, group->threshold);
+        for (uint32_t i = 0; i < group->members_count; i++)
+            trust_printf(writer, " %s", trust_member_name(trust, group->members[i]));
         bytes_put_text(writer, "\n");
     }
 }
@@ -105,9 +72,7 @@ void trust_put_definitions(struct bytes_writer *writer, const struct trust *trus
 void trust_put(struct bytes_writer *writer, const struct trust *trust)
 {
     trust_put_definitions(writer, trust);
-    bytes_put_text(writer, "quorum ");
-    bytes_put_text(writer, trust_member_name(trust, trust->quorum));
-    bytes_put_text(writer, "\n");
+    trust_printf(writer, "quorum %s\n", trust_member_name(trust, trust->quorum));
 }
 
 /* Only `group` and `quorum` lines, and empty ones. */
@@ -125,13 +90,15 @@ static bool policy_valid(const char *policy)
     return true;
 }
 
-static enum tally_err put_member_key(struct bytes_writer *writer, const char *name,
-                                     enum vkey_type type, const uint8_t *public_key)
+/* `witness` is the name of a cosignature key in the file, or NULL for a log key. */
+static enum tally_err put_member_key(struct bytes_writer *writer, const char *witness,
+                                     const char *name, const uint8_t *public_key)
 {
     struct vkey key;
-    const enum tally_err err = vkey_make(name, type, public_key, &key);
+    const enum tally_err err =
+        vkey_make(name, witness == NULL ? VKEY_ED25519 : VKEY_COSIGNATURE, public_key, &key);
 
-    if (err == TALLY_OK) put_key(writer, &key, "");
+    if (err == TALLY_OK) put_key(writer, witness, &key, "");
     return err;
 }
 
@@ -142,20 +109,15 @@ enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < (log_key == NULL ? members_count : 1) && err == TALLY_OK; i++) {
-        bytes_put_text(writer, "log ");
-        err = put_member_key(writer, origin, VKEY_ED25519,
+    for (uint32_t i = 0; i < (log_key == NULL ? members_count : 1) && err == TALLY_OK; i++)
+        err = put_member_key(writer, NULL, origin,
                              log_key == NULL ? members[i].log_key : log_key);
-    }
     for (uint32_t i = 0; i < members_count && err == TALLY_OK; i++) {
         char name[LIMIT_KEY_NAME_SIZE + 1];
 
         if (!members[i].voter) continue;
         (void)snprintf(name, sizeof name, "%s/%s", origin, members[i].name);
-        bytes_put_text(writer, "witness ");
-        bytes_put_text(writer, members[i].name);
-        bytes_put_text(writer, " ");
-        err = put_member_key(writer, name, VKEY_COSIGNATURE, members[i].cosign_key);
+        err = put_member_key(writer, members[i].name, name, members[i].cosign_key);
     }
     bytes_put_text(writer, policy);
     if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
@@ -226,9 +188,8 @@ static void put_new_logs(const struct updating *updating)
     for (uint32_t i = 0; i < updating->now->logs_count; i++) {
         const struct vkey *key = &updating->now->logs[i].key;
 
-        if (has_log(updating->old, key)) continue;
-        bytes_put_text(updating->writer, "log ");
-        put_key(updating->writer, key, updating->old->log_url);
+        if (!has_log(updating->old, key))
+            put_key(updating->writer, NULL, key, updating->old->log_url);
     }
 }
 
@@ -238,10 +199,7 @@ static void put_new_voters(const struct updating *updating)
         const struct vkey *key = &updating->now->witnesses[i].key;
 
         if (find_witness(updating->old, key) < updating->old->witnesses_count) continue;
-        bytes_put_text(updating->writer, "witness ");
-        bytes_put_text(updating->writer, voter_name(updating, i));
-        bytes_put_text(updating->writer, " ");
-        put_key(updating->writer, key, "");
+        put_key(updating->writer, voter_name(updating, i), key, "");
     }
 }
 
@@ -261,22 +219,8 @@ static int threshold_now(const struct updating *updating, int k, int n)
 /* Return what follows the first `count` words of a line. */
 static struct bytes behind_words(struct bytes line, uint32_t count)
 {
-    size_t at = 0;
-
-    for (uint32_t word = 0; word < count; word++) {
-        while (at < line.size && (line.data[at] == ' ' || line.data[at] == '\t')) at++;
-        while (at < line.size && line.data[at] != ' ' && line.data[at] != '\t') at++;
-    }
-    return bytes_of(line.data + at, line.size - at);
-}
-
-static void put_group_head(struct bytes_writer *writer, const struct trust_group *group,
-                           uint32_t threshold)
-{
-    bytes_put_text(writer, "group ");
-    bytes_put_text(writer, group->name);
-    bytes_put_text(writer, " ");
-    decimal_put(writer, threshold);
+    for (uint32_t word = 0; word < count; word++) (void)trust_take_word(&line);
+    return line;
 }
 
 static enum tally_err put_voters_group(const struct updating *updating,
@@ -290,11 +234,9 @@ static enum tally_err put_voters_group(const struct updating *updating,
                     "line %u: %u members cannot tolerate as many compromised keys as the "
                     "group %s did; choose a number with `--stolen-keys`",
                     (unsigned)group->line, (unsigned)count, group->name);
-    put_group_head(updating->writer, group, (uint32_t)threshold);
-    for (uint32_t i = 0; i < count; i++) {
-        bytes_put_text(updating->writer, " ");
-        bytes_put_text(updating->writer, voter_name(updating, i));
-    }
+    trust_printf(updating->writer, "group %s %d", group->name, threshold);
+    for (uint32_t i = 0; i < count; i++)
+        trust_printf(updating->writer, " %s", voter_name(updating, i));
     return TALLY_OK;
 }
 
@@ -308,11 +250,11 @@ static enum tally_err put_own_group(const struct updating *updating,
                     "line %u: the group %s needs members that have left the ledger; edit "
                     "the file to replace them",
                     (unsigned)group->line, group->name);
-    put_group_head(updating->writer, group, group->threshold);
+    trust_printf(updating->writer, "group %s %d", group->name, group->threshold);
     for (uint32_t i = 0; i < group->members_count; i++) {
         if (group->members[i] < TRUST_GROUP && has_left(updating, group->members[i])) continue;
-        bytes_put_text(updating->writer, " ");
-        bytes_put_text(updating->writer, trust_member_name(updating->old, group->members[i]));
+        trust_printf(updating->writer, " %s",
+                     trust_member_name(updating->old, group->members[i]));
     }
     return TALLY_OK;
 }
@@ -344,17 +286,11 @@ bool trust_generated_line(struct bytes line)
 {
     static const char *const words[] = {" ledger ",     " config ",  " root ",
                                         " checkpoint ", " expires ", "-tls "};
-    static const char ours[] = "# tally";
 
-    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-        line = bytes_of(line.data + 1, line.size - 1);
-    for (size_t i = 0; i < COUNT(words); i++) {
-        const size_t size = sizeof ours - 1 + strlen(words[i]);
-
-        if (line.size > size && memcmp(line.data, ours, sizeof ours - 1) == 0 &&
-            memcmp(line.data + sizeof ours - 1, words[i], strlen(words[i])) == 0)
-            return true;
-    }
+    line = trust_unindent(line);
+    if (!bytes_skip(&line, text_bytes("# tally"))) return false;
+    for (size_t i = 0; i < COUNT(words); i++)
+        if (bytes_skip(&line, text_bytes(words[i]))) return line.size > 0;
     return false;
 }
 
@@ -398,11 +334,9 @@ static bool inherits_url(const struct updating *updating, uint32_t number, struc
         removes = removes || !has_log(updating->now, &old->logs[i].key);
     }
     if (!is_log || !removes || old->log_url[0] == '\0') return false;
-    const struct bytes rest = behind_words(line, 2);
-    size_t at = 0;
+    const struct bytes rest = trust_unindent(behind_words(line, 2));
 
-    while (at < rest.size && (rest.data[at] == ' ' || rest.data[at] == '\t')) at++;
-    return at == rest.size || rest.data[at] == '#';
+    return rest.size == 0 || rest.data[0] == '#';
 }
 
 static enum tally_err put_line(const struct updating *updating, uint32_t number,
@@ -421,12 +355,10 @@ static enum tally_err put_line(const struct updating *updating, uint32_t number,
         const struct bytes comment = behind_words(line, 2);
 
         bytes_put(updating->writer, line.data, line.size - comment.size);
-        bytes_put_text(updating->writer, " ");
-        bytes_put_text(updating->writer, old->log_url);
+        trust_printf(updating->writer, " %s", old->log_url);
         line = comment;
     }
-    bytes_put(updating->writer, line.data, line.size);
-    bytes_put_text(updating->writer, "\n");
+    trust_put_line(updating->writer, line);
     return TALLY_OK;
 }
 
@@ -445,11 +377,7 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
                     "the quorum is the member %s, which has left the ledger; edit the file "
                     "to name another quorum",
                     update->old->witnesses[quorum].name);
-    for (uint32_t number = 1; err == TALLY_OK && rest.size > 0; number++) {
-        if (!lines_take(&rest, &line)) { /* the last line lacks its newline */
-            line = rest;
-            rest.size = 0;
-        }
+    for (uint32_t number = 1; err == TALLY_OK && trust_take_line(&rest, &line); number++) {
         if (trust_generated_line(line)) {
             if (comments_written) continue;
             put_comments(writer, update->now);
@@ -475,11 +403,7 @@ const char *trust_fingerprint(struct bytes text, char to[TRUST_FINGERPRINT_SIZE]
 
     (void)!lines_utf8(&text, NULL);
     hash_begin(&state);
-    for (struct bytes line; text.size > 0;) {
-        if (!lines_take(&text, &line)) {
-            line = text;
-            text.size = 0;
-        }
+    for (struct bytes line; trust_take_line(&text, &line);) {
         if (line.size > 0 && line.data[line.size - 1] == '\r') line.size--;
         hash_update(&state, line.data, line.size);
         hash_update(&state, "\n", 1);
