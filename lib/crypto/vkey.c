@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "base/text/base64.h"
 #include "crypto/hash.h"
+#include <stdio.h>
 #include <string.h>
 
 #define KEY_MATERIAL_BYTES (1u + SIGN_PUBLIC_BYTES) /* type || public key */
@@ -137,29 +138,19 @@ enum tally_err vkey_parse(const char *text, size_t size, struct vkey *ret_vkey,
 
 void vkey_format(const struct vkey *vkey, char ret_text[VKEY_TEXT_MAX])
 {
-    const size_t name_size = strlen(vkey->name);
-    uint8_t id[4];
     uint8_t material[KEY_MATERIAL_BYTES] = {vkey->type};
-    char *at = ret_text;
+    char base64[BASE64_TEXT_SIZE(KEY_MATERIAL_BYTES) + 1] = "";
 
     ASSERT(known(vkey->type));
-    ASSERT(vkey_name_valid(vkey->name, name_size));
-    memcpy(at, vkey->name, name_size);
-    at += name_size;
-    *at++ = '+';
-    struct bytes_writer writer = bytes_writer(id, sizeof id);
-    bytes_put_u32(&writer, vkey->id);
-    bytes_hex(id, sizeof id, at); /* the next '+' overwrites its NUL */
-    at += 8;
-    *at++ = '+';
+    ASSERT(vkey_name_valid(vkey->name, strlen(vkey->name)));
     memcpy(material + 1, vkey->public_key, SIGN_PUBLIC_BYTES);
-    base64_encode(material, sizeof material, at);
-    at[BASE64_TEXT_SIZE(sizeof material)] = '\0';
+    base64_encode(material, sizeof material, base64);
+    (void)snprintf(ret_text, VKEY_TEXT_MAX, "%s+%08x+%s", vkey->name, (unsigned)vkey->id,
+                   base64);
 }
 
 bool vkey_clashes(const struct vkey *a, const struct vkey *b)
 {
-    return ((a->type == VKEY_ED25519 || a->type == VKEY_COSIGNATURE) &&
-            memcmp(a->public_key, b->public_key, SIGN_PUBLIC_BYTES) == 0) ||
+    return (known(a->type) && memcmp(a->public_key, b->public_key, SIGN_PUBLIC_BYTES) == 0) ||
            (a->id == b->id && strcmp(a->name, b->name) == 0);
 }

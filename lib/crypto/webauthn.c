@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/text/base64.h"
+#include "base/text/decimal.h"
 #include "base/text/json_scan.h"
 #include "crypto/hash.h"
 
@@ -159,15 +160,10 @@ static bool host_valid(struct bytes host)
 
 static bool port_valid(struct bytes digits, uint32_t default_port)
 {
-    uint32_t port = 0;
+    uint64_t port = 0;
 
-    if (digits.size == 0 || digits.data[0] == '0') return false;
-    for (size_t i = 0; i < digits.size; i++) {
-        if (!is_digit(digits.data[i])) return false;
-        port = port * 10 + (uint32_t)(digits.data[i] - '0');
-        if (port > PORT_MAX) return false;
-    }
-    return port != default_port;
+    return decimal_parse((const char *)digits.data, digits.size, PORT_MAX, &port) &&
+           port != 0 && port != default_port;
 }
 
 static struct bytes before_colon(struct bytes text)

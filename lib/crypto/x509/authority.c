@@ -98,8 +98,7 @@ bool authority_label(struct bytes certificates, size_t n, char ret_label[AUTHORI
                                         sizeof name);
         for (char *c = name; *c != '\0'; c++)
             if (*c < ' ' || *c > '~') *c = '?';
-        for (size_t i = 0; i < sizeof digest; i++)
-            (void)snprintf(hex + 2 * i, 3, "%02x", digest[i]);
+        bytes_hex(digest, sizeof digest, hex);
         (void)snprintf(ret_label, AUTHORITY_LABEL_SIZE, "%s (SHA-256 %s)", name, hex);
     }
     X509_free(cert);

@@ -9,7 +9,6 @@
 #include "formats/note/note.h"
 
 static const char old_word[] = "old ";
-#define WORD_SIZE (sizeof old_word - 1)
 
 static enum tally_err malformed(uint32_t line, const char *text, struct tally_diag *diag)
 {
@@ -31,10 +30,9 @@ enum tally_err add_checkpoint_parse(struct bytes body, struct add_checkpoint *re
 
     if (body.size > ADD_CHECKPOINT_BODY_MAX)
         return too_large(ADD_CHECKPOINT_BODY_MAX, "bytes", diag);
-    if (!lines_take(&request.note, &line) ||
-        !bytes_begin_with(line, bytes_of(old_word, WORD_SIZE)) ||
-        !decimal_parse((const char *)line.data + WORD_SIZE, line.size - WORD_SIZE,
-                       MERKLE_SIZE_MAX - 1, &request.old_size))
+    if (!lines_take(&request.note, &line) || !bytes_skip(&line, text_bytes(old_word)) ||
+        !decimal_parse((const char *)line.data, line.size, MERKLE_SIZE_MAX - 1,
+                       &request.old_size))
         return malformed(1, "expected `old <number below 2^63>`", diag);
     for (;; request.hashes_count++) {
         const uint32_t number = request.hashes_count + 2;
@@ -57,15 +55,12 @@ enum tally_err add_checkpoint_parse(struct bytes body, struct add_checkpoint *re
 
 void add_checkpoint_put(struct bytes_writer *writer, const struct add_checkpoint *request)
 {
-    char text[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)];
-
     ASSERT(request->hashes_count <= ADD_CHECKPOINT_HASHES_MAX);
     ASSERT(request->note.size > 0);
     bytes_put_text(writer, old_word);
     add_checkpoint_size_put(writer, request->old_size);
     for (uint32_t i = 0; i < request->hashes_count; i++) {
-        base64_encode(request->hashes[i].bytes, TALLY_HASH_BYTES, text);
-        bytes_put(writer, text, sizeof text);
+        base64_put(writer, bytes_of(request->hashes[i].bytes, TALLY_HASH_BYTES));
         bytes_put_text(writer, "\n");
     }
     bytes_put_text(writer, "\n");

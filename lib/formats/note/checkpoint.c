@@ -43,16 +43,13 @@ enum tally_err checkpoint_parse(struct bytes text, struct checkpoint *ret_checkp
 
 void checkpoint_put(struct bytes_writer *writer, const struct checkpoint *checkpoint)
 {
-    char root[ROOT_TEXT_SIZE];
-
     ASSERT(vkey_name_valid((const char *)checkpoint->origin.data, checkpoint->origin.size));
     ASSERT(checkpoint->size < MERKLE_SIZE_MAX);
-    base64_encode(checkpoint->root.bytes, TALLY_HASH_BYTES, root);
     bytes_put(writer, checkpoint->origin.data, checkpoint->origin.size);
     bytes_put(writer, "\n", 1);
     decimal_put(writer, checkpoint->size);
     bytes_put(writer, "\n", 1);
-    bytes_put(writer, root, sizeof root);
+    base64_put(writer, bytes_of(checkpoint->root.bytes, TALLY_HASH_BYTES));
     bytes_put(writer, "\n", 1);
 }
 

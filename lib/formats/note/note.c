@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
+#include "base/text/lines.h"
 #include "formats/note/cosignature.h"
 #include <string.h>
 
@@ -41,8 +42,7 @@ static size_t find_split(struct bytes all)
 
 bool note_line_parse(struct bytes line, struct note_line *ret_line)
 {
-    uint8_t head[3] = {0};
-    uint8_t last[3] = {0};
+    uint8_t id[6] = {0};
 
     if (line.size < DASH_SIZE || memcmp(line.data, dash, DASH_SIZE) != 0) return false;
     const char *name = (const char *)line.data + DASH_SIZE;
@@ -54,11 +54,7 @@ bool note_line_parse(struct bytes line, struct note_line *ret_line)
     const size_t decoded = base64_decoded_size(base64, base64_size);
     if (decoded < 5 || !base64_decode(base64, base64_size, NULL)) return false;
     /* 5 bytes take 8 digits: the first 8 hold the key id, whatever their padding says. */
-    uint8_t id[4];
-    (void)base64_decode(base64, 4, head);
-    (void)base64_decode(base64 + 4, 4, last);
-    memcpy(id, head, 3);
-    id[3] = last[0];
+    (void)base64_decode(base64, 8, id);
     struct bytes_reader reader = bytes_reader(id, sizeof id);
     *ret_line = (struct note_line){.name = bytes_of(name, (size_t)(space - name)),
                                    .base64 = bytes_of(base64, base64_size),
@@ -83,22 +79,18 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
 
     ret_note->text = bytes_of(all.data, split - 1);
     ret_note->lines_count = 0;
-    for (size_t at = split; at < size;) {
-        const uint8_t *end = memchr(all.data + at, '\n', size - at);
-        const size_t line_size = (size_t)(end - (all.data + at));
-
+    for (struct bytes rest = bytes_of(all.data + split, size - split), line;
+         lines_take(&rest, &line);) {
         if (ret_note->lines_count == LIMIT_NOTE_SIGNATURES)
             return fail(diag, TALLY_E_TOO_LARGE,
                         "the signed note has more than %d signature lines",
                         LIMIT_NOTE_SIGNATURES);
-        if (!note_line_parse(bytes_of(all.data + at, line_size),
-                             &ret_note->lines[ret_note->lines_count]))
+        if (!note_line_parse(line, &ret_note->lines[ret_note->lines_count]))
             return fail(diag, TALLY_E_MALFORMED,
                         "signature line %u of the signed note is not of the form `<dash> "
                         "<name> <base64>`",
                         (unsigned)ret_note->lines_count + 1);
         ret_note->lines_count++;
-        at += line_size + 1;
     }
     ASSERT(ret_note->lines_count > 0);
     return TALLY_OK;
@@ -149,17 +141,15 @@ void note_put_line(struct bytes_writer *writer, const struct vkey *vkey, const v
                    size_t size)
 {
     uint8_t blob[BLOB_MAX];
-    char base64[BASE64_TEXT_SIZE(BLOB_MAX)];
     struct bytes_writer inner = bytes_writer(blob, sizeof blob);
 
     bytes_put_u32(&inner, vkey->id);
     bytes_put(&inner, signature, size);
     ASSERT(!inner.bad);
-    base64_encode(blob, inner.at, base64);
     bytes_put(writer, dash, DASH_SIZE);
     bytes_put(writer, vkey->name, strlen(vkey->name));
     bytes_put(writer, " ", 1);
-    bytes_put(writer, base64, BASE64_TEXT_SIZE(inner.at));
+    base64_put(writer, bytes_of(blob, inner.at));
     bytes_put(writer, "\n", 1);
 }
 

@@ -7,7 +7,6 @@
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
-#include <string.h>
 
 static const char magic[] = "c2sp.org/tlog-proof@v1";
 static const char extra_word[] = "extra ";
@@ -30,11 +29,6 @@ static bool take(struct lines *lines, struct bytes *ret_line)
     return lines_take(&lines->rest, ret_line);
 }
 
-static bool starts_with(struct bytes line, const char *word)
-{
-    return line.size >= WORD_SIZE && memcmp(line.data, word, WORD_SIZE) == 0;
-}
-
 static enum tally_err malformed(const struct lines *lines, const char *text,
                                 struct tally_diag *diag)
 {
@@ -51,17 +45,14 @@ static enum tally_err parse_head(struct lines *lines, struct tlogproof *proof,
     if (!take(lines, &line) || !bytes_equal(line, bytes_of(magic, MAGIC_SIZE)))
         return malformed(lines, "expected `c2sp.org/tlog-proof@v1`", diag);
     if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
-    if (starts_with(line, extra_word)) {
-        const struct bytes text = bytes_of(line.data + WORD_SIZE, line.size - WORD_SIZE);
-
-        if (text.size == 0 || !base64_decode((const char *)text.data, text.size, NULL))
+    if (bytes_skip(&line, text_bytes(extra_word))) {
+        if (line.size == 0 || !base64_decode((const char *)line.data, line.size, NULL))
             return malformed(lines, "the extra data is not valid base64", diag);
-        proof->extra_base64 = text;
+        proof->extra_base64 = line;
         if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
     }
-    if (!starts_with(line, index_word) ||
-        !decimal_parse((const char *)line.data + WORD_SIZE, line.size - WORD_SIZE,
-                       MERKLE_SIZE_MAX - 1, &proof->index))
+    if (!bytes_skip(&line, text_bytes(index_word)) ||
+        !decimal_parse((const char *)line.data, line.size, MERKLE_SIZE_MAX - 1, &proof->index))
         return malformed(lines, "expected `index <number below 2^63>`", diag);
     return TALLY_OK;
 }
