@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
 #include "formats/event/event_leaks.h"
@@ -92,10 +93,8 @@ enum tally_err draft_signers(struct json_t *draft, enum event_type type,
 
 static int compare_signers(const void *a, const void *b)
 {
-    const char *left = json_string_value(json_object_get(*(json_t *const *)a, "key_id"));
-    const char *right = json_string_value(json_object_get(*(json_t *const *)b, "key_id"));
-
-    return strcmp(left == NULL ? "" : left, right == NULL ? "" : right);
+    return strcmp(out_text_in(*(json_t *const *)a, "key_id"),
+                  out_text_in(*(json_t *const *)b, "key_id"));
 }
 
 /* The format requires signers sorted by key id, but users list them in any order. */
@@ -103,12 +102,10 @@ static json_t *sorted_signers(json_t *signers)
 {
     json_t *items[LIMIT_EVENT_SIGNERS];
     const size_t count = json_array_size(signers);
+
+    if (count > LIMIT_EVENT_SIGNERS) return json_incref(signers); /* a later error names it */
     json_t *sorted = json_array();
 
-    if (count > LIMIT_EVENT_SIGNERS) {
-        json_decref(sorted);
-        return json_incref(signers); /* rejected later with a specific error */
-    }
     for (size_t i = 0; i < count; i++) items[i] = json_array_get(signers, i);
     qsort(items, count, sizeof items[0], compare_signers);
     for (size_t i = 0; i < count; i++) (void)json_array_append(sorted, items[i]);

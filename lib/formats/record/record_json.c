@@ -3,6 +3,7 @@
 
 #include <jansson.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -31,7 +32,7 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
                                       const char *(*rule_name)(uint16_t number),
                                       struct arena *arena, struct tally_diag *diag)
 {
-    json_t *body = json_object_get(json, "event"), *names = json_array();
+    json_t *body = json_object_get(json, "event");
     ProtobufCMessage *message = NULL;
     struct event event;
     enum tally_err err = record_event(record, arena, &event, diag);
@@ -40,24 +41,16 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
         err =
             canon_unpack(&tally__event__descriptor, record->event.event, arena, &message, diag);
     }
-    if (err != TALLY_OK) {
-        json_decref(names);
-        return err;
-    }
+    if (err != TALLY_OK) return err;
     json_object_set_new(body, "event", message_json(message));
     add_passkeys(json_object_get(body, "signers"), record);
     json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
     if (event_type_info(event.type) != NULL) {
         json_object_set_new(body, "type", json_string(event_type_info(event.type)->name));
     }
-    for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++) {
-        json_array_append_new(names,
-                              json_string(rule_name(record->event.decision.failed_rules[i])));
-    }
-    if (json_array_size(names) > 0) {
-        json_object_set(body, "failed_rule_names", names);
-    }
-    json_decref(names);
+    for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++)
+        out_append(body, "failed_rule_names",
+                   json_string(rule_name(record->event.decision.failed_rules[i])));
     return TALLY_OK;
 }
 

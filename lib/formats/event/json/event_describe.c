@@ -14,6 +14,8 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/limits.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -117,7 +119,6 @@ static json_t *example_of(const struct event_type_info *info)
 {
     json_t *event = json_pack("{s:s}", "subject", event_subject_example(info->subject));
     char name[EVENT_PAYLOAD_NAME_SIZE];
-    json_t *refs = json_array();
     size_t rules_count;
     const struct event_ref_rule *rules = event_ref_rules(info->type, &rules_count);
 
@@ -138,12 +139,10 @@ static json_t *example_of(const struct event_type_info *info)
     }
     for (size_t i = 0; i < rules_count; i++) {
         if ((rules[i].flags & REF_REQUIRED) == 0) continue;
-        (void)json_array_append_new(refs,
-                                    json_pack("{s:s, s:o}", "rel", rel_name(rules[i].rel),
-                                              "event_hash", example_hash(rules[i].text, 32)));
+        out_append(event, "refs",
+                   json_pack("{s:s, s:o}", "rel", rel_name(rules[i].rel), "event_hash",
+                             example_hash(rules[i].text, 32)));
     }
-    if (json_array_size(refs) > 0) (void)json_object_set(event, "refs", refs);
-    json_decref(refs);
     (void)json_object_set_new(event, event_payload_name(info->type, name),
                               example_message(event_payload(info->type)));
     return event;
@@ -158,33 +157,14 @@ enum tally_err event_example(enum event_type type, struct arena *arena, struct b
 
 static const char *form_name(const struct event_field *row)
 {
-    switch (row->form) {
-    case FORM_HASH:
-        return "hash";
-    case FORM_KEY:
-        return "key";
-    case FORM_BYTES:
-        return "bytes";
-    case FORM_ENUM:
-        return "name";
-    case FORM_SEGMENT:
-        return "segment";
-    case FORM_TEXT:
-        return "text";
-    case FORM_SUBJECT:
-        return row->kind == SUBJECT_ANY ? "subject" : event_subject_form(row->kind);
-    case FORM_SCOPE:
-        return "scope";
-    case FORM_NUMBER:
-        return "integer";
-    case FORM_TIME:
-        return "time in ms";
-    case FORM_FLAG:
-        return "true";
-    case FORM_PART:
-        return "object";
-    }
-    UNREACHABLE("enum field_form");
+    static const char *const names[] = {
+        [FORM_HASH] = "hash",       [FORM_KEY] = "key",         [FORM_BYTES] = "bytes",
+        [FORM_ENUM] = "name",       [FORM_SEGMENT] = "segment", [FORM_TEXT] = "text",
+        [FORM_SUBJECT] = "subject", [FORM_SCOPE] = "scope",     [FORM_NUMBER] = "integer",
+        [FORM_TIME] = "time in ms", [FORM_FLAG] = "true",       [FORM_PART] = "object"};
+
+    return row->form == FORM_SUBJECT && row->kind != SUBJECT_ANY ? event_subject_form(row->kind)
+                                                                 : names[row->form];
 }
 
 /* Append one object for each field, those of parts after their part. */
@@ -300,34 +280,26 @@ static json_t *string_schema(const char *pattern, uint64_t min, uint64_t max)
 
 /* Append a form such as "model/<name>/version/<version>" to `to`, with a segment pattern for
  * every <...>. */
-static void put_form(const char *form, char to[PATTERN_SIZE])
+static void put_form(const char *form, struct text *to)
 {
-    for (const char *at = form; *at != '\0'; at++) {
-        const size_t size = strlen(to);
-
-        if (*at == '<') {
-            (void)snprintf(to + size, PATTERN_SIZE - size, "%s", SEGMENT);
-            at = strchr(at, '>');
-        } else {
-            (void)snprintf(to + size, PATTERN_SIZE - size, "%c", *at);
-        }
-    }
-    ASSERT(strlen(to) < PATTERN_SIZE - 1);
+    for (const char *name; (name = strchr(form, '<')) != NULL; form = strchr(name, '>') + 1)
+        text_put(to, "%.*s%s", (int)(name - form), form, SEGMENT);
+    text_put(to, "%s", form);
+    ASSERT(to->at < PATTERN_SIZE - 1);
 }
 
 /* `maybe`: "" stands for none. */
 static json_t *subject_schema(enum event_subject_kind asked, bool maybe)
 {
-    char pattern[PATTERN_SIZE] = "^(";
-    bool first = true;
+    char pattern[PATTERN_SIZE];
+    struct text text = text_begin(pattern, sizeof pattern);
 
     for (int kind = SUBJECT_LEDGER; kind < SUBJECT_ANY; kind++) {
         if (!event_subject_fits(asked, (enum event_subject_kind)kind)) continue;
-        if (!first) strncat(pattern, "|", sizeof pattern - strlen(pattern) - 1);
-        first = false;
-        put_form(event_subject_form((enum event_subject_kind)kind), pattern);
+        text_put(&text, text.at == 0 ? "^(" : "|");
+        put_form(event_subject_form((enum event_subject_kind)kind), &text);
     }
-    strncat(pattern, maybe ? ")?$" : ")$", sizeof pattern - strlen(pattern) - 1);
+    text_put(&text, maybe ? ")?$" : ")$");
     return string_schema(pattern, 0, LIMIT_SUBJECT_SIZE);
 }
 

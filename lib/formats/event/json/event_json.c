@@ -184,15 +184,11 @@ static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
     const char *hex = json_string_value(json);
     const size_t size = json_string_length(json);
 
-    if (hex == NULL || size % 2 != 0)
-        return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
-    if (!bytes_unhex(hex, size, to->data, to->len)) {
-        return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
-    }
-    return TALLY_OK;
+    if (hex != NULL && bytes_unhex(hex, size, to->data, to->len)) return TALLY_OK;
+    return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
 }
 
 static enum tally_err take_string(const struct walk *walk, const json_t *json,
@@ -294,9 +290,7 @@ static enum tally_err take_value(const struct walk *walk, const json_t *json,
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
-        err = take_integer(walk, json, key_path, INT64_MIN, INT64_MAX, &integer);
-        if (err == TALLY_OK) *(int64_t *)to = integer;
-        return err;
+        return take_integer(walk, json, key_path, INT64_MIN, INT64_MAX, to);
     case PROTOBUF_C_TYPE_FLOAT:
     case PROTOBUF_C_TYPE_DOUBLE:
         break;
