@@ -92,12 +92,6 @@ bool kind_is_standard_name(const char *path)
     return is_whole_name(path) || is_adapter_name(path);
 }
 
-static bool is_one_of(const char *name, const char *const *names)
-{
-    while (*names != NULL && strcmp(name, *names) != 0) names++;
-    return *names != NULL;
-}
-
 /* Remember the first file, preferring one at the top level. */
 static void keep(const char **to, const char *path)
 {
@@ -107,12 +101,13 @@ static void keep(const char **to, const char *path)
 static void look_at_name(struct finding *finding, const char *path)
 {
     static const char *const merges[] = {"mergekit_config.yml", "mergekit_moe_config.yml",
-                                         "mergekit_config.yaml", NULL};
+                                         "mergekit_config.yaml"};
     static const char *const quantised[] = {"quantize_config.json", "quant_config.json",
-                                            "hf_quant_config.json", NULL};
+                                            "hf_quant_config.json"};
+    const char *name = text_last_segment(path);
 
-    if (is_one_of(text_last_segment(path), merges)) keep(&finding->view->merged, path);
-    if (is_one_of(text_last_segment(path), quantised)) keep(&finding->view->quantised, path);
+    if (text_among(name, merges, COUNT(merges))) keep(&finding->view->merged, path);
+    if (text_among(name, quantised, COUNT(quantised))) keep(&finding->view->quantised, path);
     if (is_whole_name(path)) keep(&finding->weights, path);
     if (is_adapter_name(path))
         keep(finding->full ? &finding->view->whole : &finding->view->adapter, path);
@@ -191,7 +186,7 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
                          const struct adapter *adapter, struct arena *arena,
                          struct kind_view *ret_view, struct tally_diag *diag)
 {
-    static const char *const configs[] = {"config.json", "model_index.json", NULL};
+    static const char *const configs[] = {"config.json", "model_index.json"};
     struct kind_view view = {.calls_count = 0};
     struct finding finding = {
         directory, arena, diag, &view, NULL, NULL, adapter_is_full(&adapter->config)};
@@ -208,7 +203,7 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
 
         look_at_name(&finding, file->path);
         if (ends_with(file->path, ".gguf")) look_at_gguf(&finding, file);
-        if (is_one_of(text_last_segment(file->path), configs))
+        if (text_among(text_last_segment(file->path), configs, COUNT(configs)))
             err = look_at_config(&finding, file->path);
     }
     /* An adapter's folder may have the base's configuration, or weights of that name. */

@@ -129,7 +129,7 @@ static bool looks_signed(struct bytes text)
     while (at < text.size && memchr(" \t\r\n", text.data[at], 4) != NULL) at++;
     if (at == text.size || (text.data[at] != '{' && text.data[at] != '[')) return false;
     for (size_t i = 0; i < COUNT(marks); i++)
-        if (memmem(text.data, text.size, marks[i], strlen(marks[i])) != NULL) return true;
+        if (bytes_contain(text, marks[i])) return true;
     return false;
 }
 

@@ -68,10 +68,10 @@ static enum tally_err take_certificate(const json_t *value, struct arena *arena,
     enum tally_err err = TALLY_OK;
 
     if (data.size == 0) return TALLY_OK;
-    if (memmem(data.data, data.size, begin, sizeof begin - 1) == NULL)
+    if (!bytes_contain(data, begin))
         err = decode(value, PEM_SIZE_MAX, arena, "a certificate", &data, diag);
     if (err != TALLY_OK) return err;
-    if (memmem(data.data, data.size, begin, sizeof begin - 1) != NULL)
+    if (bytes_contain(data, begin))
         return pem_certificates(data, arena, to->certificates, &to->certificates_count, diag);
     if (to->certificates_count == PEM_CHAIN_MAX)
         return fault(diag, "a signature has more than 16 certificates");
@@ -379,7 +379,6 @@ enum tally_err dsse_verify(const struct dsse_envelope *envelope, const struct ds
                            struct arena *arena, struct dsse_result *ret_result,
                            struct tally_diag *diag)
 {
-    static const char model_signing[] = "https://model_signing/";
     const struct bytes payload = envelope->payload;
     struct verifier verifier = {.trust = trust,
                                 .message = dsse_pae(envelope->payload_type, payload, arena)};
@@ -388,8 +387,7 @@ enum tally_err dsse_verify(const struct dsse_envelope *envelope, const struct ds
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (verifier.message.data != NULL) err = verify_all(&verifier, envelope, &result, diag);
-    if (err == TALLY_E_SIGNATURE &&
-        memmem(payload.data, payload.size, model_signing, sizeof model_signing - 1) != NULL) {
+    if (err == TALLY_E_SIGNATURE && bytes_contain(payload, "https://model_signing/")) {
         verifier.message = pae_of_0_2(envelope->payload_type, payload, arena);
         verifier.old = true;
         if (verifier.message.data == NULL) return TALLY_E_NO_MEMORY;
