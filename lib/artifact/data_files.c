@@ -5,6 +5,7 @@
 
 #include "artifact/file_names.h"
 #include "artifact/weights/classify.h"
+#include "artifact/weights/digests.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -57,7 +58,7 @@ enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena
                              struct data_files *ret_files)
 {
     struct tally_hash *digests = arena_zalloc(arena, manifest->files_count, sizeof *digests);
-    size_t count = 0, distinct = 0;
+    size_t count = 0;
 
     if (digests == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < manifest->files_count; i++) {
@@ -67,11 +68,7 @@ enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena
             !is_metadata(file->path))
             digests[count++] = file->digest;
     }
-    qsort(digests, count, sizeof *digests, hash_compare);
-    for (size_t i = 0; i < count; i++)
-        if (distinct == 0 || !hash_equal(&digests[i], &digests[distinct - 1]))
-            digests[distinct++] = digests[i];
-    *ret_files = (struct data_files){distinct, digests};
+    *ret_files = (struct data_files){digests_distinct(digests, count), digests};
     return TALLY_OK;
 }
 

@@ -28,14 +28,22 @@ void digests_add(struct digests *digests, const struct tally_manifest_file *file
     digests->files_count++;
 }
 
+size_t digests_distinct(struct tally_hash *hashes, size_t all)
+{
+    size_t count = 0;
+
+    qsort(hashes, all, sizeof *hashes, hash_compare);
+    for (size_t i = 0; i < all; i++)
+        if (count == 0 || !hash_equal(&hashes[i], &hashes[count - 1]))
+            hashes[count++] = hashes[i];
+    return count;
+}
+
 static void hash_members(struct digests *digests, struct tally_hash *ret_hash)
 {
     struct tally_hash *members = digests->members;
-    size_t count = 1;
+    const size_t count = digests_distinct(members, digests->members_count);
 
-    qsort(members, digests->members_count, sizeof *members, hash_compare);
-    for (size_t i = 1; i < digests->members_count; i++)
-        if (!hash_equal(&members[i], &members[count - 1])) members[count++] = members[i];
     if (count == 1 && !digests->has_tensors)
         *ret_hash = members[0];
     else
@@ -100,8 +108,7 @@ enum tally_err digests_finish(struct digests *digests, struct weight_digests *we
 
 static void list(struct weight_digests *weights, const struct tally_hash *digest)
 {
-    for (uint32_t i = 0; i < weights->count; i++)
-        if (hash_equal(&weights->digests[i], digest)) return;
+    if (hash_among(digest, weights->digests, weights->count)) return;
     if (weights->count < WEIGHTS_DIGESTS_MAX)
         weights->digests[weights->count++] = *digest;
     else

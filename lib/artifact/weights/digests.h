@@ -46,4 +46,7 @@ void digests_close_set(struct digests *digests);
 TALLY_NODISCARD enum tally_err digests_finish(struct digests *digests,
                                               struct weight_digests *weights);
 
+/* Sort the hashes and remove duplicates. Returns the number that remain. */
+size_t digests_distinct(struct tally_hash *hashes, size_t all);
+
 #endif

@@ -88,18 +88,6 @@ static int compare_positions(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Sort the hashes and remove duplicates. Returns the number that remain. */
-static size_t make_distinct(struct tally_hash *hashes, size_t all)
-{
-    size_t count = 0;
-
-    qsort(hashes, all, sizeof *hashes, hash_compare);
-    for (size_t i = 0; i < all; i++)
-        if (count == 0 || !hash_equal(&hashes[i], &hashes[count - 1]))
-            hashes[count++] = hashes[i];
-    return count;
-}
-
 /* Return the position of a tensor file that is in no set yet, or SIZE_MAX. */
 static size_t find_free(const struct behaviour *behaviour, const char *path)
 {
@@ -140,9 +128,9 @@ static enum tally_err join_chosen(struct behaviour *behaviour)
         agree = agree && (hash_is_zero(&file->settings) ||
                           hash_equal(&file->settings, &first->tensors->settings));
     }
-    if (agree && make_distinct(digests + all, all) == all) {
-        hash_tagged("tally/weights/v2", digests, make_distinct(digests, all) * sizeof *digests,
-                    &first->weights);
+    if (agree && digests_distinct(digests + all, all) == all) {
+        hash_tagged("tally/weights/v2", digests,
+                    digests_distinct(digests, all) * sizeof *digests, &first->weights);
         first->is_set = true;
         for (size_t i = 1; i < behaviour->chosen_count; i++)
             behaviour->parts[behaviour->chosen[i]].omitted = true;
@@ -337,8 +325,8 @@ static enum tally_err behaviour_finish(struct behaviour *behaviour,
     for (size_t i = 0; i < manifest->files_count; i++)
         if (!behaviour->parts[i].omitted)
             hash_part(&behaviour->parts[i], &manifest->files[i], &entries[count++]);
-    hash_tagged("tally/behaviour/v1", entries, make_distinct(entries, count) * sizeof *entries,
-                &weights->behaviour);
+    hash_tagged("tally/behaviour/v1", entries,
+                digests_distinct(entries, count) * sizeof *entries, &weights->behaviour);
     return TALLY_OK;
 }
 
