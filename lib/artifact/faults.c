@@ -714,12 +714,8 @@ static enum tally_err look_inside(struct search *search, int fd,
 
     if (!file_read_at(fd, start, size, 0))
         return fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
-    for (size_t i = 0; i < COUNT(pointers); i++) {
-        const size_t begin = strlen(pointers[i].begin);
-
-        if (file->size > POINTER_SIZE_MAX || size < begin ||
-            memcmp(start, pointers[i].begin, begin) != 0)
-            continue;
+    for (size_t i = 0; i < COUNT(pointers) && file->size <= POINTER_SIZE_MAX; i++) {
+        if (!text_begins((char *)start, pointers[i].begin)) continue;
         add_fault(search, TALLY_E_INVALID, file->path, "%s", pointers[i].what);
         return TALLY_OK;
     }

@@ -380,16 +380,13 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
                         ? ""
                         : " other than ignored ones, such as caches and version control data");
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
-    if (walk->ignored.count > 0) {
-        qsort(walk->ignored.items, walk->ignored.count, sizeof *walk->ignored.items,
-              text_compare);
-    }
     err = check_collisions(walk);
     if (err != TALLY_OK) return err;
     const char **ignored = arena_zalloc(walk->arena, walk->ignored.count, sizeof *ignored);
 
     if (ignored == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < walk->ignored.count; i++) ignored[i] = walk->ignored.items[i];
+    qsort(ignored, walk->ignored.count, sizeof *ignored, text_compare);
     manifest->ignored = ignored;
     manifest->ignored_count = walk->ignored.count;
     return hash_files(walk, root, manifest);

@@ -212,12 +212,8 @@ static void *work(void *context)
 
     if (buffer == NULL)
         note_failure(hashing, 0, TALLY_E_NO_MEMORY, "not enough memory to read the file");
-    for (;;) {
-        const size_t index = buffer == NULL ? hashing->count : take_next(hashing);
-
-        if (index == hashing->count) break;
+    for (size_t index; buffer != NULL && (index = take_next(hashing)) < hashing->count;)
         hash_one(hashing, index, buffer);
-    }
     free(buffer);
     pthread_mutex_lock(&hashing->lock);
     hashing->running--;

@@ -178,12 +178,6 @@ static void on_down(void *context, struct link *link, const char *why)
 
 static const struct link_events events = {on_up, on_message, on_sent, on_down};
 
-/* Schedule another attempt to start a handshake. */
-static void await_turn(struct listener *listener)
-{
-    timer_set(listener->turning, TURN_MS);
-}
-
 /* Create the link of the oldest waiting guest. Returns NULL if no handshake can start
  * now. */
 static struct link *next_turn(struct listener *listener)
@@ -194,7 +188,7 @@ static struct link *next_turn(struct listener *listener)
     if (guest == NULL || listener->stopping) return NULL;
     if (listener->guests[BEGINS].count >= LISTENER_HANDSHAKES &&
         now_ms < listener->turned_ms + TURN_MS) {
-        await_turn(listener);
+        timer_set(listener->turning, TURN_MS);
         return NULL;
     }
     const struct link_config config = {.message_max = listener->config.message_max,
@@ -208,7 +202,7 @@ static struct link *next_turn(struct listener *listener)
     guest->stream = NULL;
     if (guest->link == NULL) { /* out of memory; try the next guest later */
         guest_free(guest);
-        await_turn(listener);
+        timer_set(listener->turning, TURN_MS);
         return NULL;
     }
     enter(guest, BEGINS);

@@ -65,8 +65,7 @@ static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
 
     hash_begin(&state);
     for (uint64_t done = 0; done < size;) {
-        const size_t part =
-            size - done < TENSORS_READ_SIZE ? (size_t)(size - done) : TENSORS_READ_SIZE;
+        const size_t part = (size_t)min_u64(size - done, TENSORS_READ_SIZE);
 
         if (!file_read_at(fd, buffer, part, at + done)) return false;
         hash_update(&state, buffer, part);
@@ -285,14 +284,10 @@ static void listing_add_gguf_pair(struct listing *listing, int fd, uint64_t at, 
 
 /* ---- the listing: the result ----------------------------------------------------------- */
 
-static const char *name_of(const json_t *tensor)
-{
-    return json_string_value(json_object_get(tensor, "name"));
-}
-
 static int by_name(const void *a, const void *b)
 {
-    return strcmp(name_of(*(json_t *const *)a), name_of(*(json_t *const *)b));
+    return strcmp(out_text_in(*(json_t *const *)a, "name"),
+                  out_text_in(*(json_t *const *)b, "name"));
 }
 
 static json_t *sorted_tensors(struct listing *listing)
@@ -306,7 +301,7 @@ static json_t *sorted_tensors(struct listing *listing)
     for (size_t i = 0; i < count; i++) {
         if (order == NULL || json_array_append(sorted, order[i]) != 0)
             listing->err = TALLY_E_NO_MEMORY;
-        else if (i > 0 && strcmp(name_of(order[i - 1]), name_of(order[i])) == 0)
+        else if (i > 0 && out_same(order[i - 1], order[i], "name"))
             listing->unlisted = true;
     }
     free((void *)order);

@@ -63,20 +63,15 @@ static const struct kind *kind_of(const EVP_PKEY *key)
 static enum tally_err make_key(EVP_PKEY *key, struct pem_key **ret_key, struct tally_diag *diag)
 {
     const struct kind *kind = kind_of(key);
-    struct pem_key *made = NULL;
+    struct pem_key *made = kind == NULL ? NULL : malloc(sizeof *made);
 
     ERR_clear_error();
-    if (kind == NULL) {
-        EVP_PKEY_free(key);
+    if (made == NULL) EVP_PKEY_free(key);
+    if (kind == NULL)
         return fail(
             diag, TALLY_E_INVALID,
             "the key type is not supported; use ECDSA (P-256, P-384 or P-521) or Ed25519");
-    }
-    made = malloc(sizeof *made);
-    if (made == NULL) {
-        EVP_PKEY_free(key);
-        return TALLY_E_NO_MEMORY;
-    }
+    if (made == NULL) return TALLY_E_NO_MEMORY;
     *made = (struct pem_key){key, kind};
     *ret_key = made;
     return TALLY_OK;

@@ -431,15 +431,13 @@ uint32_t genesis_missing(const struct genesis *genesis,
     uint32_t missing = 0;
 
     for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
-        bool signed_it = false;
+        uint32_t i = 0;
 
-        for (uint32_t i = 0; i < genesis->signers_count; i++) {
-            if (memcmp(genesis->signers[i].public_key.data, genesis->event.genesis.root_keys[k],
-                       SIGN_PUBLIC_BYTES) == 0) {
-                signed_it = true;
-            }
-        }
-        if (!signed_it) ret_missing[missing++] = k;
+        while (i < genesis->signers_count &&
+               memcmp(genesis->signers[i].public_key.data, genesis->event.genesis.root_keys[k],
+                      SIGN_PUBLIC_BYTES) != 0)
+            i++;
+        if (i == genesis->signers_count) ret_missing[missing++] = k;
     }
     return missing;
 }

@@ -174,7 +174,8 @@ static enum tally_err open_writer(const char *path, struct recovered_writer **re
     (void)snprintf(writer->path, sizeof writer->path, "%s", path);
     (void)snprintf(writer->temporary, sizeof writer->temporary, "%s.new", path);
     writer->file = fopen(writer->temporary, "we");
-    return writer->file == NULL ? fail_io("create", writer->temporary, diag) : TALLY_OK;
+    if (writer->file == NULL) return fail_io("create", writer->temporary, diag);
+    return put_bytes(writer, text_bytes(first_line), diag);
 }
 
 static enum tally_err commit(struct recovered_writer *writer, struct tally_diag *diag)
@@ -193,8 +194,6 @@ enum tally_err recovered_write_begin(const char *path, struct bytes genesis_bloc
     enum tally_err err = open_writer(path, &writer, diag);
 
     if (err == TALLY_OK) err = block_header_decode(genesis_block, &writer->header, diag);
-    if (err == TALLY_OK)
-        err = put_bytes(writer, bytes_of(first_line, sizeof first_line - 1), diag);
     if (err == TALLY_OK) err = put_item(writer, 0, genesis_block, diag);
     if (err != TALLY_OK) {
         recovered_write_close(writer);
@@ -328,8 +327,6 @@ enum tally_err recovered_copy(const char *from, const char *to, struct tally_dia
     struct recovered_writer *writer = NULL;
     enum tally_err err = open_writer(to, &writer, diag);
 
-    if (err == TALLY_OK)
-        err = put_bytes(writer, bytes_of(first_line, sizeof first_line - 1), diag);
     if (err == TALLY_OK) err = recovered_read(from, copy_item, writer, diag);
     if (err == TALLY_OK) err = commit(writer, diag);
     recovered_write_close(writer);
