@@ -180,8 +180,7 @@ static bool parse_line(struct reader *reader, struct bytes text, struct lines *l
     const char *filter = element_text_in(reader, sample, "filter");
     struct tally_hash name;
 
-    *ret_line = (struct line){
-        .document = strtoull(element_text_in(reader, sample, "doc_id"), NULL, 10)};
+    *ret_line = (struct line){.document = element_count(reader, sample, "doc_id")};
     for (size_t i = 0; i < 3; i++) {
         const char *hex = element_text_in(reader, sample, keys[i]);
 
@@ -828,12 +827,6 @@ static void read_old_task(struct harness *harness, struct element item)
     hash_finish(&state, &task->digest);
 }
 
-static void read_old_format(struct harness *harness)
-{
-    for (uint32_t i = 0; harness->reader->err == TALLY_OK && i < harness->results.count; i++)
-        read_old_task(harness, harness->results.items[i]);
-}
-
 /* ---- the file -------------------------------------------------------------------------- */
 
 bool harness_matches(struct reader *reader, struct elements document)
@@ -864,7 +857,8 @@ void harness_read(struct reader *reader, struct elements document)
         version[0] == '\0' ? "lm-eval" : reader_text(reader, "lm-eval %s", version);
     read_model(reader, harness.run);
     if (element_get(document, "configs").kind != JSON_KIND_OBJECT) {
-        read_old_format(&harness);
+        for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
+            read_old_task(&harness, harness.results.items[i]);
         return;
     }
     harness.model_keys = model_keys_of(reader, harness.run);
