@@ -1,6 +1,7 @@
 /* Validates a message of any payload type against its field rows. */
 #include <inttypes.h>
 #include <protobuf-c/protobuf-c.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,11 +23,17 @@ struct key_path {
     struct tally_diag *diag;
 };
 
-static enum tally_err wrong(const struct key_path *key_path, const char *what)
+__attribute__((format(printf, 2, 3))) static enum tally_err
+wrong(const struct key_path *key_path, const char *format, ...)
 {
     const char *names[DEPTH_MAX];
-    char text[KEY_PATH_SIZE] = "";
+    char text[KEY_PATH_SIZE] = "", what[128];
     size_t depth = 0, size = 0;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
 
     for (const struct key_path *at = key_path; at != NULL && depth < DEPTH_MAX;
          at = at->above) {
@@ -43,8 +50,6 @@ static enum tally_err wrong(const struct key_path *key_path, const char *what)
 static enum tally_err check_bytes(const struct event_field *row, struct bytes value,
                                   const struct key_path *key_path)
 {
-    char text[64];
-
     if (value.size == 0 && row->optional) return TALLY_OK;
     switch (row->form) {
     case FORM_HASH:
@@ -62,9 +67,8 @@ static enum tally_err check_bytes(const struct event_field *row, struct bytes va
     default:
         ASSERT(row->form == FORM_BYTES);
         if (value.size >= row->min && value.size <= row->max) return TALLY_OK;
-        (void)snprintf(text, sizeof text, "must have %" PRIu64 " to %" PRIu64 " bytes",
-                       row->min, row->max);
-        return wrong(key_path, text);
+        return wrong(key_path, "must have %" PRIu64 " to %" PRIu64 " bytes", row->min,
+                     row->max);
     }
 }
 
@@ -72,7 +76,6 @@ static enum tally_err check_string(const struct event_field *row, const char *va
                                    const struct key_path *key_path)
 {
     const uint64_t max = row->max > 0 ? row->max : LIMIT_TEXT_SIZE;
-    char text[96];
 
     if (value[0] == '\0') return row->optional ? TALLY_OK : wrong(key_path, "is missing");
     switch (row->form) {
@@ -82,10 +85,9 @@ static enum tally_err check_string(const struct event_field *row, const char *va
                      "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
     case FORM_SUBJECT:
         if (event_subject_fits(row->kind, event_subject_kind(value, NULL))) return TALLY_OK;
-        (void)snprintf(text, sizeof text, "must be %s",
-                       row->kind == SUBJECT_ANY ? "a subject, such as model/m"
-                                                : event_subject_form(row->kind));
-        return wrong(key_path, text);
+        return wrong(key_path, "must be %s",
+                     row->kind == SUBJECT_ANY ? "a subject, such as model/m"
+                                              : event_subject_form(row->kind));
     case FORM_SCOPE:
         if (event_scope_valid(value)) return TALLY_OK;
         return wrong(key_path, "must be a subject or its leading segments, such as model/m");
@@ -94,8 +96,7 @@ static enum tally_err check_string(const struct event_field *row, const char *va
         if (row->printable && !event_text_printable(value))
             return wrong(key_path, "must be printable ASCII, without a space at either end");
         if (strlen(value) <= max) return TALLY_OK;
-        (void)snprintf(text, sizeof text, "is longer than %" PRIu64 " bytes", max);
-        return wrong(key_path, text);
+        return wrong(key_path, "is longer than %" PRIu64 " bytes", max);
     }
 }
 
@@ -110,19 +111,16 @@ static enum tally_err check_enum(const struct event_field *row,
                                  const struct key_path *key_path)
 {
     const ProtobufCEnumDescriptor *values = field->descriptor;
-    char text[128];
 
     if (value != 0 || row->optional) return TALLY_OK; /* canon.c checked that it is defined */
-    (void)snprintf(text, sizeof text, "is missing; give a value of %s, such as %s",
-                   values->short_name, values->values[1].name);
-    return wrong(key_path, text);
+    return wrong(key_path, "is missing; give a value of %s, such as %s", values->short_name,
+                 values->values[1].name);
 }
 
 static enum tally_err check_number(const struct event_field *row,
                                    const ProtobufCFieldDescriptor *field, const void *at,
                                    const struct key_path *key_path)
 {
-    char text[96];
     uint64_t value;
 
     if (field->type == PROTOBUF_C_TYPE_SINT32 || field->type == PROTOBUF_C_TYPE_SINT64) {
@@ -131,13 +129,8 @@ static enum tally_err check_number(const struct event_field *row,
     value = canon_value_size(field) == 4 ? *(const uint32_t *)at : *(const uint64_t *)at;
     if (value == 0 && row->optional) return TALLY_OK;
     if (value >= row->min && (row->max == 0 || value <= row->max)) return TALLY_OK;
-    if (row->max == 0) {
-        (void)snprintf(text, sizeof text, "must be %" PRIu64 " or more", row->min);
-    } else {
-        (void)snprintf(text, sizeof text, "must be %" PRIu64 " to %" PRIu64, row->min,
-                       row->max);
-    }
-    return wrong(key_path, text);
+    if (row->max == 0) return wrong(key_path, "must be %" PRIu64 " or more", row->min);
+    return wrong(key_path, "must be %" PRIu64 " to %" PRIu64, row->min, row->max);
 }
 
 static enum tally_err check_message(const ProtobufCMessage *message,
