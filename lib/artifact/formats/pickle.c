@@ -333,11 +333,8 @@ static bool pop_to_mark(struct machine *machine)
 static bool import(struct machine *machine)
 {
     for (size_t i = 0; i < COUNT(imports); i++) {
-        const size_t size = strlen(imports[i].name);
-
-        if (size <= machine->rest.size &&
-            memcmp(machine->rest.data, imports[i].name, size) == 0)
-            return skip(machine, size) && push(machine, imports[i].item);
+        if (bytes_skip(&machine->rest, text_bytes(imports[i].name)))
+            return push(machine, imports[i].item);
     }
     return false;
 }
