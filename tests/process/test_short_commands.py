@@ -39,6 +39,10 @@ def versions():
     expect(0, f"check scorer/1 adapter {HERE}")
     expect(0, f"exec scorer/1 adapter {HERE} -- true")
     expect(NOT_APPROVED, f"check assistant/1 adapter {HERE}")
+    Path("proofs").mkdir()
+    expect(0, f"check adapter {HERE} --out=proofs/yes")
+    expect(0, "verify proofs/yes adapter")
+    expect(0, f"verify scorer/1 proofs/yes adapter {HERE}")
 
 
 def a_missing_directory_is_no_version():

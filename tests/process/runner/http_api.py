@@ -6,6 +6,7 @@ import json
 import os
 import re
 import secrets
+import select
 import ssl
 import subprocess
 import tempfile
@@ -148,6 +149,11 @@ class Client:
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         usual = {"Content-Type": f"application/{kind}", **self.headers}
         self.sent = data or b""
+        if self.connection.sock is not None:
+            idle = select.poll()
+            idle.register(self.connection.sock, select.POLLRDHUP)
+            if idle.poll(0):  # the server has closed an idle connection
+                self.connection.close()
         self.connection.request(method, path, data, {**usual, **given})
 
     def receive(self, method: str, path: str) -> Response:

@@ -312,15 +312,19 @@ static int check_complete(struct cli *cli, struct texts *texts)
 }
 
 /* Take the first argument as --version, --subject, or --model and --version, if it can mean
- * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
- * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
-static bool take_version(struct cli *cli, const char *word, bool alone, struct texts *texts)
+ * nothing else: `rest` has all the command's own arguments, or a required version is missing.
+ * The only argument of 'tally check' is therefore DIR. If a missing directory scorer/7 became a
+ * version, the answer would be a yes about files that nobody has read. */
+static bool take_version(struct cli *cli, const char *word, const char **rest,
+                         struct texts *texts)
 {
     const struct cli_option *option = cli_version_option(cli->command);
     const char *slash = strrchr(word, '/');
+    uint32_t others = 0;
 
+    while (rest != NULL && rest[others] != NULL) others++;
     if (option == NULL || slash == NULL || cli_flag(cli, option->name)) return false;
-    if (alone && cli_arity(cli->command->arguments).max > 0 &&
+    if (others < cli_arity(cli->command->arguments).max &&
         (!option->required || disk_exists(word)))
         return false;
     const enum event_subject_kind kind = event_subject_kind(word, NULL);
@@ -377,7 +381,7 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
 
         if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
         argument = keep_text(texts, CLI_TEXT, copy);
-        if (first && take_version(cli, argument, poptPeekArg(context) == NULL, texts)) continue;
+        if (first && take_version(cli, argument, poptGetArgs(context), texts)) continue;
         if (cli->arguments_count == cli_arity(cli->command->arguments).max)
             status =
                 usage(cli->output->err, cli->command, "unexpected argument '%s'%s", argument,
