@@ -84,7 +84,7 @@ START_TEST(another_base_is_a_no)
     cli_serving_ask(0, line);
     cli_serving_write(hex, 2); /* a folder that is named after the right root */
     cli_serving_ask(TALLY_E_NOT_APPROVED, line);
-    cli_must_say("load the base model that the answer names");
+    cli_must_say("covers exactly the registered files of base/b");
     cli_serving_ask(TALLY_E_NOT_FOUND, CHECK "--base=./b adapter");
     cli_must_say("--base=./b: the directory does not exist");
 }
