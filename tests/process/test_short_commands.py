@@ -37,6 +37,8 @@ def versions():
     expect(0, "approve scorer/1 --key=bob", "by principal/bob")
     expect(0, f"promote {HERE} model/scorer/version/1 --key=carol")
     expect(0, f"check scorer/1 adapter {HERE}")
+    expect(0, f"check adapter {HERE} --out=receipts/yes.status")
+    expect(0, f"verify receipts/yes.status adapter {HERE}")
     expect(0, f"exec scorer/1 adapter {HERE} -- true")
     expect(NOT_APPROVED, f"check assistant/1 adapter {HERE}")
 

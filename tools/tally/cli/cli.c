@@ -320,7 +320,7 @@ static bool take_version(struct cli *cli, const char *word, bool alone, struct t
     const char *slash = strrchr(word, '/');
 
     if (option == NULL || slash == NULL || cli_flag(cli, option->name)) return false;
-    if (alone && cli_arity(cli->command->arguments).max > 0 &&
+    if (cli_arity(cli->command->arguments).max > (alone ? 0U : 1U) &&
         (!option->required || disk_exists(word)))
         return false;
     const enum event_subject_kind kind = event_subject_kind(word, NULL);

@@ -99,8 +99,8 @@ static const char common_introduction[] =
     "the required ones. If a command describes an option of the same name itself, that "
     "description applies.\n\n"
     "A first argument MODEL/VERSION replaces --version or --subject, and in 'tally register' "
-    "also --model. The only argument of check, exec and verify is always a path, so that a "
-    "missing directory is never taken for a version.\n\n"
+    "also --model. The only argument of check and exec, and each one of verify, is always a "
+    "path, so that a missing directory is never taken for a version.\n\n"
     "A DURATION consists of whole numbers with the units d, h, m, s and ms, largest first, "
     "such as 30s or 1h30m. For --timeout, for the --duration of 'tally bench' and for the "
     "--threshold of 'tally report times', a number without a unit means seconds.";
