@@ -134,6 +134,11 @@ void report_close(struct report *report)
     arena_close(report->arena);
 }
 
+const struct entries *report_entries(struct report *report)
+{
+    return replay_entries(report->replay, &report->refusal);
+}
+
 uint64_t report_now(const struct report *report)
 {
     return report->clock_ms > report->last_ms ? report->clock_ms : report->last_ms;

@@ -135,9 +135,9 @@ struct report_kind {
     void (*needs)(struct report *report, struct needs *needs);
     /* Errors, here and below: TALLY_E_NO_MEMORY, or others with a text in `refusal`. */
     enum tally_err (*record)(struct report *report, const struct replay_item *item);
-    /* Receives the state after the last record or, with `state_of_moment`, after the last
+    /* Reads report->replay after the last record or, with `state_of_moment`, after the last
      * record in the interval; or NULL. */
-    enum tally_err (*state)(struct report *report, struct ledger_replay *replay);
+    enum tally_err (*state)(struct report *report);
     bool state_of_moment;
     /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
@@ -177,6 +177,8 @@ typedef bool report_wanted_fn(struct report *report, const struct replay_item *i
 TALLY_NODISCARD enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
                                               struct arena *arena, struct history *ret_history);
 
+/* The state of report->replay, as from replay_entries(). Its errors go to `refusal`. */
+const struct entries *report_entries(struct report *report);
 /* The time that a report is about: that of --at or --on, or else report_now(). */
 uint64_t report_moment(const struct report *report);
 /* The clock when the command began, but never earlier than the newest record. */

@@ -290,14 +290,13 @@ static enum tally_err access_record(struct report *report, const struct replay_i
 }
 
 /* Mark a delegation that has lapsed. The ledger does not store when that happened. */
-static enum tally_err note_lapse(struct report *report, struct ledger_replay *replay,
-                                 json_t *row)
+static enum tally_err note_lapse(struct report *report, json_t *row)
 {
     struct delegation_validity delegation;
 
     if (!out_is(row, "what", "delegation")) return TALLY_OK;
     const enum tally_err err = delegation_view(
-        replay_entries(replay, &report->refusal), out_text_in(row, "principal"),
+        report_entries(report), out_text_in(row, "principal"),
         report_number(json_object_get(row, "from_index")), report_now(report), &delegation);
 
     if (err != TALLY_OK || !delegation.lapsed) return err;
@@ -310,7 +309,7 @@ static enum tally_err note_lapse(struct report *report, struct ledger_replay *re
 
 /* Mark the rows that do not count: lapsed delegations, and whatever depends on a compromised
  * key until it is confirmed. */
-static enum tally_err access_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err access_state(struct report *report)
 {
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
@@ -318,13 +317,14 @@ static enum tally_err access_state(struct report *report, struct ledger_replay *
     for (uint32_t i = 0; i < access->count && err == TALLY_OK; i++) {
         const struct span *span = &access->spans[i];
 
-        err = note_lapse(report, replay, span->row);
+        err = note_lapse(report, span->row);
         const char *note = out_text_or_null(span->row, "note");
         const uint64_t index = report_number(json_object_get(span->row, "from_index"));
         struct tally_diag diag;
         bool compromised = false;
 
-        if (err == TALLY_OK) err = replay_compromised(replay, index, &compromised, &diag);
+        if (err == TALLY_OK)
+            err = replay_compromised(report->replay, index, &compromised, &diag);
         if (compromised &&
             json_object_set_new(span->row, "note",
                                 json_sprintf("%s%sdepends on a compromised key", note,

@@ -351,7 +351,7 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
  * below: those of report->replay. */
 static enum tally_err has_weights_of(struct report *report, const char *other, bool *ret_has)
 {
-    const struct entries *entries = replay_entries(report->replay, &report->refusal);
+    const struct entries *entries = report_entries(report);
     struct registration version, tested;
     enum tally_err err = registration_get(entries, report->subject, &version);
 
@@ -372,8 +372,7 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
 
     if (may_fail(&item->event)) err = has_weights_of(report, item->event.subject, &concerns);
     if (err != TALLY_OK || !concerns) return err;
-    err = judgement_of(replay_entries(report->replay, &report->refusal), &item->event,
-                       item->record.index, &judgement);
+    err = judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
     return err == TALLY_OK && judgement.adverse
                ? add_record(&bundle->members, item->record.index)
                : err;
@@ -423,9 +422,9 @@ static enum tally_err bundle_row(struct report *report, const struct replay_item
 {
     struct judgement judgement = {.miss = ""};
     const enum tally_err err =
-        report_allowed(item) ? judgement_of(replay_entries(report->replay, &report->refusal),
-                                            &item->event, item->record.index, &judgement)
-                             : TALLY_OK;
+        report_allowed(item)
+            ? judgement_of(report_entries(report), &item->event, item->record.index, &judgement)
+            : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     json_t *row = report_event(report, item);
@@ -451,9 +450,8 @@ static enum tally_err add_incidents(struct report *report, uint64_t since,
         incidents_read(&report->incidents, report->replay, false, &report->refusal);
 
     if (err == TALLY_OK)
-        err =
-            incidents_find(&report->incidents, replay_entries(report->replay, &report->refusal),
-                           &query, report->arena, &found);
+        err = incidents_find(&report->incidents, report_entries(report), &query, report->arena,
+                             &found);
     for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++)
         err = add_subject(members, found.items[i]);
     return err;
@@ -499,7 +497,7 @@ static enum tally_err add_from_state(struct report *report, struct members *memb
 {
     struct provenance provenance;
     struct governance governance;
-    const struct entries *entries = replay_entries(report->replay, &report->refusal);
+    const struct entries *entries = report_entries(report);
     char model[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = version_provenance(entries, report->subject, &provenance);
 
@@ -535,9 +533,8 @@ enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
     return err == TALLY_OK ? report_each_kept(report, visit_member) : err;
 }
 
-static enum tally_err bundle_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err bundle_state(struct report *report)
 {
-    (void)replay;
     return report_bundle_each(report, bundle_row);
 }
 

@@ -15,8 +15,7 @@ struct compromises {
     struct compromised *keys;
     uint32_t count;
     const struct compromised *current; /* the key whose rows are being added */
-    struct ledger_replay *replay;
-    uint64_t size;    /* the index of the last event, plus 1 */
+    uint64_t size;                     /* the index of the last event, plus 1 */
     uint8_t *pending; /* a bit for each record: it depends on a compromise and has no row yet */
 };
 
@@ -59,10 +58,11 @@ static enum tally_err compromised(struct report *report, const struct replay_ite
 
 static enum tally_err find_compromise(void *context, uint64_t index, struct bytes leaf)
 {
-    const struct compromises *all = context;
+    const struct report *report = context;
+    const struct compromises *all = report->state;
     struct tally_diag diag;
     bool depends = false;
-    const enum tally_err err = replay_compromised(all->replay, index, &depends, &diag);
+    const enum tally_err err = replay_compromised(report->replay, index, &depends, &diag);
 
     (void)leaf;
     if (depends) all->pending[index / 8] |= (uint8_t)(1U << index % 8);
@@ -71,14 +71,13 @@ static enum tally_err find_compromise(void *context, uint64_t index, struct byte
 
 /* Find the events that depend on an attacker's events, even if their own keys were not
  * compromised. */
-static enum tally_err find_compromises(struct report *report, struct ledger_replay *replay)
+static enum tally_err find_compromises(struct report *report)
 {
     struct compromises *all = report->state;
 
-    all->replay = replay;
     all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
     if (all->pending == NULL) return TALLY_E_NO_MEMORY;
-    return spool_each(&report->kept, find_compromise, all, &report->refusal);
+    return spool_each(&report->kept, find_compromise, report, &report->refusal);
 }
 
 static bool signed_by(const struct record *record, const struct tally_hash *key_id)

@@ -95,7 +95,7 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
                                   const json_t *path, json_t *origins)
 {
     struct derived *derived = report->state;
-    struct entries entries = *replay_entries(report->replay, &report->refusal);
+    struct entries entries = *report_entries(report);
     lineage_subjects subjects = {0};
     enum tally_err err = TALLY_OK;
 
@@ -181,12 +181,11 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
 }
 
 /* The rows are in the order of the log, on which readers of the released report rely. */
-static enum tally_err derived_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err derived_state(struct report *report)
 {
     enum tally_err err = open_impact(report);
     struct derived *derived = report->state;
 
-    (void)replay;
     if (err != TALLY_OK || derived->impact.count == 0) return err;
     derived->serving_end = derived->impact.serving_count;
     derived->others_end = derived->impact.count;

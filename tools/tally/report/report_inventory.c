@@ -14,7 +14,7 @@ static enum tally_err inventory_begin(struct report *report)
     return err == TALLY_OK ? err : output_fail(report->output, err, &report->refusal);
 }
 
-static enum tally_err inventory_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err inventory_state(struct report *report)
 {
     const char *model = report->scopes[REPORT_MODEL].subject;
     const char *environment = report->scopes[REPORT_ENVIRONMENT].subject;
@@ -22,8 +22,9 @@ static enum tally_err inventory_state(struct report *report, struct ledger_repla
     struct model_page page = {.take = report_add};
     struct model_filter filter;
     struct documents store;
-    const bool has_store = documents_choose(documents->client, documents->folder,
-                                            replay_ledger_id(replay), &store, NULL) == TALLY_OK;
+    const bool has_store =
+        documents_choose(documents->client, documents->folder, replay_ledger_id(report->replay),
+                         &store, NULL) == TALLY_OK;
     const enum tally_err err =
         model_filter_read(report->filters, "--", &filter, &report->refusal);
 

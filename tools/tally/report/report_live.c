@@ -137,8 +137,8 @@ static int set_answer(json_t *row, const struct served *item, const struct tally
     return status;
 }
 
-static enum tally_err add_line(struct report *report, struct ledger_replay *replay,
-                               const struct report_target *target, struct line line)
+static enum tally_err add_line(struct report *report, const struct report_target *target,
+                               struct line line)
 {
     const struct served *rollout = endpoint_find(&target->served, SERVED_ROLLOUT, NULL);
     struct eligibility eligibility;
@@ -146,7 +146,7 @@ static enum tally_err add_line(struct report *report, struct ledger_replay *repl
 
     if (line.checked != NULL) {
         const enum tally_err err =
-            report_serving_answer(report, replay, target, line.checked, &eligibility);
+            report_serving_answer(report, target, line.checked, &eligibility);
 
         if (err != TALLY_OK) return err;
     }
@@ -194,8 +194,7 @@ static struct line line_of(const struct live *live, const struct report_target *
 }
 
 /* Observations come first, because they are the best evidence of what the endpoint serves. */
-static enum tally_err add_target(struct report *report, struct ledger_replay *replay,
-                                 const struct report_target *target)
+static enum tally_err add_target(struct report *report, const struct report_target *target)
 {
     static const enum served_how order[] = {SERVED_OBSERVED, SERVED_LIVE, SERVED_ROLLOUT,
                                             SERVED_ALIAS};
@@ -203,21 +202,21 @@ static enum tally_err add_target(struct report *report, struct ledger_replay *re
     enum tally_err err = TALLY_OK;
 
     if (served->count == endpoint_count(served, SERVED_ROLLOUT))
-        err = add_line(report, replay, target, (struct line){.state = "nothing"});
+        err = add_line(report, target, (struct line){.state = "nothing"});
     for (size_t k = 0; k < COUNT(order); k++) {
         for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++) {
             const struct served *item = &served->items[i];
 
             if (item->how == order[k] && !served_is_repeat(served, item))
-                err = add_line(report, replay, target, line_of(report->state, target, item));
+                err = add_line(report, target, line_of(report->state, target, item));
         }
     }
     return err;
 }
 
-static enum tally_err live_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err live_state(struct report *report)
 {
-    return report_serving_visit(report, replay, add_target);
+    return report_serving_visit(report, add_target);
 }
 
 static const enum event_type types[] = {EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_OBSERVED, 0};

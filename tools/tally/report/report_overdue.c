@@ -77,8 +77,7 @@ static enum tally_err suites_of_records(struct report *report, const struct hist
         if (event->type != EVENT_EVALUATION_RECORDED ||
             !hash_equal(&event->judged.manifest_root, root))
             continue;
-        err = judgement_of(replay_entries(report->replay, &report->refusal), event, item->index,
-                           &judgement);
+        err = judgement_of(report_entries(report), event, item->index, &judgement);
         if (err != TALLY_OK) return err;
         const bool passed = !judgement.adverse && (event->judged.verdict == RESULT_PASSED ||
                                                    event->judged.verdict == METRIC_MEASURED);
@@ -102,8 +101,7 @@ static enum tally_err suites_of_version(struct report *report, const char *versi
     struct judged_suites judged = {.count = 0};
     struct inquiry inquiry;
     struct verdict verdict;
-    enum tally_err err = inquiry_open(replay_entries(report->replay, &report->refusal),
-                                      report_moment(report), &inquiry);
+    enum tally_err err = inquiry_open(report_entries(report), report_moment(report), &inquiry);
 
     *ret_suites = (struct suites){.count = 0};
     if (err == TALLY_OK)
@@ -220,12 +218,10 @@ static enum tally_err add_duty(struct report *report, const struct duty *duty)
 
 /* ---- serving artifacts ---- */
 
-static enum tally_err mark_serving(struct report *report, struct ledger_replay *replay,
-                                   const struct report_target *target)
+static enum tally_err mark_serving(struct report *report, const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
-    (void)replay;
     for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++)
         err = set_mark(report, SERVING, &target->served.items[i].manifest_root);
     return err;
@@ -255,8 +251,8 @@ static bool series_of(const struct report *report, const struct event *event,
 static enum tally_err mark_breach(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement;
-    const enum tally_err err = judgement_of(replay_entries(report->replay, &report->refusal),
-                                            &item->event, item->record.index, &judgement);
+    const enum tally_err err =
+        judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
 
     return err == TALLY_OK && judgement.adverse ? set_mark(report, BREACH, &item->event.hash)
                                                 : err;
@@ -416,8 +412,7 @@ static bool is_other_version(const struct endpoint *served, const struct served 
            strcmp(live->version, item->version) != 0;
 }
 
-static enum tally_err check_target(struct report *report, struct ledger_replay *replay,
-                                   const struct report_target *target)
+static enum tally_err check_target(struct report *report, const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
@@ -427,7 +422,7 @@ static enum tally_err check_target(struct report *report, struct ledger_replay *
         struct eligibility eligibility;
 
         if (repeated && !is_other_version(&target->served, item)) continue;
-        err = report_serving_answer(report, replay, target, item, &eligibility);
+        err = report_serving_answer(report, target, item, &eligibility);
         if (err == TALLY_OK) err = check_evaluations(report, target, item, &eligibility.answer);
         if (err == TALLY_OK && item->how != SERVED_ALIAS && !repeated)
             err = check_monitoring(report, target, item);
@@ -463,9 +458,8 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
         .endpoint = "", .alias = "", .environment = event->environment};
     char note[NOTE_SIZE];
     struct deadline deadline;
-    const enum tally_err err =
-        deadline_of_record(replay_entries(report->replay, &report->refusal), event,
-                           item->record.index, moment_ms, &deadline);
+    const enum tally_err err = deadline_of_record(report_entries(report), event,
+                                                  item->record.index, moment_ms, &deadline);
 
     if (err != TALLY_OK || !deadline_is_listed(&deadline, moment_ms)) return err;
     struct duty duty = {.what = deadline_name(deadline.kind),
@@ -501,18 +495,18 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
     return moment_ms < duty.due_ms ? TALLY_OK : add_duty(report, &duty);
 }
 
-static enum tally_err overdue_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err overdue_state(struct report *report)
 {
     struct overdue *overdue = report->state;
     struct governance governance = {.level = 0};
-    enum tally_err err = governance_get(replay_entries(replay, &report->refusal), &governance);
+    enum tally_err err = governance_get(report_entries(report), &governance);
 
     overdue->level = governance.level;
-    if (err == TALLY_OK) err = report_serving_visit(report, replay, mark_serving);
+    if (err == TALLY_OK) err = report_serving_visit(report, mark_serving);
     if (err == TALLY_OK) err = report_each_kept(report, note_newest);
     if (err == TALLY_OK)
         err = report_history(report, is_newest, report->arena, &overdue->newest);
-    if (err == TALLY_OK) err = report_serving_visit(report, replay, check_target);
+    if (err == TALLY_OK) err = report_serving_visit(report, check_target);
     return err == TALLY_OK ? report_each_kept(report, check_deadline) : err;
 }
 

@@ -35,8 +35,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     report->replay = replay;
     const enum tally_err err = report_scope_add_incidents(report);
 
-    return err != TALLY_OK || report->kind->state == NULL ? err
-                                                          : report->kind->state(report, replay);
+    return err != TALLY_OK || report->kind->state == NULL ? err : report->kind->state(report);
 }
 
 /* The time before which the kind wants the state, or 0 for the final state. */

@@ -171,11 +171,11 @@ enum tally_err report_scope_add_incidents(struct report *report)
         incidents_read(&report->incidents, report->replay, false, &report->refusal);
 
     if (err == TALLY_OK)
-        err = incidents_find(
-            &report->incidents, replay_entries(report->replay, &report->refusal),
-            &(struct incident_query){.model = scope->subject}, report->arena, &found);
+        err = incidents_find(&report->incidents, report_entries(report),
+                             &(struct incident_query){.model = scope->subject}, report->arena,
+                             &found);
     MAP_EACH (&scope->uses, since) {
-        const struct entries *entries = replay_entries(report->replay, &report->refusal);
+        const struct entries *entries = report_entries(report);
         const char *key = map_key(since);
         const bool is_version = text_begins(key, "model/");
         const struct incident_query query = {.version = is_version ? key : NULL,

@@ -14,11 +14,11 @@ static int compare_targets(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->environment, y->environment);
 }
 
-enum tally_err report_serving_read(struct report *report, struct ledger_replay *replay,
-                                   struct report_targets *ret_targets)
+enum tally_err report_serving_read(struct report *report, struct report_targets *ret_targets)
 {
     struct places places;
-    const enum tally_err err = places_read(replay, report->arena, &places, &report->refusal);
+    const enum tally_err err =
+        places_read(report->replay, report->arena, &places, &report->refusal);
     struct report_target *targets = arena_zalloc(report->arena, places.count, sizeof *targets);
 
     *ret_targets = (struct report_targets){.count = 0};
@@ -39,23 +39,21 @@ enum tally_err report_serving_read(struct report *report, struct ledger_replay *
     return err;
 }
 
-enum tally_err report_serving_visit(struct report *report, struct ledger_replay *replay,
-                                    report_target_visitor *visit)
+enum tally_err report_serving_visit(struct report *report, report_target_visitor *visit)
 {
     struct report_targets targets;
-    enum tally_err err = report_serving_read(report, replay, &targets);
+    enum tally_err err = report_serving_read(report, &targets);
 
     for (uint32_t i = 0; i < targets.count && err == TALLY_OK; i++)
-        err = visit(report, replay, &targets.items[i]);
+        err = visit(report, &targets.items[i]);
     return err;
 }
 
-enum tally_err report_serving_answer(struct report *report, struct ledger_replay *replay,
-                                     const struct report_target *target,
+enum tally_err report_serving_answer(struct report *report, const struct report_target *target,
                                      const struct served *item,
                                      struct eligibility *ret_eligibility)
 {
-    struct entries entries = *replay_entries(replay, &report->refusal);
+    struct entries entries = *report_entries(report);
     struct eligibility_question question = {.root = item->manifest_root,
                                             .environment = text_bytes(target->environment),
                                             .time_ms = report_moment(report)};
@@ -63,7 +61,7 @@ enum tally_err report_serving_answer(struct report *report, struct ledger_replay
     entries.arena = report->arena; /* the question resets the replay's */
     const enum tally_err err = check_model_of(&entries, &target->served, item, &question.model);
 
-    return err == TALLY_OK
-               ? replay_eligibility(replay, &question, ret_eligibility, &report->refusal)
-               : err;
+    return err == TALLY_OK ? replay_eligibility(report->replay, &question, ret_eligibility,
+                                                &report->refusal)
+                           : err;
 }

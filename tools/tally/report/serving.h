@@ -23,21 +23,17 @@ struct report_targets {
 /* List the endpoints and then the aliases, each by name, in report->arena. After an error the
  * list is empty. Errors: those of places_read(). */
 TALLY_NODISCARD enum tally_err report_serving_read(struct report *report,
-                                                   struct ledger_replay *replay,
                                                    struct report_targets *ret_targets);
 
 typedef enum tally_err report_target_visitor(struct report *report,
-                                             struct ledger_replay *replay,
                                              const struct report_target *target);
 /* Visit that list, until the first error. */
 TALLY_NODISCARD enum tally_err report_serving_visit(struct report *report,
-                                                    struct ledger_replay *replay,
                                                     report_target_visitor *visit);
 
 /* Answer whether this item of the target may run there at the report's moment. The result is
  * valid until the replay is used again. Errors: as replay_eligibility. */
 TALLY_NODISCARD enum tally_err report_serving_answer(struct report *report,
-                                                     struct ledger_replay *replay,
                                                      const struct report_target *target,
                                                      const struct served *item,
                                                      struct eligibility *ret_eligibility);

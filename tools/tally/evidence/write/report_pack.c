@@ -540,7 +540,7 @@ static enum tally_err choose_authorisation(struct pack_work *work,
 
 /* Without a proof, which a low feature level or a very large answer prevents, the page says
  * that the status is not proven. */
-static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay *replay,
+static enum tally_err prove_answer(struct pack_work *work,
                                    const struct eligibility_question *question,
                                    const char *name)
 {
@@ -549,12 +549,12 @@ static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay 
 
     arena_reset(work->other, 0);
     enum tally_err err =
-        replay_prove_answer(replay, question, work->other, &extra, &work->diag);
+        replay_prove_answer(work->report->replay, question, work->other, &extra, &work->diag);
     if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
     if (err == TALLY_OK) err = pack_add_chain(work, &extra);
     if (err == TALLY_OK)
-        err = prover_receipt(work->prover, replay_size(replay) - 1, &extra, work->other, &file,
-                             &work->diag);
+        err = prover_receipt(work->prover, replay_size(work->report->replay) - 1, &extra,
+                             work->other, &file, &work->diag);
     if (err != TALLY_OK) return err;
     struct pack_proof *proof = arena_alloc(work->report->arena, sizeof *proof);
     if (proof == NULL) return TALLY_E_NO_MEMORY;
@@ -565,8 +565,8 @@ static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay 
     return proof->file.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static enum tally_err choose_for_version(struct pack_work *work, struct ledger_replay *replay,
-                                         const char *version, const char *environment)
+static enum tally_err choose_for_version(struct pack_work *work, const char *version,
+                                         const char *environment)
 {
     struct eligibility_question question = {.environment = text_bytes(environment),
                                             .version = version,
@@ -579,17 +579,17 @@ static enum tally_err choose_for_version(struct pack_work *work, struct ledger_r
     if (json_object_get(work->proven, pack_verdict_path(version, environment, name)) != NULL)
         return TALLY_OK;
     if (json_object_set_new(work->proven, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
-    enum tally_err err = subject_state_find(replay_entries(replay, &work->diag), version,
-                                            strlen(version), &found, &subject_state);
+    enum tally_err err = subject_state_find(replay_entries(work->report->replay, &work->diag),
+                                            version, strlen(version), &found, &subject_state);
 
     if (err != TALLY_OK || !subject_state.registered) return err;
     question.root = subject_state.manifest_root;
-    err = replay_eligibility(replay, &question, &eligibility, &work->diag);
+    err = replay_eligibility(work->report->replay, &question, &eligibility, &work->diag);
     if (err == TALLY_OK) err = choose_authorisation(work, &eligibility);
     if (err != TALLY_OK || environment[0] == '\0') return err;
     /* The verifier takes the version's root from its registration. */
     err = pack_choose_subject(work, version);
-    return err == TALLY_OK ? prove_answer(work, replay, &question, name) : err;
+    return err == TALLY_OK ? prove_answer(work, &question, name) : err;
 }
 
 static const char *asked_environment(const struct report *report)
@@ -598,7 +598,7 @@ static const char *asked_environment(const struct report *report)
 }
 
 /* Artifacts that started serving after the interval are excluded. */
-static enum tally_err choose_for_target(struct report *report, struct ledger_replay *replay,
+static enum tally_err choose_for_target(struct report *report,
                                         const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
@@ -610,16 +610,14 @@ static enum tally_err choose_for_target(struct report *report, struct ledger_rep
 
         if (report->has_to && item->time_ms >= report->to_ms) continue;
         err = pack_choose(report->work, item->index);
-        if (err == TALLY_OK)
-            err = report_serving_answer(report, replay, target, item, &eligibility);
+        if (err == TALLY_OK) err = report_serving_answer(report, target, item, &eligibility);
         if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
     }
     return err;
 }
 
 /* For the versions that the chosen records approve, and for everything that is serving. */
-static enum tally_err choose_for_environment(struct pack_work *work,
-                                             struct ledger_replay *replay)
+static enum tally_err choose_for_environment(struct pack_work *work)
 {
     const uint32_t asked = work->count;
     enum tally_err err = TALLY_OK;
@@ -631,30 +629,29 @@ static enum tally_err choose_for_environment(struct pack_work *work,
         err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
         if (err != TALLY_OK) break;
         if (item->event.type == EVENT_STAGE_TRANSITIONED)
-            err = choose_for_version(work, replay, item->event.subject,
-                                     asked_environment(work->report));
+            err =
+                choose_for_version(work, item->event.subject, asked_environment(work->report));
         if (item->event.type == EVENT_DEPLOYMENT_STARTED)
-            err = choose_for_version(work, replay, item->event.deployment.version,
+            err = choose_for_version(work, item->event.deployment.version,
                                      asked_environment(work->report));
     }
-    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_target)
-                           : err;
+    return err == TALLY_OK ? report_serving_visit(work->report, choose_for_target) : err;
 }
 
 /* Adds the records on which the answers of `tally check` depend: for the version in every
  * environment, or for the environment. Adds the records that set the feature level, on which
  * the meaning of an override depends. Keeps a status proof of each answer about a version, if
  * the ledger can give one. */
-static enum tally_err choose_answers(struct pack_work *work, struct ledger_replay *replay)
+static enum tally_err choose_answers(struct pack_work *work)
 {
     const char *version = work->report->subject;
     /* Every finding counts in an environment without an approval, such as "". */
-    enum tally_err err = version == NULL ? choose_for_environment(work, replay)
-                                         : choose_for_version(work, replay, version, "");
+    enum tally_err err =
+        version == NULL ? choose_for_environment(work) : choose_for_version(work, version, "");
 
     JSON_EACH (work->environments, value) {
         if (err == TALLY_OK && version != NULL)
-            err = choose_for_version(work, replay, version, json_string_value(value));
+            err = choose_for_version(work, version, json_string_value(value));
     }
     if (err == TALLY_OK) err = choose_listed(work, work->changes);
     return err == TALLY_OK ? choose_listed(work, work->upgrades) : err;
@@ -700,7 +697,7 @@ static enum tally_err choose_versions_in_use(struct pack_work *work)
 /* ---- completeness ------------------------------------------------------------------------ */
 
 /* Proves completeness for up to PACK_SUBJECTS_MAX subjects whose records are all selected. */
-static enum tally_err prove_complete(struct pack_work *work, struct ledger_replay *replay)
+static enum tally_err prove_complete(struct pack_work *work)
 {
     const char *complete[PACK_SUBJECTS_MAX], *subject;
     enum tally_err err = TALLY_OK;
@@ -712,16 +709,16 @@ static enum tally_err prove_complete(struct pack_work *work, struct ledger_repla
         uint64_t records = 0;
 
         if (err != TALLY_OK || count == PACK_SUBJECTS_MAX || !pack_provable(subject)) continue;
-        err = replay_story(replay, subject, &records, &work->diag);
+        err = replay_story(work->report->replay, subject, &records, &work->diag);
         if (records == (uint64_t)json_integer_value(chosen)) complete[count++] = subject;
     }
     if (err != TALLY_OK || count == 0) return err;
-    err = replay_prove_stories(replay, complete, count, work->report->arena, &work->extra,
-                               &work->diag);
+    err = replay_prove_stories(work->report->replay, complete, count, work->report->arena,
+                               &work->extra, &work->diag);
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
-static enum tally_err pack_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err pack_state(struct report *report)
 {
     struct pack_work *work = report->work;
     enum tally_err err =
@@ -734,7 +731,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         return fail(&report->refusal, TALLY_E_NOT_FOUND,
                     "the subject has no records in this interval; check --from and --to");
     }
-    if (err == TALLY_OK) err = choose_answers(work, replay);
+    if (err == TALLY_OK) err = choose_answers(work);
     if (err == TALLY_OK) err = choose_listed(work, work->recoveries);
     for (size_t i = 0; i < COUNT(work->policies) && err == TALLY_OK; i++)
         err = pack_choose(work, work->policies[i]);
@@ -747,7 +744,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         err = report_continues(report);
         if (err == TALLY_OK) err = choose_supporting(work, work->records[i]);
     }
-    if (err == TALLY_OK) err = prove_complete(work, replay);
+    if (err == TALLY_OK) err = prove_complete(work);
     if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
     return err;
 }

@@ -425,7 +425,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                             .store = store,
                             .filter = filter,
                             .size = replay_size(report->replay),
-                            .entries = *replay_entries(report->replay, &report->refusal),
+                            .entries = *report_entries(report),
                             .selecting = page->selection.selected == NULL,
                             .incidents.arena = report->arena,
                             .naming = {.load = texts_load_subject, .context = &survey},

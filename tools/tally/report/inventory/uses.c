@@ -53,11 +53,11 @@ const struct tally_answer *use_answer(struct survey *survey, struct use *use)
 
     if (use->answer != NULL || use->environment[0] == '\0') return use->answer;
     if (!survey_ok(survey, report_continues(report)) ||
-        !survey_ok(survey, use->target == NULL
-                               ? replay_eligibility(report->replay, &question, &eligibility,
-                                                    &report->refusal)
-                               : report_serving_answer(report, report->replay, use->target,
-                                                       use->item, &eligibility)))
+        !survey_ok(
+            survey,
+            use->target == NULL
+                ? replay_eligibility(report->replay, &question, &eligibility, &report->refusal)
+                : report_serving_answer(report, use->target, use->item, &eligibility)))
         return NULL;
     survey->changes_ms = time_earlier(survey->changes_ms, eligibility.changes_ms);
     use->answer = answer_copy(&copier, &eligibility.answer);
@@ -203,8 +203,7 @@ void uses_read_serving(struct survey *survey)
 {
     struct report_targets targets;
 
-    (void)survey_ok(survey,
-                    report_serving_read(survey->report, survey->report->replay, &targets));
+    (void)survey_ok(survey, report_serving_read(survey->report, &targets));
     for (uint32_t i = 0; i < targets.count && survey->err == TALLY_OK; i++) {
         const struct report_target *target = &targets.items[i];
 

@@ -63,9 +63,9 @@ static enum tally_err find(struct notify_log *log, const struct replay_item *ite
                            uint64_t now_ms, struct deadline *ret_deadline)
 {
     struct report *report = &log->report;
-    const enum tally_err err = deadline_of_record(
-        replay_entries(report->replay, &report->refusal), &item->event, item->record.index,
-        now_ms > report->last_ms ? now_ms : report->last_ms, ret_deadline);
+    const enum tally_err err =
+        deadline_of_record(report_entries(report), &item->event, item->record.index,
+                           now_ms > report->last_ms ? now_ms : report->last_ms, ret_deadline);
 
     ret_deadline->over |= deadlines_forget(ret_deadline->latest_ms, now_ms);
     return err;

@@ -74,7 +74,7 @@ static enum tally_err describe_comment(struct notify_log *log, const struct even
                                        struct text *text, struct json_t *data,
                                        char ret_environment[LIMIT_NAME_SIZE + 1])
 {
-    const struct entries *entries = replay_entries(log->report.replay, &log->report.refusal);
+    const struct entries *entries = report_entries(&log->report);
     const struct event_ref *question = event_ref(event, REL_CAUSED_BY);
     struct request request = {.environment = text_bytes("")};
     json_t *people = json_array();
@@ -147,8 +147,7 @@ static enum tally_err is_repetition(struct notify_log *log, const struct event *
     enum tally_err err = TALLY_OK;
 
     if (event->type == EVENT_APPROVAL_REQUESTED)
-        err = request_get(replay_entries(log->report.replay, &log->report.refusal),
-                          &event->hash, &found, &request);
+        err = request_get(report_entries(&log->report), &event->hash, &found, &request);
     *ret_repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
     return err;
 }
@@ -165,8 +164,8 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
     *ret_how = (struct announcement){.words = NULL};
     if (!report_allowed(item)) return TALLY_OK;
-    enum tally_err err = judgement_of(replay_entries(log->report.replay, &log->report.refusal),
-                                      event, item->record.index, &judgement);
+    enum tally_err err =
+        judgement_of(report_entries(&log->report), event, item->record.index, &judgement);
 
     if (err == TALLY_OK) err = is_repetition(log, event, &repeats);
     if (event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_RECIPE_PROPOSED)
@@ -285,8 +284,7 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
     char miss[DELIVERY_TEXT_SIZE];
     struct judgement judgement;
     const enum tally_err err =
-        judgement_of(replay_entries(log->report.replay, &log->report.refusal), event,
-                     item->record.index, &judgement);
+        judgement_of(report_entries(&log->report), event, item->record.index, &judgement);
 
     if (err != TALLY_OK) return err;
     delivery_put_quoted(text, monitors ? "Breach: " : "Failure: ", event->subject);

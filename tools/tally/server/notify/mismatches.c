@@ -164,7 +164,7 @@ static enum tally_err end_mismatch(const struct comparison *comparison,
 static enum tally_err read_place(struct comparison *comparison, const char *endpoint)
 {
     struct report *report = &comparison->log->report;
-    struct entries entries = *replay_entries(report->replay, &report->refusal);
+    struct entries entries = *report_entries(report);
     const enum tally_err err = arena_open(0, &comparison->arena);
 
     entries.arena = comparison->arena;
