@@ -373,37 +373,45 @@ struct report_policy {
 };
 
 /* Stores the owner of a key. A key never has a second owner. */
-static enum tally_err learn_key(struct report *report, const char *whose, struct bytes key)
+static enum tally_err learn_key(void *keys, const char *whose, struct bytes key)
 {
     struct tally_hash key_id;
 
     pubkey_id(key, &key_id);
-    return json_object_set_new(report->keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
+    return json_object_set_new(keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err learn_keys(struct report *report, const char *whose,
-                                 const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
+static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY_BYTES],
+                              uint32_t count, report_key_fn *visit, void *context)
 {
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = learn_key(report, whose, bytes_of(keys[i], sizeof keys[i]));
+        err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
     return err;
 }
 
-static enum tally_err learn_genesis(struct report *report, const struct event_genesis *genesis)
+enum tally_err report_each_key(const struct event *event, report_key_fn *visit, void *context)
 {
+    const struct event_genesis *genesis = &event->genesis;
+
+    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
+        return visit(context, event->subject, event->key_enrolled.public_key);
+    if (event->type == EVENT_ROOT_ROTATED)
+        return each_of("root", event->root_rotated.keys, event->root_rotated.keys_count, visit,
+                       context);
+    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
     enum tally_err err =
-        learn_keys(report, "root", genesis->root_keys, genesis->root_keys_count);
+        each_of("root", genesis->root_keys, genesis->root_keys_count, visit, context);
 
     for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
         const struct event_principal *from = &genesis->principals[i];
         char principal[LIMIT_SUBJECT_SIZE + 1];
 
         (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
-        err = learn_keys(report, principal, from->public_keys, from->keys_count);
+        err = each_of(principal, from->public_keys, from->keys_count, visit, context);
     }
     return err;
 }
@@ -431,28 +439,16 @@ const enum event_type report_learn_types[] = {
 enum tally_err report_learn(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
+    enum tally_err err = TALLY_OK;
 
     if (!report_allowed(item)) return TALLY_OK;
-    switch (event->type) {
-    case EVENT_LEDGER_GENESIS:
-        if (event->genesis.policy.size > 0) {
-            const enum tally_err err = learn_policy(report, 0, 1, event->genesis.policy);
-
-            if (err != TALLY_OK) return err;
-        }
-        return learn_genesis(report, &event->genesis);
-    case EVENT_ROOT_ROTATED:
-        return learn_keys(report, "root", event->root_rotated.keys,
-                          event->root_rotated.keys_count);
-    case EVENT_KEY_ENROLLED:
-    case EVENT_KEY_ROTATED:
-        return learn_key(report, event->subject, event->key_enrolled.public_key);
-    case EVENT_POLICY_PUBLISHED:
-        return learn_policy(report, item->record.index, event->policy_published.version,
-                            event->policy_published.policy);
-    default:
-        return recoveries_learn(report->recoveries, event);
-    }
+    if (event->type == EVENT_LEDGER_GENESIS && event->genesis.policy.size > 0)
+        err = learn_policy(report, 0, 1, event->genesis.policy);
+    if (event->type == EVENT_POLICY_PUBLISHED)
+        err = learn_policy(report, item->record.index, event->policy_published.version,
+                           event->policy_published.policy);
+    if (err == TALLY_OK) err = report_each_key(event, learn_key, report->keys);
+    return err == TALLY_OK ? recoveries_learn(report->recoveries, event) : err;
 }
 
 static const struct report_policy *find_policy(const struct report *report, uint64_t version)

@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
+#include "report/report.h"
 
 enum { LEVEL_BITS = 8, CAPACITY_MIN = 1024, PAGES = 16 };
 
@@ -37,6 +38,7 @@ struct prover {
     /* Of the perfect subtrees of 256^level leaves. Level 0 has only the last, partial page. */
     struct rows hashes[TILES_LEVELS];
     struct rows positions, keys;
+    uint64_t taken; /* the index of the last record */
     bool sorted;
     struct cached {
         struct source_page page;               /* count 0: the slot is empty */
@@ -123,46 +125,15 @@ static const struct known_key *find_key(const struct prover *prover,
     return NULL;
 }
 
-static enum tally_err add_key(struct prover *prover, uint64_t index, struct bytes public_key)
+static enum tally_err add_key(void *context, const char *owner, struct bytes public_key)
 {
-    struct known_key key = {.index = index, .public_key = pubkey_of(public_key)};
+    struct prover *prover = context;
+    struct known_key key = {.index = prover->taken, .public_key = pubkey_of(public_key)};
 
+    (void)owner;
     pubkey_id(public_key, &key.key_id);
     return find_key(prover, &key.key_id) == NULL ? append_row(&prover->keys, &key, sizeof key)
                                                  : TALLY_OK;
-}
-
-static enum tally_err add_keys(struct prover *prover, uint64_t index,
-                               const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = add_key(prover, index, bytes_of(keys[i], sizeof keys[i]));
-    return err;
-}
-
-static enum tally_err learn_keys(struct prover *prover, uint64_t index,
-                                 const struct event *event)
-{
-    enum tally_err err;
-
-    switch (event->type) {
-    case EVENT_LEDGER_GENESIS:
-        err = add_keys(prover, index, event->genesis.root_keys, event->genesis.root_keys_count);
-        for (uint32_t i = 0; i < event->genesis.principals_count && err == TALLY_OK; i++)
-            err = add_keys(prover, index, event->genesis.principals[i].public_keys,
-                           event->genesis.principals[i].keys_count);
-        return err;
-    case EVENT_ROOT_ROTATED:
-        return add_keys(prover, index, event->root_rotated.keys,
-                        event->root_rotated.keys_count);
-    case EVENT_KEY_ENROLLED:
-    case EVENT_KEY_ROTATED:
-        return add_key(prover, index, event->key_enrolled.public_key);
-    default:
-        return TALLY_OK;
-    }
 }
 
 static uint64_t begin_of(const struct tally_hash *hash)
@@ -225,10 +196,10 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
 {
     const enum tally_err err = prover->reader == NULL ? index_record(prover, item) : TALLY_OK;
 
-    if (err != TALLY_OK || item->record.kind != RECORD_EVENT ||
-        !item->record.event.decision.allowed)
-        return err;
-    return learn_keys(prover, item->record.index, &item->event);
+    prover->taken = item->record.index;
+    return err == TALLY_OK && report_allowed(item)
+               ? report_each_key(&item->event, add_key, prover)
+               : err;
 }
 
 /* ---- rereading records --------------------------------------------------------------- */
