@@ -11,8 +11,6 @@
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
-static const char root_key[] = "root key";
-
 /* The period during which a key, role, delegation or suspension applies. It may still be
  * open. */
 struct span {
@@ -26,6 +24,7 @@ struct access {
     uint32_t count;
     uint64_t now_index, now_ms;
     const char *actor;
+    char name[KEY_SIZE];
 };
 
 static struct span *span_at(const struct report *report, const char *name)
@@ -41,6 +40,16 @@ struct holding {
     const char *what, *principal, *name, *scope;
     uint64_t expires_ms; /* 0: never */
 };
+
+/* Returns the name of a span, which lives until the next call. */
+static const char *name_of(struct report *report, const char *what, const char *a,
+                           const char *b, const char *c)
+{
+    struct access *access = report->state;
+
+    (void)snprintf(access->name, sizeof access->name, "%s %s %s %s", what, a, b, c);
+    return access->name;
+}
 
 static enum tally_err begin_span(struct report *report, const char *name,
                                  struct holding holding)
@@ -89,11 +98,9 @@ static enum tally_err begin_principal(struct report *report, const char *princip
                                       uint32_t kind)
 {
     static const char *const kinds[] = {"?", "human", "service", "robot"};
-    char name[KEY_SIZE];
 
-    (void)snprintf(name, sizeof name, "principal %s", principal);
     return begin_span(
-        report, name,
+        report, name_of(report, "principal", principal, "", ""),
         (struct holding){"principal", principal, kinds[kind < 4 ? kind : 0], "", 0});
 }
 
@@ -101,20 +108,12 @@ static enum tally_err begin_principal(struct report *report, const char *princip
 static enum tally_err begin_key(struct report *report, const char *what, const char *principal,
                                 struct bytes public_key)
 {
-    char name[KEY_SIZE], hex[OUT_HEX_SIZE];
+    char hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
 
     pubkey_id(public_key, &key_id);
-    (void)snprintf(name, sizeof name, "%s %s", what, out_hex(key_id.bytes, hex));
-    return begin_span(report, name, (struct holding){what, principal, hex, "", 0});
-}
-
-static void end_key(struct report *report, const struct tally_hash *key_id, const char *note)
-{
-    char name[KEY_SIZE];
-
-    (void)snprintf(name, sizeof name, "key %s", OUT_HEX(key_id->bytes));
-    end_span(report, name, note);
+    return begin_span(report, name_of(report, what, out_hex(key_id.bytes, hex), "", ""),
+                      (struct holding){what, principal, hex, "", 0});
 }
 
 static void revoke_key(struct report *report, const struct event *event)
@@ -124,53 +123,28 @@ static void revoke_key(struct report *report, const struct event *event)
     if (event->key_revoked.compromised)
         (void)snprintf(note, sizeof note, "revoked; compromised since record %llu",
                        (unsigned long long)event->key_revoked.compromised_since);
-    end_key(report, &event->key_revoked.key_id, note);
-}
-
-/* A suspension disables all of the principal's keys and roles while it lasts. */
-static enum tally_err begin_suspension(struct report *report, const char *principal)
-{
-    char name[KEY_SIZE];
-
-    (void)snprintf(name, sizeof name, "suspension %s", principal);
-    return begin_span(report, name,
-                      (struct holding){"suspension", principal, "", "everything", 0});
-}
-
-static void role_key(const char *principal, const char *role, const char *scope,
-                     char to[KEY_SIZE])
-{
-    (void)snprintf(to, KEY_SIZE, "role %s %s %s", principal, role, scope);
+    end_span(report, name_of(report, "key", OUT_HEX(event->key_revoked.key_id.bytes), "", ""),
+             note);
 }
 
 static enum tally_err begin_role(struct report *report, const char *principal, const char *role,
                                  const char *scope, uint64_t expires_ms)
 {
-    char name[KEY_SIZE];
+    const char *name = name_of(report, "role", principal, role, scope);
 
-    role_key(principal, role, scope, name);
     end_span(report, name, "granted again"); /* a repeated grant replaces the expiry */
     return begin_span(report, name,
                       (struct holding){"role", principal, role,
                                        scope[0] == '\0' ? "everything" : scope, expires_ms});
 }
 
-/* Without `grant`, write the prefix that the keys of all delegations to the service share. */
-static void delegation_key(const char *service, const struct tally_hash *grant,
-                           char to[KEY_SIZE])
-{
-    (void)snprintf(to, KEY_SIZE, "delegation %s %s", service,
-                   grant == NULL ? "" : OUT_HEX(grant->bytes));
-}
-
 static enum tally_err begin_delegation(struct report *report, const struct event *event)
 {
     const struct event_delegation *terms = &event->delegation_granted;
-    char name[KEY_SIZE], types[DELEGATIONS_TEXT_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
+    char types[DELEGATIONS_TEXT_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
 
-    delegation_key(event->subject, &event->hash, name);
     return begin_span(
-        report, name,
+        report, name_of(report, "delegation", event->subject, OUT_HEX(event->hash.bytes), ""),
         (struct holding){"delegation", event->subject,
                          delegations_join(terms->types, terms->types_count, types),
                          delegations_join(terms->scopes, terms->scopes_count, scopes),
@@ -183,7 +157,7 @@ static void end_delegations(struct report *report, const struct event *event)
     const struct access *access = report->state;
     char prefix[KEY_SIZE];
 
-    delegation_key(event->subject, NULL, prefix);
+    (void)snprintf(prefix, sizeof prefix, "delegation %s ", event->subject);
     MAP_EACH (&access->open, number) {
         const char *name = map_key(number);
         const struct span *span = text_begins(name, prefix) ? span_at(report, name) : NULL;
@@ -194,26 +168,19 @@ static void end_delegations(struct report *report, const struct event *event)
     }
 }
 
+/* They replace the previous ones. */
 static enum tally_err begin_root_keys(struct report *report,
                                       const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_t count)
 {
+    const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
+    MAP_EACH (&access->open, number)
+        if (text_begins(map_key(number), "root key"))
+            end_span(report, map_key(number), "rotated");
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = begin_key(report, root_key, "", bytes_of(keys[i], sizeof keys[i]));
+        err = begin_key(report, "root key", "", bytes_of(keys[i], sizeof keys[i]));
     return err;
-}
-
-static void end_root_keys(struct report *report)
-{
-    const struct access *access = report->state;
-
-    MAP_EACH (&access->open, number) {
-        const char *name = map_key(number);
-
-        if (strncmp(name, root_key, sizeof root_key - 1) == 0)
-            end_span(report, name, "rotated");
-    }
 }
 
 static enum tally_err begin_genesis(struct report *report, const struct event_genesis *genesis)
@@ -238,8 +205,7 @@ static enum tally_err begin_genesis(struct report *report, const struct event_ge
 static enum tally_err access_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    char name[KEY_SIZE];
-
+    const char *subject = event->subject;
     struct access *access = report->state;
 
     access->now_index = item->record.index;
@@ -249,40 +215,44 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     case EVENT_LEDGER_GENESIS:
         return begin_genesis(report, &event->genesis);
     case EVENT_ROOT_ROTATED:
-        end_root_keys(report);
         return begin_root_keys(report, event->root_rotated.keys,
                                event->root_rotated.keys_count);
     case EVENT_PRINCIPAL_REGISTERED:
-        return begin_principal(report, event->subject, event->principal_registered.kind);
+        return begin_principal(report, subject, event->principal_registered.kind);
     case EVENT_KEY_ENROLLED:
-        return begin_key(report, "key", event->subject, event->key_enrolled.public_key);
+        return begin_key(report, "key", subject, event->key_enrolled.public_key);
     case EVENT_KEY_ROTATED:
-        end_key(report, &event->key_enrolled.old_key_id, "rotated");
-        return begin_key(report, "key", event->subject, event->key_enrolled.public_key);
+        end_span(report,
+                 name_of(report, "key", OUT_HEX(event->key_enrolled.old_key_id.bytes), "", ""),
+                 "rotated");
+        return begin_key(report, "key", subject, event->key_enrolled.public_key);
     case EVENT_KEY_REVOKED:
         revoke_key(report, event);
         return TALLY_OK;
     case EVENT_PRINCIPAL_SUSPENDED:
-        return begin_suspension(report, event->subject);
+        /* A suspension disables all of the principal's keys and roles while it lasts. */
+        return begin_span(report, name_of(report, "suspension", subject, "", ""),
+                          (struct holding){"suspension", subject, "", "everything", 0});
     case EVENT_PRINCIPAL_REINSTATED:
-        (void)snprintf(name, sizeof name, "suspension %s", event->subject);
-        end_span(report, name, "reinstated");
+        end_span(report, name_of(report, "suspension", subject, "", ""), "reinstated");
         return TALLY_OK;
     case EVENT_ROLE_GRANTED:
-        return begin_role(report, event->subject, event->role.role, event->role.scope,
+        return begin_role(report, subject, event->role.role, event->role.scope,
                           event->role.expires_ms);
     case EVENT_DELEGATION_GRANTED:
         return begin_delegation(report, event);
     case EVENT_DELEGATION_REVOKED:
-        delegation_key(event->subject, &event->delegation_revoked.delegation, name);
-        end_span(report, name, "revoked");
+        end_span(report,
+                 name_of(report, "delegation", subject,
+                         OUT_HEX(event->delegation_revoked.delegation.bytes), ""),
+                 "revoked");
         return TALLY_OK;
     case EVENT_PRINCIPAL_UPDATED:
         end_delegations(report, event);
         return TALLY_OK;
     case EVENT_ROLE_REVOKED:
-        role_key(event->subject, event->role.role, event->role.scope, name);
-        end_span(report, name, "revoked");
+        end_span(report, name_of(report, "role", subject, event->role.role, event->role.scope),
+                 "revoked");
         return TALLY_OK;
     default:
         return TALLY_OK;
