@@ -24,22 +24,22 @@ struct pack_work {
     struct prover *prover;
     uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
     uint32_t count;
-    uint64_t certain;        /* records so far that a version's pack is certain to contain */
-    struct json_t *chosen;   /* their numbers */
-    struct json_t *subjects; /* subject -> how many of them are about it */
+    uint64_t certain;          /* records so far that a version's pack is certain to contain */
+    MAP_OF(bool) chosen;       /* their numbers */
+    MAP_OF(uint64_t) subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
     /* The records of the newest policy, which may not be in force yet, and of the one before
      * it; 0 is the genesis. */
     uint64_t policies[2];
-    struct json_t *expanded; /* subjects whose describing records were selected */
-    uint8_t *notes;          /* for each record of the log, its enum note */
+    MAP_OF(bool) expanded; /* subjects whose describing records were selected */
+    uint8_t *notes;        /* for each record of the log, its enum note */
     uint64_t notes_omitted;
     struct json_t *recoveries; /* the indexes of recoveries and their acknowledgements */
     struct json_t *changes;    /* a list of the model's latest change requests */
     bool changes_used;         /* another version was registered after them */
     bool registered;           /* the pack's version was registered */
-    struct json_t *proven;     /* the set of the status files that were attempted */
+    MAP_OF(bool) proven;       /* the set of the status files that were attempted */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
     struct pack_proof *proofs;

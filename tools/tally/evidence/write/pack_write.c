@@ -91,25 +91,19 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
     return err;
 }
 
-static enum tally_err write_proofs(struct pack_work *work, const char *out)
+enum tally_err pack_write_files(struct pack_work *work, const char *out)
 {
     char path[PATH_SIZE];
+    enum tally_err err = write_receipts(work, out);
 
     (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
-    enum tally_err err = work->proofs == NULL ? TALLY_OK : make_folder(path, &work->diag);
+    if (err == TALLY_OK && work->proofs != NULL) err = make_folder(path, &work->diag);
     for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
          proof = proof->next) {
         (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
         err = write_file(path, proof->file, &work->diag);
     }
     return err;
-}
-
-enum tally_err pack_write_files(struct pack_work *work, const char *out)
-{
-    const enum tally_err err = write_receipts(work, out);
-
-    return err == TALLY_OK ? write_proofs(work, out) : err;
 }
 
 /* ---- documents --------------------------------------------------------------------------- */

@@ -15,6 +15,7 @@
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
+#include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
 #include "report/needs.h"
 #include "report/serving.h"
@@ -130,20 +131,15 @@ static enum tally_err work_open(struct report *report)
     if (work == NULL) return TALLY_E_NO_MEMORY;
     work->report = report;
     work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
-    work->chosen = json_object();
-    work->subjects = json_object();
-    work->expanded = json_object();
     work->environments = json_array();
     work->changes = json_array();
     work->recoveries = json_array();
-    work->proven = json_object();
     work->upgrades = json_pack("[i]", 0);
     err = prover_open(report->source, report->reader, report->checkpoint, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
-    return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
-                   work->upgrades == NULL || work->expanded == NULL || work->changes == NULL ||
-                   work->proven == NULL || work->recoveries == NULL
+    return work->environments == NULL || work->upgrades == NULL || work->changes == NULL ||
+                   work->recoveries == NULL
                ? TALLY_E_NO_MEMORY
                : err;
 }
@@ -154,15 +150,11 @@ static void pack_close(struct report *report)
 
     if (work == NULL) return;
     prover_close(work->prover);
-    json_decref(work->chosen);
-    json_decref(work->subjects);
-    json_decref(work->expanded);
     free(work->notes);
     json_decref(work->environments);
     json_decref(work->upgrades);
     json_decref(work->changes);
     json_decref(work->recoveries);
-    json_decref(work->proven);
     erasure_index_free(&work->erasures);
     pack_in_use_free(&work->uses);
     arena_close(work->item);
@@ -176,7 +168,7 @@ static bool pack_is_chosen(const struct pack_work *work, uint64_t index)
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    return json_object_get(work->chosen, number) != NULL;
+    return MAP_GET(&work->chosen, number) != NULL;
 }
 
 static enum tally_err refuse_size(struct report *report)
@@ -198,7 +190,7 @@ static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
     if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
     work->records[work->count++] = index;
-    return json_object_set_new(work->chosen, number, json_true()) == 0 ? TALLY_OK
+    return MAP_PUT(work->report->arena, &work->chosen, number) != NULL ? TALLY_OK
                                                                        : TALLY_E_NO_MEMORY;
 }
 
@@ -379,7 +371,7 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
 {
     const bool all = subject != NULL && work->report->subject == NULL &&
                      event_subject_kind(subject, NULL) == SUBJECT_VERSION;
-    struct replay_item *item = NULL;
+    struct replay_item item;
     struct mirror_matches matches;
     enum tally_err err =
         subject == NULL
@@ -391,14 +383,12 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
 
         if (pack_is_chosen(work, index)) continue;
         arena_reset(work->other, 0);
-        item = arena_alloc(work->other, sizeof *item);
-        if (item == NULL) return TALLY_E_NO_MEMORY;
-        err = prover_record(work->prover, index, work->other, item, &work->diag);
+        err = prover_record(work->prover, index, work->other, &item, &work->diag);
         if (err != TALLY_OK) break;
-        if (subject == NULL && hash_equal(&item->event.hash, hash))
+        if (subject == NULL && hash_equal(&item.event.hash, hash))
             err = pack_choose(work, index);
-        if (subject != NULL && strcmp(item->event.subject, subject) == 0)
-            err = pack_offer(work, item);
+        if (subject != NULL && strcmp(item.event.subject, subject) == 0)
+            err = pack_offer(work, &item);
     }
     return err;
 }
@@ -406,8 +396,8 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
 /* Adds the records that describe a subject. */
 static enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
 {
-    if (json_object_get(work->expanded, subject) != NULL) return TALLY_OK;
-    if (json_object_set_new(work->expanded, subject, json_true()) != 0)
+    if (MAP_GET(&work->expanded, subject) != NULL) return TALLY_OK;
+    if (MAP_PUT(work->report->arena, &work->expanded, subject) == NULL)
         return TALLY_E_NO_MEMORY;
     return choose_named(work, NULL, subject);
 }
@@ -458,25 +448,16 @@ static enum tally_err choose_authority(struct pack_work *work, const struct repl
                : err;
 }
 
-static enum tally_err choose_run(struct pack_work *work, const struct event *event)
+/* Selects the run that produced a version, and the recipe that approved one. */
+static enum tally_err choose_run_and_recipe(struct pack_work *work, const struct event *event)
 {
-    const char *end = strstr(event->subject, "/version/");
-    char run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
+    char subject[LIMIT_SUBJECT_SIZE + 1];
 
-    if (event->type != EVENT_VERSION_REGISTERED || event->version_registered.run[0] == '\0')
-        return TALLY_OK;
-    (void)snprintf(run, sizeof run, "%.*s/run/%s", (int)(end - event->subject), event->subject,
-                   event->version_registered.run);
-    return pack_choose_subject(work, run);
-}
-
-static enum tally_err choose_recipe(struct pack_work *work, const struct event *event)
-{
-    char recipe[LIMIT_SUBJECT_SIZE + 1];
-
+    if (event->type == EVENT_VERSION_REGISTERED && subject_run(event, subject))
+        return pack_choose_subject(work, subject);
     if (event_recipe(event) == NULL) return TALLY_OK;
-    (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
-    return pack_choose_subject(work, recipe);
+    (void)snprintf(subject, sizeof subject, RECIPE_PREFIX "%s", event_recipe(event));
+    return pack_choose_subject(work, subject);
 }
 
 /* An erased document stays out of the pack even if the store still has a copy. The request
@@ -498,32 +479,28 @@ static enum tally_err choose_erasures(struct pack_work *work, const struct event
 
 static enum tally_err choose_supporting(struct pack_work *work, uint64_t index)
 {
-    struct replay_item *item;
-    json_t *payload;
-    enum tally_err err;
+    struct replay_item item;
 
     arena_reset(work->item, 0);
-    item = arena_alloc(work->item, sizeof *item);
-    if (item == NULL) return TALLY_E_NO_MEMORY;
-    err = prover_record(work->prover, index, work->item, item, &work->diag);
+    enum tally_err err = prover_record(work->prover, index, work->item, &item, &work->diag);
+
     if (err != TALLY_OK) return err;
-    const json_t *count = json_object_get(work->subjects, item->event.subject);
-    if (json_object_set_new(work->subjects, item->event.subject,
-                            json_integer(json_integer_value(count) + 1)) != 0)
-        return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++)
-        err = choose_named(work, &item->event.refs[i].event_hash, NULL);
-    payload = report_payload(item);
+    uint64_t *count = MAP_PUT(work->report->arena, &work->subjects, item.event.subject);
+
+    if (count == NULL) return TALLY_E_NO_MEMORY;
+    (*count)++;
+    for (uint32_t i = 0; i < item.event.refs_count && err == TALLY_OK; i++)
+        err = choose_named(work, &item.event.refs[i].event_hash, NULL);
+    json_t *payload = report_payload(&item);
     if (payload == NULL) return TALLY_E_NO_MEMORY;
     if (err == TALLY_OK) err = choose_all(work, payload);
     json_decref(payload);
-    if (err == TALLY_OK) err = choose_run(work, &item->event);
-    if (err == TALLY_OK) err = choose_recipe(work, &item->event);
-    if (err == TALLY_OK) err = choose_erasures(work, &item->event);
-    if (err == TALLY_OK && item->event.on_behalf_of[0] != '\0')
-        err = pack_choose_subject(work, item->event.on_behalf_of);
-    if (err == TALLY_OK) err = pack_choose_subject(work, item->event.subject);
-    return err == TALLY_OK ? choose_authority(work, item) : err;
+    if (err == TALLY_OK) err = choose_run_and_recipe(work, &item.event);
+    if (err == TALLY_OK) err = choose_erasures(work, &item.event);
+    if (err == TALLY_OK && item.event.on_behalf_of[0] != '\0')
+        err = pack_choose_subject(work, item.event.on_behalf_of);
+    if (err == TALLY_OK) err = pack_choose_subject(work, item.event.subject);
+    return err == TALLY_OK ? choose_authority(work, &item) : err;
 }
 
 /* ---- the records on which the answers depend --------------------------------------------- */
@@ -576,9 +553,9 @@ static enum tally_err choose_for_version(struct pack_work *work, const char *ver
     char name[PACK_PATH_SIZE];
     bool found = false;
 
-    if (json_object_get(work->proven, pack_verdict_path(version, environment, name)) != NULL)
+    if (MAP_GET(&work->proven, pack_verdict_path(version, environment, name)) != NULL)
         return TALLY_OK;
-    if (json_object_set_new(work->proven, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
+    if (MAP_PUT(work->report->arena, &work->proven, name) == NULL) return TALLY_E_NO_MEMORY;
     enum tally_err err = subject_state_find(replay_entries(work->report->replay, &work->diag),
                                             version, strlen(version), &found, &subject_state);
 
@@ -619,21 +596,20 @@ static enum tally_err choose_for_target(struct report *report,
 /* For the versions that the chosen records approve, and for everything that is serving. */
 static enum tally_err choose_for_environment(struct pack_work *work)
 {
+    const char *environment = asked_environment(work->report);
     const uint32_t asked = work->count;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < asked && err == TALLY_OK; i++) {
+        struct replay_item item;
+
         arena_reset(work->item, 0);
-        struct replay_item *item = arena_alloc(work->item, sizeof *item);
-        if (item == NULL) return TALLY_E_NO_MEMORY;
-        err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
+        err = prover_record(work->prover, work->records[i], work->item, &item, &work->diag);
         if (err != TALLY_OK) break;
-        if (item->event.type == EVENT_STAGE_TRANSITIONED)
-            err =
-                choose_for_version(work, item->event.subject, asked_environment(work->report));
-        if (item->event.type == EVENT_DEPLOYMENT_STARTED)
-            err = choose_for_version(work, item->event.deployment.version,
-                                     asked_environment(work->report));
+        if (item.event.type == EVENT_STAGE_TRANSITIONED)
+            err = choose_for_version(work, item.event.subject, environment);
+        if (item.event.type == EVENT_DEPLOYMENT_STARTED)
+            err = choose_for_version(work, item.event.deployment.version, environment);
     }
     return err == TALLY_OK ? report_serving_visit(work->report, choose_for_target) : err;
 }
@@ -699,18 +675,17 @@ static enum tally_err choose_versions_in_use(struct pack_work *work)
 /* Proves completeness for up to PACK_SUBJECTS_MAX subjects whose records are all selected. */
 static enum tally_err prove_complete(struct pack_work *work)
 {
-    const char *complete[PACK_SUBJECTS_MAX], *subject;
+    const char *complete[PACK_SUBJECTS_MAX];
     enum tally_err err = TALLY_OK;
     uint32_t count = 0;
-    json_t *chosen;
 
-    json_object_foreach(work->subjects, subject, chosen)
-    {
+    MAP_EACH (&work->subjects, chosen) {
+        const char *subject = map_key(chosen);
         uint64_t records = 0;
 
         if (err != TALLY_OK || count == PACK_SUBJECTS_MAX || !pack_provable(subject)) continue;
         err = replay_story(work->report->replay, subject, &records, &work->diag);
-        if (records == (uint64_t)json_integer_value(chosen)) complete[count++] = subject;
+        if (records == *chosen) complete[count++] = subject;
     }
     if (err != TALLY_OK || count == 0) return err;
     err = replay_prove_stories(work->report->replay, complete, count, work->report->arena,
@@ -736,7 +711,7 @@ static enum tally_err pack_state(struct report *report)
     for (size_t i = 0; i < COUNT(work->policies) && err == TALLY_OK; i++)
         err = pack_choose(work, work->policies[i]);
     /* Put the pack's own subject first among the candidates for a completeness proof. */
-    (void)json_object_set_new(work->subjects, pack_subject_of(report), json_integer(0));
+    (void)MAP_PUT(report->arena, &work->subjects, pack_subject_of(report));
     for (uint32_t i = 0; err == TALLY_OK; i++) {
         if (i == work->count) err = choose_versions_in_use(work);
         if (err == TALLY_OK && i == work->count) err = pack_choose_notes(work);
