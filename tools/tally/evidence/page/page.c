@@ -39,6 +39,13 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event)
     return position == NULL ? UINT32_MAX : (uint32_t)json_integer_value(position);
 }
 
+struct page_event *page_entry(const struct page *page, const struct tally_hash *event)
+{
+    const uint32_t position = page_find(page, event);
+
+    return position == UINT32_MAX ? NULL : &page->events[position];
+}
+
 uint32_t page_position(const struct page *page, uint64_t index)
 {
     const struct pack *pack = page->pack;

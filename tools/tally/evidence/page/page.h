@@ -294,7 +294,9 @@ void page_origins(struct page *page, const struct event *from, const struct even
 bool page_is_compromised(const struct page *page, const struct record *record);
 /* Return an event's position in page->events, or UINT32_MAX if the pack lacks it. */
 uint32_t page_find(const struct page *page, const struct tally_hash *event);
-/* The same for the record with this index. */
+/* Return the entry at that position, or NULL. */
+struct page_event *page_entry(const struct page *page, const struct tally_hash *event);
+/* Like page_find(), for the record with this index. */
 uint32_t page_position(const struct page *page, uint64_t index);
 /* Write a record's number as a link to its row. */
 void page_number(struct page *page, uint64_t index);

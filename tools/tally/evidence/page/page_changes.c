@@ -33,10 +33,9 @@ void page_pair(FILE *to, const char *old, const char *new, const char *absent)
 
 const struct event *page_referred(struct page *page, const struct event_ref *ref)
 {
-    const uint32_t position = page_find(page, &ref->event_hash);
+    const struct page_event *entry = page_entry(page, &ref->event_hash);
 
-    if (position != UINT32_MAX && page->events[position].allowed)
-        return &page->events[position].item.event;
+    if (entry != NULL && entry->allowed) return &entry->item.event;
     if (page->err == TALLY_OK) page->err = TALLY_E_NOT_FOUND;
     return NULL;
 }

@@ -52,11 +52,11 @@ static void put_events(struct page *page, const char *word, const struct tally_h
 static void put_transition(struct page *page, const struct event_transition *transition)
 {
     const struct page_texts *texts = &page->edition->texts;
-    const uint32_t position = page_find(page, &transition->request);
+    const struct page_event *entry = page_entry(page, &transition->request);
 
     put_events(page, texts->request, &transition->request, 1);
-    if (position != UINT32_MAX && page->events[position].type == EVENT_APPROVAL_REQUESTED) {
-        const struct event_transition *request = &page->events[position].item.event.transition;
+    if (entry != NULL && entry->type == EVENT_APPROVAL_REQUESTED) {
+        const struct event_transition *request = &entry->item.event.transition;
 
         put_events(page, texts->evidence, request->named, request->named_count);
     }

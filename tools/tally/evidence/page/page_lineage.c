@@ -92,12 +92,12 @@ static void add_edge(struct picture *picture, const char *from, const char *to)
 static void add_origins(struct picture *picture, const struct event *event)
 {
     for (uint32_t i = 0; i < event->refs_count; i++) {
-        const uint32_t position = page_find(picture->page, &event->refs[i].event_hash);
+        const struct page_event *origin = page_entry(picture->page, &event->refs[i].event_hash);
         const enum event_rel rel = event->refs[i].rel;
 
-        if (position != UINT32_MAX && (rel == REL_BASE || rel == REL_TRAINED_ON ||
-                                       rel == REL_PRODUCED_BY || rel == REL_MERGES))
-            add_edge(picture, picture->page->events[position].subject, event->subject);
+        if (origin != NULL && (rel == REL_BASE || rel == REL_TRAINED_ON ||
+                               rel == REL_PRODUCED_BY || rel == REL_MERGES))
+            add_edge(picture, origin->subject, event->subject);
     }
 }
 

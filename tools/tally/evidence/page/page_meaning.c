@@ -66,19 +66,12 @@ static const struct page_words sentences[ORDINARY] = {
                         "the kind of {subject} to {kind}"},
 };
 
-static struct page_event *event_of(struct page *page, const struct tally_hash *hash)
-{
-    const uint32_t position = page_find(page, hash);
-
-    return position == UINT32_MAX ? NULL : &page->events[position];
-}
-
 static struct page_event *referred(struct page *page, const struct event *event,
                                    enum event_rel rel)
 {
     const struct event_ref *ref = event_ref(event, rel);
 
-    return ref == NULL ? NULL : event_of(page, &ref->event_hash);
+    return ref == NULL ? NULL : page_entry(page, &ref->event_hash);
 }
 
 /* At a feature level that does not support this field, the event is an ordinary correction. */
@@ -108,7 +101,7 @@ static enum meaning of_correction(struct page *page, const struct event *event,
 static enum meaning of_withdrawal(struct page *page, const struct event *event,
                                   struct page_event *to)
 {
-    struct page_event *approval = event_of(page, &event->transition.request);
+    struct page_event *approval = page_entry(page, &event->transition.request);
 
     if (approval == NULL || approval->type != EVENT_STAGE_TRANSITIONED) return ORDINARY;
     approval->withdrawn = approval->withdrawn || to->allowed;
@@ -248,7 +241,7 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
         to->kind = event->environment_registered.kind;
     if (event->type == EVENT_DELEGATION_GRANTED) to->delegation = event;
     if (event->type == EVENT_DELEGATION_REVOKED) {
-        struct page_event *granted = event_of(page, &event->delegation_revoked.delegation);
+        struct page_event *granted = page_entry(page, &event->delegation_revoked.delegation);
 
         if (granted != NULL) granted->revoked_by = to->index;
     }

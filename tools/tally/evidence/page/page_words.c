@@ -32,17 +32,9 @@ static const struct page_words *words_of(const struct page *page, enum event_typ
     return NULL;
 }
 
-/* Returns the page's entry for an event, or NULL if it has none. */
-static const struct page_event *learnt(const struct page *page, const struct event *event)
-{
-    const uint32_t position = page_find(page, &event->hash);
-
-    return position == UINT32_MAX ? NULL : &page->events[position];
-}
-
 static const struct page_words *words_for(const struct page *page, const struct event *event)
 {
-    const struct page_event *known = learnt(page, event);
+    const struct page_event *known = page_entry(page, &event->hash);
 
     return known != NULL && known->words != NULL ? known->words : words_of(page, event->type);
 }
@@ -145,7 +137,7 @@ static void read_values(struct page *page, const struct event *event, struct val
     if (event->type != 0 && event_values(event->bytes, page->scratch, ret_values->items,
                                          VALUES_MAX, &ret_values->count) != TALLY_OK)
         ret_values->count = 0;
-    const struct page_event *known = learnt(page, event);
+    const struct page_event *known = page_entry(page, &event->hash);
     if (known != NULL && known->named != NULL && ret_values->count < VALUES_MAX)
         ret_values->items[ret_values->count++] =
             (struct event_value){.name = "named", .text = known->named};
