@@ -390,8 +390,7 @@ static void put_complete(struct page *page)
                       (unsigned long long)pack->size - 1, page->edition->texts.proves);
         for (uint32_t i = 0; i < pack->subjects_count; i++) {
             if (!pack->subjects[i].complete) continue;
-            (void)fputs("<li>", page->to);
-            html_word(page->to, pack->subjects[i].name);
+            html_between(page->to, "<li>", pack->subjects[i].name, "");
             (void)fprintf(page->to, ": %llu</li>\n",
                           (unsigned long long)pack->subjects[i].story.records);
         }

@@ -91,9 +91,8 @@ static void put_decision(struct page *page, uint32_t position)
         (void)fputs("</dd>\n", page->to);
     }
     if (page_shares_weights(page, event->subject)) {
-        (void)fputs("<dt>Weights</dt><dd>", page->to);
-        html_word(page->to, page->pack->question.subject);
-        (void)fputs(" contains weights of this version.</dd>\n", page->to);
+        html_between(page->to, "<dt>Weights</dt><dd>", page->pack->question.subject,
+                     " contains weights of this version.</dd>\n");
     }
     if (event->type == EVENT_STAGE_TRANSITIONED)
         put_transition(page, &event->item.event.transition);

@@ -214,8 +214,7 @@ static void put_document(struct page *page, const struct pack_document *document
     (void)fprintf(page->to, "<li id=d%u><p><b>The ",
                   (unsigned)(document - page->pack->documents));
     put_title(page, document);
-    (void)fputs("</b> in a record about ", page->to);
-    html_word(page->to, event->subject);
+    html_between(page->to, "</b> in a record about ", event->subject, "");
     page_mark(page, event->index);
     if (event->retracted) (void)fputs(" <b class=denied>(retracted)</b>", page->to);
     (void)fputs(" \xc2\xb7 ", page->to);

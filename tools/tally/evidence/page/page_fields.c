@@ -195,10 +195,7 @@ static void put_metric(FILE *to, const json_t *metric)
     const char *group = out_text_or_null(metric, "group");
 
     html_word(to, out_text_or_null(metric, "name"));
-    if (group != NULL) {
-        (void)fputs(" for ", to);
-        html_word(to, group);
-    }
+    if (group != NULL) html_between(to, " for ", group, "");
     (void)fputs(" = ", to);
     put_decimal(to, json_object_get(metric, "value"));
 }

@@ -110,9 +110,8 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     (void)fprintf(page->to, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
                   PAGE_TIME(verdict->time_ms));
     if (recipe != NULL) {
-        (void)fputs(", because it matches ", page->to);
-        html_word(page->to, recipe);
-        (void)fputs(". That needed no vote on this version; the recipe was approved", page->to);
+        html_between(page->to, ", because it matches ", recipe,
+                     ". That needed no vote on this version; the recipe was approved");
     }
     if (verdict->approvers_count == 0) (void)fputs(" without a vote", page->to);
     for (uint32_t i = 0; i < verdict->approvers_count; i++) {
@@ -606,29 +605,15 @@ static void put_interval(const struct page *page)
     (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
 }
 
-static uint32_t count_denied(const struct page *page)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < page->pack->count; i++) count += !page->events[i].allowed;
-    return count;
-}
-
-static void put_title(struct page *page)
-{
-    (void)fputs("<header>\n<p class=kind>Evidence</p>\n<h1>", page->to);
-    html_word(page->to, page->pack->question.subject);
-    (void)fputs("</h1>\n", page->to);
-}
-
 /* The facts about the pack itself. */
 static void put_about(struct page *page)
 {
     const struct pack *pack = page->pack;
     const char *origin = (const char *)pack->checkpoint.data;
-    const uint32_t denied = count_denied(page);
     char complete[PACK_TEXT_SIZE];
+    uint32_t denied = 0;
 
+    for (uint32_t i = 0; i < pack->count; i++) denied += !page->events[i].allowed;
     (void)fprintf(page->to,
                   pack->edition == 1 ? "<p class=lead>%s</p>\n<dl>\n"
                                      : "<p>%s</p>\n<dl class=facts>\n",
@@ -669,7 +654,8 @@ void page_recoveries(struct page *page)
 enum tally_err page_opening(struct page *page)
 {
     put_head(page);
-    put_title(page);
+    html_between(page->to, "<header>\n<p class=kind>Evidence</p>\n<h1>",
+                 page->pack->question.subject, "</h1>\n");
     if (page->pack->edition == 1) {
         put_about(page);
         (void)fputs("</header>\n", page->to);

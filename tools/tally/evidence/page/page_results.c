@@ -367,10 +367,8 @@ static void put_threshold(struct page *page, const struct gate *gate,
 
 static void begin_row(FILE *to, const char *name, const char *group)
 {
-    (void)fputs("<tr><td>", to);
-    html_word(to, name);
-    if (group[0] != '\0') (void)fputs(" for ", to);
-    if (group[0] != '\0') html_word(to, group);
+    html_between(to, "<tr><td>", name, "");
+    if (group[0] != '\0') html_between(to, " for ", group, "");
     (void)fputs("</td><td>", to);
 }
 
@@ -468,9 +466,7 @@ static void put_run(FILE *to, const struct event *event)
     if (event->metrics.samples != 0)
         (void)fprintf(to, " Samples: %llu.", (unsigned long long)event->metrics.samples);
     if (event->measured_model == NULL || event->measured_model[0] == '\0') return;
-    (void)fputs(" Measured model: ", to);
-    html_word(to, event->measured_model);
-    (void)fputs(".", to);
+    html_between(to, " Measured model: ", event->measured_model, ".");
 }
 
 static void put_result(struct results *results, uint32_t position)

@@ -168,9 +168,7 @@ void page_actor(struct page *page, const char *actor)
 
     if (name != NULL) {
         html_word(to, name);
-        (void)fputs(" (", to);
-        html_word(to, actor + size);
-        (void)fputc(')', to);
+        html_between(to, " (", actor + size, ")");
     } else if (actor[0] == '\0' || strcmp(actor, "root") == 0)
         (void)fputs("the root keys", to);
     else
@@ -227,8 +225,7 @@ void page_hash(struct page *page, const char *hex, const char *about)
         (void)fputs(page->edition->texts.same_policy, page->to);
         page_number(page, (uint64_t)json_integer_value(policy));
     } else if (owner != NULL && strcmp(owner, about) != 0) {
-        (void)fputs(page->edition->texts.same_artifact, page->to);
-        html_word(page->to, owner);
+        html_between(page->to, page->edition->texts.same_artifact, owner, "");
     } else {
         (void)fprintf(page->to, "<code>%s</code>", hex);
     }
@@ -291,8 +288,6 @@ static void put_json(struct page *page, const char *name, const json_t *value)
 {
     const char *text = json_string_value(value);
     const size_t size = strlen(name) - (is_time(name) ? strlen("_ms") : 0);
-    json_t *member;
-    size_t i;
 
     for (size_t k = 0; k < size; k++) (void)fputc(name[k] == '_' ? ' ' : name[k], page->to);
     if (name[0] != '\0') (void)fputc(' ', page->to);
@@ -311,21 +306,17 @@ static void put_json(struct page *page, const char *name, const json_t *value)
     } else if (json_is_object(value) && !put_decimal(page->to, value)) {
         put_members(page, value);
     }
-    json_array_foreach((json_t *)value, i, member)
-    {
+    for (size_t i = 0; i < json_array_size(value); i++) {
         if (i > 0) (void)fputs("; ", page->to);
-        put_json(page, "", member);
+        put_json(page, "", json_array_get(value, i));
     }
 }
 
 /* "trained on record 12; base record 5" */
 static void put_refs(struct page *page, const json_t *refs)
 {
-    json_t *ref;
-    size_t i;
-
-    json_array_foreach((json_t *)refs, i, ref)
-    {
+    for (size_t i = 0; i < json_array_size(refs); i++) {
+        const json_t *ref = json_array_get(refs, i);
         const char *rel = out_text_or_null(ref, "rel");
 
         if (i > 0) (void)fputs("; ", page->to);
@@ -371,10 +362,8 @@ static void put_founders(struct page *page, const struct event_genesis *genesis)
 
         if (i > 0) (void)fputs(", ", page->to);
         html_word(page->to, principal->id);
-        for (uint32_t k = 0; k < principal->roles_count; k++) {
-            (void)fputs(k == 0 ? " (" : ", ", page->to);
-            html_word(page->to, principal->roles[k]);
-        }
+        for (uint32_t k = 0; k < principal->roles_count; k++)
+            html_between(page->to, k == 0 ? " (" : ", ", principal->roles[k], "");
         if (principal->roles_count > 0) (void)fputc(')', page->to);
     }
     (void)fputs("</p>\n", page->to);
