@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -78,6 +79,12 @@ static enum tally_err add_record(struct members *members, uint64_t index)
 /* Returns the static text of the column `part`, such as "evaluation". */
 static const char *bundle_part(const struct event *event)
 {
+    static const char *const parts[] = {
+        [SUBJECT_BASE] = "base",         [SUBJECT_DATASET] = "data",
+        [SUBJECT_CODE] = "code",         [SUBJECT_RUN] = "run",
+        [SUBJECT_MODEL] = "model",       [SUBJECT_RECIPE] = "approval",
+        [SUBJECT_INCIDENT] = "incident", [SUBJECT_ENDPOINT] = "deployment"};
+
     switch (event->type) {
     case EVENT_EVALUATION_RECORDED:
     case EVENT_EVALUATION_RETRACTED:
@@ -100,26 +107,9 @@ static const char *bundle_part(const struct event *event)
     default:
         break;
     }
-    switch (event_subject_kind(event->subject, NULL)) {
-    case SUBJECT_BASE:
-        return "base";
-    case SUBJECT_DATASET:
-        return "data";
-    case SUBJECT_CODE:
-        return "code";
-    case SUBJECT_RUN:
-        return "run";
-    case SUBJECT_MODEL:
-        return "model";
-    case SUBJECT_RECIPE:
-        return "approval";
-    case SUBJECT_INCIDENT:
-        return "incident";
-    case SUBJECT_ENDPOINT:
-        return "deployment";
-    default:
-        return "other";
-    }
+    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
+
+    return kind < COUNT(parts) && parts[kind] != NULL ? parts[kind] : "other";
 }
 
 /* ---- records under other names ----------------------------------------------------------- */

@@ -43,26 +43,12 @@ static bool hides(uint32_t character)
 
 static void put(FILE *to, const char *from, const char *end, uint32_t character)
 {
-    switch (character) {
-    case '&':
-        (void)fputs("&amp;", to);
-        return;
-    case '<':
-        (void)fputs("&lt;", to);
-        return;
-    case '>':
-        (void)fputs("&gt;", to);
-        return;
-    case '"':
-        (void)fputs("&quot;", to);
-        return;
-    case '\'':
-        (void)fputs("&#39;", to);
-        return;
-    default:
-        break;
-    }
-    if (hides(character) || character == 0xfffd)
+    static const char *const entities[] = {
+        ['&'] = "&amp;", ['<'] = "&lt;", ['>'] = "&gt;", ['"'] = "&quot;", ['\''] = "&#39;"};
+
+    if (character < COUNT(entities) && entities[character] != NULL)
+        (void)fputs(entities[character], to);
+    else if (hides(character) || character == 0xfffd)
         (void)fprintf(to, "[U+%04X]", (unsigned)character);
     else
         (void)fwrite(from, 1, (size_t)(end - from), to);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/model_card.h"
 #include "client/read/names.h"
@@ -17,22 +18,12 @@ enum { QUOTE_MAX = 1000, OPEN_MAX = 2048 }; /* bytes: of a quotation; of an unfo
 static enum page_document kind_of_attestation(uint32_t kind)
 {
     enum { MODEL_CARD = 6, DATA_SHEET, ANNEX_IV, DPIA, FRIA, CONFORMITY }; /* AttestationKind */
+    static const enum page_document kinds[] = {
+        [MODEL_CARD] = PAGE_MODEL_CARD, [DATA_SHEET] = PAGE_DATA_SHEET,
+        [ANNEX_IV] = PAGE_ANNEX_IV,     [DPIA] = PAGE_IMPACT,
+        [FRIA] = PAGE_IMPACT,           [CONFORMITY] = PAGE_CONFORMITY};
 
-    switch (kind) {
-    case MODEL_CARD:
-        return PAGE_MODEL_CARD;
-    case DATA_SHEET:
-        return PAGE_DATA_SHEET;
-    case ANNEX_IV:
-        return PAGE_ANNEX_IV;
-    case DPIA:
-    case FRIA:
-        return PAGE_IMPACT;
-    case CONFORMITY:
-        return PAGE_CONFORMITY;
-    default:
-        return PAGE_OTHER_DOCUMENT;
-    }
+    return kind >= MODEL_CARD && kind < COUNT(kinds) ? kinds[kind] : PAGE_OTHER_DOCUMENT;
 }
 
 enum page_document page_document_kind(const struct page *page,

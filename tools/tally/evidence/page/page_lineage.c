@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -38,18 +39,22 @@ struct picture {
 
 /* ---- building the graph ------------------------------------------------------------------ */
 
-static uint32_t column_of(const char *subject)
+/* How a subject is drawn. */
+struct style {
+    uint32_t column;
+    const char *label;
+};
+
+static struct style style_of(const char *subject)
 {
-    switch (event_subject_kind(subject, NULL)) {
-    case SUBJECT_RUN:
-        return 1;
-    case SUBJECT_VERSION:
-        return 2;
-    case SUBJECT_ENDPOINT:
-        return 3;
-    default:
-        return 0;
-    }
+    static const struct style styles[] = {
+        [SUBJECT_BASE] = {0, "base model"}, [SUBJECT_DATASET] = {0, "data set"},
+        [SUBJECT_CODE] = {0, "code"},       [SUBJECT_RUN] = {1, "training"},
+        [SUBJECT_VERSION] = {2, "version"}, [SUBJECT_ENDPOINT] = {3, "endpoint"}};
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+
+    return kind < COUNT(styles) && styles[kind].label != NULL ? styles[kind]
+                                                              : (struct style){0, "endpoint"};
 }
 
 /* Returns NULL if the node does not fit in the diagram. */
@@ -76,11 +81,11 @@ static const struct node *node_of(struct picture *picture, const char *subject, 
 
 static void add_edge(struct picture *picture, const char *from, const char *to)
 {
-    const uint32_t column = column_of(to);
+    const uint32_t column = style_of(to).column;
     const struct node *end = node_of(picture, to, column);
     /* A version that is merged into another one is drawn in an earlier column. */
-    const struct node *begin =
-        node_of(picture, from, column_of(from) < column ? column_of(from) : column - 1);
+    const struct node *begin = node_of(
+        picture, from, style_of(from).column < column ? style_of(from).column : column - 1);
 
     if (begin == NULL || end == NULL || picture->edges_count == EDGES_MAX) return;
     for (uint32_t i = 0; i < picture->edges_count; i++)
@@ -107,7 +112,7 @@ static void add_version(struct picture *picture, const struct event *event)
     const char *end = strstr(event->subject, "/version/");
     char subject[KEY_SIZE];
 
-    (void)node_of(picture, event->subject, column_of(event->subject));
+    (void)node_of(picture, event->subject, style_of(event->subject).column);
     for (uint32_t i = 0; i < event->version_registered.merged_count; i++)
         add_edge(picture, event->version_registered.merged[i].version, event->subject);
     if (run[0] == '\0') {
@@ -139,21 +144,11 @@ static void add_deployment(struct picture *picture, const struct event *event)
 
 static void add_event(struct picture *picture, const struct event *event)
 {
-    switch (event->type) {
-    case EVENT_RUN_STARTED:
-        add_origins(picture, event);
-        return;
-    case EVENT_VERSION_REGISTERED:
-        add_version(picture, event);
-        return;
-    case EVENT_DEPLOYMENT_STARTED:
-    case EVENT_DEPLOYMENT_ACTIVATED:
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
+    if (event->type == EVENT_RUN_STARTED) add_origins(picture, event);
+    if (event->type == EVENT_VERSION_REGISTERED) add_version(picture, event);
+    if (event->type == EVENT_DEPLOYMENT_STARTED || event->type == EVENT_DEPLOYMENT_ACTIVATED ||
+        event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
         add_deployment(picture, event);
-        return;
-    default:
-        return;
-    }
 }
 
 /* ---- the picture ------------------------------------------------------------------------- */
@@ -188,24 +183,6 @@ static const struct page_event *first_of(const struct page *page, const char *su
     return NULL;
 }
 
-static const char *kind_of(const char *subject)
-{
-    switch (event_subject_kind(subject, NULL)) {
-    case SUBJECT_BASE:
-        return "base model";
-    case SUBJECT_DATASET:
-        return "data set";
-    case SUBJECT_CODE:
-        return "code";
-    case SUBJECT_RUN:
-        return "training";
-    case SUBJECT_VERSION:
-        return "version";
-    default:
-        return "endpoint";
-    }
-}
-
 static void put_node(struct page *page, const struct node *node)
 {
     const struct page_event *event = first_of(page, node->subject);
@@ -218,7 +195,7 @@ static void put_node(struct page *page, const struct node *node)
                   "<rect class=\"box%s\" x=\"%u\" y=\"%u\" width=\"%d\" height=\"%d\" "
                   "rx=\"4\"/><text class=\"small\" x=\"%u\" y=\"%u\">%s",
                   asked ? " asked" : "", x, y, BOX_WIDTH, BOX_HEIGHT, x + 9, y + 14,
-                  kind_of(node->subject));
+                  style_of(node->subject).label);
     if (event != NULL)
         (void)fprintf(page->to, " \xc2\xb7 record %llu", (unsigned long long)event->index);
     (void)fprintf(page->to, "</text><text x=\"%u\" y=\"%u\">", x + 9, y + 28);
