@@ -176,7 +176,7 @@ START_TEST(resume)
             merkle_append(&frontier, &leaves[i], NULL);
         }
         ck_assert_int_eq(tiles_finish(builder, put, NULL, NULL), TALLY_OK);
-        ck_assert_int_eq(export_resume("log", sizes[s], again, NULL), TALLY_OK);
+        ck_assert_int_eq(export_resume("log", sizes[s], sizes[s], again, NULL), TALLY_OK);
         tiles_root(again, &root);
         merkle_frontier_root(&frontier, &expected);
         ck_assert(hash_equal(&root, &expected));

@@ -198,7 +198,7 @@ static void check_files(struct tile_folder *folder)
         struct tally_hash root;
 
         if (tile_folder_note(folder, which, arena, &note) != TALLY_OK) continue;
-        MUST(export_resume(copy, note.checkpoint.size, &builder, NULL));
+        MUST(export_resume(copy, note.checkpoint.size, note.checkpoint.size, &builder, NULL));
         tiles_root(&builder, &root);
         ASSERT(hash_equal(&root, &note.checkpoint.root));
     }

@@ -112,18 +112,17 @@ enum tally_err export_bundle_read(const char *directory, uint64_t index, uint32_
     return fail(diag, err, "%s: %s", name, why.text);
 }
 
-enum tally_err export_resume(const char *directory, uint64_t size,
+enum tally_err export_resume(const char *directory, uint64_t size, uint64_t stored,
                              struct tiles_builder *ret_builder, struct tally_diag *diag)
 {
     ret_builder->size = size;
     for (uint32_t level = 0; level < TILES_LEVELS; level++) {
         const uint64_t index = (size >> level * 8) / TILES_WIDTH;
-        const uint32_t width = tiles_width((int)level, index, size);
-        enum tally_err err;
 
-        if (width == 0) continue;
-        err =
-            export_tile_read(directory, level, index, width, ret_builder->hashes[level], diag);
+        if (tiles_width((int)level, index, size) == 0) continue;
+        const enum tally_err err =
+            export_tile_read(directory, level, index, tiles_width((int)level, index, stored),
+                             ret_builder->hashes[level], diag);
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;

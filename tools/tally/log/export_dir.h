@@ -54,9 +54,10 @@ TALLY_NODISCARD enum tally_err export_file_write_synced(const char *directory, c
 /* Makes all written files durable. Errors: TALLY_E_IO, which a later call may not repeat. */
 TALLY_NODISCARD enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag);
 /* Loads the last tiles of a tree of `size` leaves into a builder that can extend the tree.
- * Errors: as for export_tile_read(). */
+ * It reads them at their width in a tree of `stored` leaves. Errors: as for
+ * export_tile_read(). */
 TALLY_NODISCARD enum tally_err export_resume(const char *directory, uint64_t size,
-                                             struct tiles_builder *ret_builder,
+                                             uint64_t stored, struct tiles_builder *ret_builder,
                                              struct tally_diag *diag);
 
 #endif

@@ -1,6 +1,8 @@
 #include "log/tiles.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
+#include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 
 enum tally_err tiles_add(struct tiles_builder *builder, const struct tally_hash *leaf,
@@ -58,4 +60,19 @@ void tiles_root(const struct tiles_builder *builder, struct tally_hash *ret_root
     const enum tally_err err = merkle_root_at(&reader, builder->size, ret_root);
 
     ASSERT(err == TALLY_OK); /* sizes are below 2^63, and read_node does not fail */
+}
+
+enum tally_err tiles_check_seen(const struct tiles_builder *builder, const struct trust *trust,
+                                struct tally_diag *diag)
+{
+    struct tally_hash root;
+
+    if (trust == NULL || !trust->has_checkpoint || trust->checkpoint_size != builder->size)
+        return TALLY_OK;
+    tiles_root(builder, &root);
+    if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
+    return fail(
+        diag, TALLY_E_SPLIT_VIEW,
+        "the log's root hash at size %llu differs from the checkpoint saved in the trust file",
+        (unsigned long long)trust->checkpoint_size);
 }

@@ -9,6 +9,7 @@
 #include <tally/verify.h>
 
 #include "formats/merkle/tile_tree.h"
+#include "formats/note/trust.h"
 
 /* Receives each tile when it is full, and the partial tiles at the end. An error stops the
  * caller. */
@@ -31,5 +32,10 @@ TALLY_NODISCARD enum tally_err tiles_finish(const struct tiles_builder *builder,
                                             struct tally_diag *diag);
 /* The root of the tree so far; SHA-256("") for the empty one. */
 void tiles_root(const struct tiles_builder *builder, struct tally_hash *ret_root);
+/* Call it after each leaf, because the tree must extend the checkpoint saved in the trust file.
+ * `trust` may be NULL. Errors: TALLY_E_SPLIT_VIEW. */
+TALLY_NODISCARD enum tally_err tiles_check_seen(const struct tiles_builder *builder,
+                                                const struct trust *trust,
+                                                struct tally_diag *diag);
 
 #endif

@@ -31,18 +31,10 @@ static enum tally_err check_root(const struct source *source, uint64_t size,
                                  struct tally_diag *diag)
 {
     struct tally_hash found;
+    const enum tally_err err = export_resume(source->directory, size,
+                                             source->checkpoint.checkpoint.size, builder, diag);
 
-    builder->size = size;
-    for (uint32_t level = 0; level < TILES_LEVELS; level++) {
-        const uint64_t index = (size >> level * 8) / TILES_WIDTH;
-
-        if (tiles_width((int)level, index, size) == 0) continue;
-        const uint32_t width =
-            tiles_width((int)level, index, source->checkpoint.checkpoint.size);
-        const enum tally_err err = export_tile_read(source->directory, level, index, width,
-                                                    builder->hashes[level], diag);
-        if (err != TALLY_OK) return err;
-    }
+    if (err != TALLY_OK) return err;
     tiles_root(builder, &found);
     if (hash_equal(&found, root)) return TALLY_OK;
     return fail(diag, TALLY_E_MISMATCH,
@@ -236,26 +228,6 @@ static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index
     return err;
 }
 
-/* The audited tree must extend the checkpoint saved in the trust file. */
-static enum tally_err check_seen(struct audit *audit)
-{
-    const struct trust *trust = audit->options->source->trust;
-    struct tally_diag diag;
-    struct tally_hash root;
-
-    if (trust == NULL || !trust->has_checkpoint ||
-        trust->checkpoint_size != audit->builder.size) {
-        return TALLY_OK;
-    }
-    tiles_root(&audit->builder, &root);
-    if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
-    tally_diag_set(&diag,
-                   "the log's root hash at size %" PRIu64
-                   " differs from the checkpoint saved in the trust file",
-                   trust->checkpoint_size);
-    return fault_at(audit, TALLY_E_SPLIT_VIEW, audit->builder.size - 1, &diag);
-}
-
 /* Checks that the genesis, the checkpoint and the trust file belong to the same ledger. */
 static enum tally_err check_ledger(struct audit *audit)
 {
@@ -355,9 +327,9 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
     err = tiles_add(&audit->builder, &item->hash, compare_tile, audit, &diag);
     if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
     count_record(audit->result, &item->record);
-    err = check_seen(audit);
-    if (err != TALLY_OK || audit->options->sink == NULL) return err;
-    return audit->options->sink->record(audit->options->sink->context, item);
+    err = tiles_check_seen(&audit->builder, audit->options->source->trust, &diag);
+    if (err != TALLY_OK) return fault_at(audit, err, audit->builder.size - 1, &diag);
+    return sink == NULL ? TALLY_OK : sink->record(sink->context, item);
 }
 
 /* Returns whether all requested records have been checked. A batch is checked only when its

@@ -75,24 +75,6 @@ static enum tally_err add_to_bundle(struct exporter *exporter, struct bytes leaf
     return TALLY_OK;
 }
 
-/* The exported tree must extend the checkpoint saved in the trust file. */
-static enum tally_err check_seen(struct exporter *exporter)
-{
-    const struct trust *trust = exporter->source->trust;
-    struct tally_hash root;
-
-    if (trust == NULL || !trust->has_checkpoint ||
-        trust->checkpoint_size != exporter->builder.size) {
-        return TALLY_OK;
-    }
-    tiles_root(&exporter->builder, &root);
-    if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
-    return fail(
-        &exporter->diag, TALLY_E_SPLIT_VIEW,
-        "the log's root hash at size %llu differs from the checkpoint saved in the trust file",
-        (unsigned long long)trust->checkpoint_size);
-}
-
 static enum tally_err add_leaf(struct exporter *exporter, struct bytes leaf,
                                const struct tally_hash *hash)
 {
@@ -105,7 +87,9 @@ static enum tally_err add_leaf(struct exporter *exporter, struct bytes leaf,
     }
     if (err != TALLY_OK) return err;
     err = tiles_add(&exporter->builder, hash, put_tile, exporter, &exporter->diag);
-    return err == TALLY_OK ? check_seen(exporter) : err;
+    return err == TALLY_OK
+               ? tiles_check_seen(&exporter->builder, exporter->source->trust, &exporter->diag)
+               : err;
 }
 
 static enum tally_err add_leaves(struct exporter *exporter, const struct bytes *leaves,
@@ -130,7 +114,7 @@ static enum tally_err resume(struct exporter *exporter, const struct checkpoint 
     struct tally_hash root;
     uint8_t *data = NULL;
     enum tally_err err =
-        export_resume(exporter->directory, old->size, &exporter->builder, diag);
+        export_resume(exporter->directory, old->size, old->size, &exporter->builder, diag);
 
     if (err == TALLY_OK && width > 0)
         err = export_bundle_read(exporter->directory, index, width, &data, leaves, diag);
