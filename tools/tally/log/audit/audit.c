@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -18,7 +19,6 @@
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
 #include "ledger/replay/saved.h"
-#include "log/audit/audit_window.h"
 #include "log/tiles.h"
 #include "output/output.h"
 
@@ -131,6 +131,215 @@ static enum tally_err resume(const struct audit_options *options,
                 options->state);
 }
 
+/* ---- a window -------------------------------------------------------------------------- */
+
+/* One unit of work in the pipeline: a run of pages, their decoded records and their signatures.
+ *
+ * The audit's thread owns the window. The pool's threads own the parts until the wait on
+ * `decode` returns, and the checks until the wait on `verify` returns. */
+
+enum {
+    /* A batch has at most 4,096 events, so it spans at most two windows. */
+    AUDIT_PAGES = 18,
+    AUDIT_WINDOW_SIZE = 16 * 1024 * 1024, /* stop reading pages after this many bytes */
+    AUDIT_CHECK_SIGNATURES = 32,          /* per pool task */
+};
+_Static_assert((AUDIT_PAGES - 1) * TILES_WIDTH >= LIMIT_BLOCK_EVENTS,
+               "two windows hold a batch");
+
+struct audit_part {
+    struct source_page page;
+    struct arena *arena;
+    struct replay_item *items;
+    uint32_t decoded; /* items before the first fault */
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+/* One pool task, which verifies a range of the window's signatures. */
+struct audit_check {
+    const struct replay_signature *signatures;
+    uint32_t count;
+    uint32_t failed;    /* index of the first signature that failed; `count` if all are valid */
+    enum tally_err err; /* why it failed */
+};
+
+struct audit_window {
+    uint64_t first, end; /* range of record indexes */
+    struct audit_part parts[AUDIT_PAGES];
+    uint32_t parts_count;
+    enum tally_err err; /* from reading the page at `end` */
+    struct tally_diag diag;
+    struct replay_signature *signatures;
+    struct arena *keys; /* their public keys */
+    size_t signatures_count, signatures_capacity;
+    struct audit_check *checks;
+    size_t checks_count, checks_capacity;
+    struct pool_group decode, verify;
+};
+
+/* Frees the pages and discards the decoded records, but keeps the buffers for reuse. */
+static void audit_window_clear(struct audit_window *window)
+{
+    for (uint32_t i = 0; i < window->parts_count; i++) {
+        source_page_free(&window->parts[i].page);
+        window->parts[i].items = NULL;
+    }
+    window->parts_count = 0;
+    window->signatures_count = 0;
+    window->checks_count = 0;
+    window->err = TALLY_OK;
+}
+
+static void audit_window_free(struct audit_window *window)
+{
+    audit_window_clear(window);
+    for (uint32_t i = 0; i < AUDIT_PAGES; i++) arena_close(window->parts[i].arena);
+    arena_close(window->keys);
+    free(window->signatures);
+    free(window->checks);
+}
+
+/* ---- decode -------------------------------------------------------------------------- */
+
+/* Reads pages from record `first` until the window is full or the log ends. An error is stored
+ * in window->err. */
+static void audit_window_load(struct audit_window *window, struct source *source,
+                              uint64_t first)
+{
+    const uint64_t size = source->checkpoint.checkpoint.size;
+    size_t loaded = 0;
+
+    window->first = window->end = first;
+    while (window->err == TALLY_OK && window->parts_count < AUDIT_PAGES && window->end < size &&
+           loaded < AUDIT_WINDOW_SIZE) {
+        struct audit_part *part = &window->parts[window->parts_count];
+
+        window->err = source_page(source, window->end, &part->page, &window->diag);
+        if (window->err != TALLY_OK) {
+            source_page_free(&part->page);
+            return;
+        }
+        window->parts_count++;
+        window->end += part->page.count;
+        for (uint32_t i = 0; i < part->page.count; i++) loaded += part->page.leaves[i].size;
+    }
+}
+
+static void decode(void *argument)
+{
+    struct audit_part *part = argument;
+    const struct source_page *page = &part->page;
+
+    part->decoded = 0;
+    part->err = part->arena == NULL ? arena_open(0, &part->arena) : TALLY_OK;
+    if (part->err != TALLY_OK) return;
+    arena_reset(part->arena, 0);
+    struct tally_hash *hashes = arena_alloc(part->arena, page->count * sizeof *hashes);
+    part->items = arena_alloc(part->arena, page->count * sizeof *part->items);
+    if (hashes == NULL || part->items == NULL) part->err = TALLY_E_NO_MEMORY;
+    if (part->err == TALLY_OK) hash_leaves(page->leaves, page->count, hashes);
+    for (; part->err == TALLY_OK && part->decoded < page->count; part->decoded++) {
+        const uint32_t i = part->decoded;
+
+        /* Check the tile first: a hash mismatch explains corruption better than a decode
+         * error. */
+        if (page->has_tile && !hash_equal(&hashes[i], &page->tile[i])) {
+            part->err = fail(&part->diag, TALLY_E_PROOF,
+                             "the record's hash does not match the hash in its tile");
+            return;
+        }
+        part->err = replay_decode_known(page->leaves[i], &hashes[i], page->first + i,
+                                        part->arena, &part->items[i], &part->diag);
+        if (part->err != TALLY_OK) return;
+    }
+}
+
+/* ---- verify -------------------------------------------------------------------------- */
+
+static enum tally_err copy_assertion(struct arena *arena, struct batch_signer *signer)
+{
+    if (signer->assertion == NULL) return TALLY_OK;
+    const struct bytes first = arena_copy(arena, signer->assertion->authenticator_data),
+                       second = arena_copy(arena, signer->assertion->client_data);
+    const struct bytes signature =
+        arena_copy(arena, record_signature_field(signer->signature, signer->assertion));
+
+    if (first.data == NULL || second.data == NULL || signature.data == NULL)
+        return TALLY_E_NO_MEMORY;
+    return record_signature_of(signature, first, second, arena, signer->signature,
+                               &signer->assertion);
+}
+
+static enum tally_err audit_window_add(struct audit_window *window,
+                                       const struct replay_signature *signature)
+{
+    if (!ARRAY_RESERVE(window->signatures, window->signatures_capacity,
+                       window->signatures_count + 1))
+        return TALLY_E_NO_MEMORY;
+    struct replay_signature *added = &window->signatures[window->signatures_count];
+    const struct bytes key = signature->signer.public_key;
+
+    if (window->keys == NULL && arena_open(0, &window->keys) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (window->signatures_count == 0) arena_reset(window->keys, 0);
+    *added = *signature;
+    added->signer.public_key =
+        window->signatures_count > 0 && bytes_equal(added[-1].signer.public_key, key)
+            ? added[-1].signer.public_key
+            : arena_copy(window->keys, key);
+    if (added->signer.public_key.data == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = copy_assertion(window->keys, &added->signer);
+    if (err == TALLY_OK) window->signatures_count++;
+    return err;
+}
+
+static void check(void *argument)
+{
+    struct audit_check *self = argument;
+
+    for (self->failed = 0; self->failed < self->count; self->failed++) {
+        const struct replay_signature *one = &self->signatures[self->failed];
+
+        self->err = batch_signer_verify(&one->signer, one->message, NULL);
+        if (self->err != TALLY_OK) return;
+    }
+}
+
+static enum tally_err audit_window_verify(struct audit_window *window, struct pool *pool)
+{
+    const size_t count =
+        (window->signatures_count + AUDIT_CHECK_SIGNATURES - 1) / AUDIT_CHECK_SIGNATURES;
+
+    if (!ARRAY_RESERVE(window->checks, window->checks_capacity, count))
+        return TALLY_E_NO_MEMORY;
+    window->checks_count = count;
+    for (size_t i = 0; i < count; i++) {
+        const size_t from = i * AUDIT_CHECK_SIGNATURES;
+        const size_t left = window->signatures_count - from;
+
+        window->checks[i] = (struct audit_check){
+            .signatures = &window->signatures[from],
+            .count = left < AUDIT_CHECK_SIGNATURES ? (uint32_t)left : AUDIT_CHECK_SIGNATURES};
+        pool_submit(pool, &window->verify, check, &window->checks[i]);
+    }
+    return TALLY_OK;
+}
+
+/* Returns the first signature that failed, with its error, or NULL. Call it after waiting on
+ * `verify`. */
+static const struct replay_signature *audit_window_failed(const struct audit_window *window,
+                                                          enum tally_err *ret_err)
+{
+    for (size_t i = 0; i < window->checks_count; i++) {
+        const struct audit_check *self = &window->checks[i];
+
+        *ret_err = self->err;
+        if (self->failed < self->count) return &self->signatures[self->failed];
+    }
+    return NULL;
+}
+
 /* ---- the state ------------------------------------------------------------------------- */
 
 enum { WINDOWS = 3 };
@@ -203,7 +412,7 @@ static enum tally_err replay_failure(struct audit *audit, enum tally_err err,
 
 /* ---- tiles and roots ------------------------------------------------------------------- */
 
-/* Level 0 was compared leaf by leaf (audit_window.c). */
+/* Level 0 was compared leaf by leaf in decode(). */
 static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index,
                                    const struct tally_hash *hashes, uint32_t width,
                                    struct tally_diag *diag)
@@ -407,7 +616,8 @@ static enum tally_err begin_window(struct audit *audit, struct audit_window *win
     if (err != TALLY_OK) return err;
     audit_window_clear(window);
     audit_window_load(window, audit->options->source, first);
-    audit_window_decode(window, audit->pool);
+    for (uint32_t i = 0; i < window->parts_count; i++)
+        pool_submit(audit->pool, &window->decode, decode, &window->parts[i]);
     return TALLY_OK;
 }
 
