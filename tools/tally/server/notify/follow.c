@@ -11,13 +11,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "governance/state/terms.h"
 #include "ledger/replay/replay.h"
+#include "ledger/views/deadlines.h"
+#include "ledger/views/place.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
+#include "server/notify/deadlines.h"
 #include "server/notify/message.h"
-#include "server/notify/resume.h"
+#include "server/notify/mismatches.h"
 #include "server/notify/settings.h"
 #include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
@@ -266,6 +271,258 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
     return err == TALLY_OK ? answers_follow(follow->answers, item) : err;
 }
 
+/* ---- resuming ---- */
+
+/* Rebuilds what is kept in memory, as following the log from its first record would leave it.
+ * It reads the state and the indexes, and only the records about principals, keys, policies,
+ * deadlines and the endpoints that have a mismatch. */
+
+enum { PAGE = 1024 }; /* matches of an index that are read at a time */
+
+/* A key of the state, and the record with which it was first written. */
+struct key {
+    struct bytes bytes; /* followed by a NUL */
+    uint64_t first;
+};
+
+struct resuming {
+    struct follow *follow;
+    struct tally_diag *diag;
+    uint64_t size, now_ms;
+    struct arena *arena, *scratch; /* for the keys; for one of them */
+    struct key *keys;
+    uint32_t keys_count;
+    bool no_memory;
+};
+
+/* Visits the allowed records of one type among the first `size`, in order. */
+static enum tally_err resume_each(struct follow *follow, enum event_type type, uint64_t size,
+                                  mirror_visit *visit, void *context)
+{
+    struct mirror_reader *reader = follow->reader;
+    struct tally_diag *diag = diag_of(follow);
+    struct mirror_query query = {
+        .index = MIRROR_TYPE, .type = type, .allowed = true, .to = size, .limit = PAGE};
+    struct mirror_matches matches = {.count = PAGE};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    while (err == TALLY_OK && matches.count == PAGE && query.from < size) {
+        arena_reset(arena, 0);
+        err = mirror_find(reader, &query, arena, &matches, diag);
+        for (size_t i = 0; err == TALLY_OK && i < matches.count; i++) {
+            struct replay_item item;
+
+            query.from = matches.items[i].index + 1;
+            err = mirror_record(reader, matches.items[i].index, arena, &item, diag);
+            if (err == TALLY_OK) err = visit(context, &item);
+        }
+    }
+    arena_close(arena);
+    return err;
+}
+
+static bool add_key(void *context, struct bytes key, struct bytes value)
+{
+    struct resuming *resuming = context;
+    const struct bytes copy = arena_copy(resuming->arena, key);
+
+    (void)value;
+    resuming->keys = arena_grow(resuming->arena, resuming->keys, resuming->keys_count,
+                                sizeof *resuming->keys);
+    resuming->no_memory = copy.data == NULL || resuming->keys == NULL;
+    if (!resuming->no_memory) resuming->keys[resuming->keys_count++] = (struct key){copy, 0};
+    return !resuming->no_memory;
+}
+
+/* Replaces the keys by those that begin with one of the tags. */
+static enum tally_err find_keys(struct resuming *resuming, const char *tags)
+{
+    enum tally_err err = TALLY_OK;
+
+    arena_reset(resuming->arena, 0);
+    resuming->keys = NULL;
+    resuming->keys_count = 0;
+    for (; *tags != '\0' && err == TALLY_OK && !resuming->no_memory; tags++)
+        err = replay_scan(resuming->follow->replay, bytes_of(tags, 1), add_key, resuming,
+                          resuming->diag);
+    return resuming->no_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+/* ---- resuming: names ---- */
+
+static enum tally_err learn_names(void *context, const struct replay_item *item)
+{
+    return notify_log_learn(context, item);
+}
+
+static enum tally_err resume_names(const struct resuming *resuming)
+{
+    static const enum event_type types[] = {
+        EVENT_LEDGER_GENESIS,         EVENT_PRINCIPAL_REGISTERED, EVENT_ROOT_ROTATED,
+        EVENT_KEY_ENROLLED,           EVENT_KEY_ROTATED,          EVENT_POLICY_PUBLISHED,
+        EVENT_APPROVAL_REJECTED,      EVENT_APPROVAL_WITHDRAWN,   EVENT_RECIPE_WITHDRAWN,
+        EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_KEY_REVOKED,          EVENT_DELEGATION_REVOKED};
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)
+        err = resume_each(resuming->follow, types[i], resuming->size, learn_names,
+                          &resuming->follow->log);
+    return err;
+}
+
+/* ---- resuming: deadlines ---- */
+
+static enum tally_err learn_deadline(void *context, const struct replay_item *item)
+{
+    const struct resuming *resuming = context;
+
+    return deadlines_resume(&resuming->follow->deadlines, &resuming->follow->log, item,
+                            resuming->now_ms);
+}
+
+/* The terms name the only approval of a version in an environment that can have a deadline. */
+static enum tally_err resume_approval(struct resuming *resuming, const struct key *key)
+{
+    const char *version = (const char *)key->bytes.data + 1;
+    const size_t skipped = 1 + strlen(version) + 1;
+    struct replay_item item;
+    struct terms terms;
+
+    if (skipped > key->bytes.size)
+        return entry_damaged(report_entries(&resuming->follow->log.report), "key of terms");
+    enum tally_err err =
+        terms_get(report_entries(&resuming->follow->log.report), version,
+                  bytes_of(key->bytes.data + skipped, key->bytes.size - skipped), &terms);
+
+    if (err != TALLY_OK || deadlines_forget(terms.expires_ms, resuming->now_ms)) return err;
+    arena_reset(resuming->scratch, 0);
+    err = mirror_record(resuming->follow->reader, terms.changed_index, resuming->scratch, &item,
+                        resuming->diag);
+    return err == TALLY_OK && item.event.type == EVENT_STAGE_TRANSITIONED
+               ? learn_deadline(resuming, &item)
+               : err;
+}
+
+static enum tally_err resume_deadlines(struct resuming *resuming)
+{
+    enum tally_err err = find_keys(resuming, "T");
+
+    for (uint32_t i = 0; i < resuming->keys_count && err == TALLY_OK; i++)
+        err = resume_approval(resuming, &resuming->keys[i]);
+    for (const enum event_type *type = deadline_event_types; *type != 0; type++)
+        if (err == TALLY_OK && *type != EVENT_STAGE_TRANSITIONED)
+            err =
+                resume_each(resuming->follow, *type, resuming->size, learn_deadline, resuming);
+    deadlines_sort(&resuming->follow->deadlines);
+    return err;
+}
+
+/* ---- resuming: endpoints and aliases ---- */
+
+static enum tally_err find_first(const struct resuming *resuming, const char *subject,
+                                 enum event_type type, uint32_t limit,
+                                 struct mirror_matches *ret_matches)
+{
+    const struct mirror_query query = {.index = MIRROR_SUBJECT,
+                                       .text = subject,
+                                       .type = type,
+                                       .allowed = true,
+                                       .to = resuming->size,
+                                       .limit = limit};
+
+    return mirror_find(resuming->follow->reader, &query, resuming->scratch, ret_matches,
+                       resuming->diag);
+}
+
+static enum tally_err resume_endpoint(const struct resuming *resuming, struct key *key)
+{
+    const char *endpoint = (const char *)key->bytes.data + 1;
+    struct mirror_matches started, observed;
+    enum tally_err err = find_first(resuming, endpoint, EVENT_DEPLOYMENT_STARTED, 1, &started);
+
+    if (err == TALLY_OK)
+        err = find_first(resuming, endpoint, EVENT_DEPLOYMENT_OBSERVED, 1, &observed);
+    if (err != TALLY_OK) return err;
+    key->first = observed.count > 0 ? observed.items[0].index : resuming->size;
+    if (started.count == 0) return TALLY_OK;
+    if (started.items[0].index < key->first) key->first = started.items[0].index;
+    return mismatches_resume(&resuming->follow->mismatches, &resuming->follow->log, endpoint,
+                             started.items[0].index);
+}
+
+/* Only the order of messages depends on the result, so the search is bounded. */
+static enum tally_err resume_alias(const struct resuming *resuming, struct key *key)
+{
+    struct mirror_matches sets = {.count = 0};
+    struct entries entries = *report_entries(&resuming->follow->log.report);
+    struct entry_key name;
+    struct place place;
+
+    entries.arena = resuming->scratch;
+    entry_key_make('j', key->bytes.data + 1, key->bytes.size - 1, &name);
+    enum tally_err err = place_read(&entries, &name, &place);
+
+    if (err != TALLY_OK || place.served.count == 0) return err;
+    key->first = place.served.items[0].index;
+    err = find_first(resuming, place.subject, EVENT_ALIAS_SET, 64, &sets);
+    for (size_t i = 0; err == TALLY_OK && i < sets.count && sets.items[i].index < key->first;
+         i++) {
+        struct replay_item item;
+
+        err = mirror_record(resuming->follow->reader, sets.items[i].index, resuming->scratch,
+                            &item, resuming->diag);
+        if (err == TALLY_OK && strcmp(item.event.alias.alias, place.alias) == 0 &&
+            strcmp(item.event.environment, place.environment) == 0)
+            key->first = item.record.index;
+    }
+    return err;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    const uint64_t left = ((const struct key *)a)->first,
+                   right = ((const struct key *)b)->first;
+
+    return (left > right) - (left < right);
+}
+
+/* The messages that one record causes follow the order in which their places began to serve. */
+static enum tally_err resume_places(struct resuming *resuming)
+{
+    enum tally_err err = find_keys(resuming, place_tags);
+
+    for (uint32_t i = 0; i < resuming->keys_count && err == TALLY_OK; i++) {
+        struct key *key = &resuming->keys[i];
+
+        arena_reset(resuming->scratch, 0);
+        err = key->bytes.data[0] == 'j' ? resume_alias(resuming, key)
+                                        : resume_endpoint(resuming, key);
+    }
+    if (err != TALLY_OK || resuming->keys_count == 0) return err;
+    qsort(resuming->keys, resuming->keys_count, sizeof *resuming->keys, compare_keys);
+    for (uint32_t i = 0; i < resuming->keys_count; i++)
+        answers_add_place(resuming->follow->answers, resuming->keys[i].bytes);
+    return TALLY_OK;
+}
+
+static enum tally_err resume_all(struct follow *follow)
+{
+    struct resuming resuming = {.follow = follow,
+                                .diag = diag_of(follow),
+                                .size = replay_size(follow->replay),
+                                .now_ms = clock_wall_ms()};
+    enum tally_err err = arena_open(0, &resuming.arena);
+
+    if (err == TALLY_OK) err = arena_open(0, &resuming.scratch);
+    if (err == TALLY_OK) err = resume_names(&resuming);
+    if (err == TALLY_OK) err = resume_deadlines(&resuming);
+    if (err == TALLY_OK) err = resume_places(&resuming);
+    arena_close(resuming.scratch);
+    arena_close(resuming.arena);
+    return err;
+}
+
 /* ---- the start ---- */
 
 static enum tally_err rewind_feeds(void *context, const struct replay_item *recovery)
@@ -304,11 +561,8 @@ static enum tally_err resume(struct follow *follow, struct arena *arena)
     follow->log.report.last_ms = last.record.time_ms;
     for (size_t i = 0; i < follow->feeds_count; i++)
         (void)feed_advance(&follow->options.feeds[i], &last, follow->replay);
-    err = resume_each(follow->reader, EVENT_LEDGER_RECOVERED, size, note_recovery, follow,
-                      diag_of(follow));
-    if (err == TALLY_OK)
-        err = resume_all(follow->reader, &follow->log, &follow->deadlines, &follow->mismatches,
-                         follow->answers);
+    err = resume_each(follow, EVENT_LEDGER_RECOVERED, size, note_recovery, follow);
+    if (err == TALLY_OK) err = resume_all(follow);
     if (err == TALLY_OK) err = answers_advance(follow->answers, last.record.time_ms);
     return err == TALLY_OK ? answers_follow(follow->answers, &last) : err;
 }
@@ -328,7 +582,7 @@ static enum tally_err start_replay(struct follow *follow)
     const struct answers_options answers = {on_change, before_record, follow,
                                             earliest_next(follow), diag};
 
-    err = resume_each(follow->reader, EVENT_LEDGER_RECOVERED, size, rewind_feeds, follow, diag);
+    err = resume_each(follow, EVENT_LEDGER_RECOVERED, size, rewind_feeds, follow);
     const uint64_t next = earliest_next(follow), first = next < size ? next : size;
 
     if (err == TALLY_OK)

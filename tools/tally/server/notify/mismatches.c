@@ -355,8 +355,7 @@ static enum tally_err resume_root(struct search *search, struct comparison compa
 }
 
 enum tally_err mismatches_resume(struct mismatches *mismatches, struct notify_log *log,
-                                 struct mirror_reader *reader, const char *endpoint,
-                                 uint64_t started)
+                                 const char *endpoint, uint64_t started)
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = endpoint, .allowed = true,
                                        .to = replay_size(log->report.replay)};
@@ -366,7 +365,7 @@ enum tally_err mismatches_resume(struct mismatches *mismatches, struct notify_lo
     if (comparison.known == NULL) return TALLY_E_NO_MEMORY;
     comparison.known->deployed = true;
     enum tally_err err = read_place(&comparison, endpoint);
-    struct search search = {.reader = reader,
+    struct search search = {.reader = log->reader,
                             .diag = &log->report.refusal,
                             .arena = comparison.arena,
                             .endpoint = endpoint,
@@ -377,7 +376,7 @@ enum tally_err mismatches_resume(struct mismatches *mismatches, struct notify_lo
         if (!is_new(&comparison, &served->items[i])) continue;
         search.root = served->items[i].manifest_root;
         if (search.records.count == 0)
-            err = mirror_find(reader, &query, search.arena, &search.records, search.diag);
+            err = mirror_find(log->reader, &query, search.arena, &search.records, search.diag);
         if (err == TALLY_OK) err = resume_root(&search, comparison);
     }
     arena_close(search.scratch);

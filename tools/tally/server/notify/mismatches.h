@@ -45,9 +45,8 @@ TALLY_NODISCARD enum tally_err mismatches_compare(struct mismatches *mismatches,
 /* Adds what the records of the log's replay have left at an endpoint whose first deployment
  * started with record `started`. It reads the endpoint's records since each mismatch began. */
 TALLY_NODISCARD enum tally_err mismatches_resume(struct mismatches *mismatches,
-                                                 struct notify_log *log,
-                                                 struct mirror_reader *reader,
-                                                 const char *endpoint, uint64_t started);
+                                                 struct notify_log *log, const char *endpoint,
+                                                 uint64_t started);
 /* Visits the first message of each mismatch that has not ended, by endpoint. The
  * endpoint with the oldest mismatch comes first. */
 TALLY_NODISCARD enum tally_err mismatches_each(const struct mismatches *mismatches,

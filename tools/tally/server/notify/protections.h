@@ -36,7 +36,7 @@ TALLY_NODISCARD enum tally_err protections_prepare(struct protections *protectio
                                                    struct ledger_replay *replay,
                                                    const struct replay_item *item,
                                                    struct tally_diag *diag);
-/* Call it for every allowed event. resume.c lists the types that it learns from. */
+/* Call it for every allowed event. follow.c lists the types that it learns from. */
 TALLY_NODISCARD enum tally_err protections_learn(struct protections *protections,
                                                  const struct event *event);
 /* Classifies an allowed event after its batch. The type is NOTIFY_RECORD if it is
