@@ -1,5 +1,5 @@
-/* follow - What the tile server adds to the follower of its mirror: the check for restricted
- * readers, outside witnesses and metrics. Thread-safe once it has started. */
+/* follow - The state that the tile server shares with its /status route, and the hooks for a
+ * copy that is not served. tile_server.c implements it. Thread-safe once it has started. */
 #ifndef TILES_FOLLOW_H
 #define TILES_FOLLOW_H
 
@@ -25,18 +25,8 @@ struct tiles_follow {
     struct cosigning *cosigning;
 };
 
-/* Opens a struct whose fields before `follower` are set, and whose others are zero. Close it
- * also after an error. Errors, printed: those of cosigning_open(), and TALLY_E_INVALID (the
- * nodes restricted readers when they were last reached, and there is no token). */
-TALLY_NODISCARD enum tally_err tiles_follow_open(struct tiles_follow *follow,
-                                                 const struct trust *trust);
-void tiles_follow_close(struct tiles_follow *follow);
-/* The hooks stop the runtime with TALLY_E_INVALID if the options cannot work. */
-struct follower_hooks tiles_follow_hooks(struct tiles_follow *follow);
 /* Returns the hooks for a copy that is not served now, but may be after a restart. They only
  * record whether the nodes restrict readers. */
 struct follower_hooks tiles_follow_unserved(struct tile_folder *folder);
-/* Writes the metrics of the loop, the folder and the witnesses in Prometheus's text format. */
-void tiles_follow_metrics(struct tiles_follow *follow, FILE *out);
 
 #endif
