@@ -21,6 +21,7 @@
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
+#include "log/mirror/mirror.h"
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "review/document_view.h"
@@ -383,39 +384,6 @@ static enum tally_err learn_key(void *keys, const char *whose, struct bytes key)
                : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY_BYTES],
-                              uint32_t count, report_key_fn *visit, void *context)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
-    return err;
-}
-
-enum tally_err report_each_key(const struct event *event, report_key_fn *visit, void *context)
-{
-    const struct event_genesis *genesis = &event->genesis;
-
-    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
-        return visit(context, event->subject, event->key_enrolled.public_key);
-    if (event->type == EVENT_ROOT_ROTATED)
-        return each_of("root", event->root_rotated.keys, event->root_rotated.keys_count, visit,
-                       context);
-    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
-    enum tally_err err =
-        each_of("root", genesis->root_keys, genesis->root_keys_count, visit, context);
-
-    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
-        const struct event_principal *from = &genesis->principals[i];
-        char principal[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
-        err = each_of(principal, from->public_keys, from->keys_count, visit, context);
-    }
-    return err;
-}
-
 static enum tally_err learn_policy(struct report *report, uint64_t index, uint64_t version,
                                    struct bytes policy)
 {
@@ -447,7 +415,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
     if (event->type == EVENT_POLICY_PUBLISHED)
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
-    if (err == TALLY_OK) err = report_each_key(event, learn_key, report->keys);
+    if (err == TALLY_OK) err = mirror_each_key(event, learn_key, report->keys);
     return err == TALLY_OK ? recoveries_learn(report->recoveries, event) : err;
 }
 

@@ -164,10 +164,6 @@ TALLY_NODISCARD enum tally_err report_keep(struct report *report,
 TALLY_NODISCARD enum tally_err report_learn(struct report *report,
                                             const struct replay_item *item);
 extern const enum event_type report_learn_types[]; /* that it reads; they end with 0 */
-/* Visit the public keys that an event introduces. The owner is a principal or "root". */
-typedef enum tally_err report_key_fn(void *context, const char *owner, struct bytes key);
-TALLY_NODISCARD enum tally_err report_each_key(const struct event *event, report_key_fn *visit,
-                                               void *context);
 /* The record that published this version of the policy; false: it is not known. */
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
 /* Visit the kept records in order. Errors: those of spool_each(). */

@@ -198,7 +198,7 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
 
     prover->taken = item->record.index;
     return err == TALLY_OK && report_allowed(item)
-               ? report_each_key(&item->event, add_key, prover)
+               ? mirror_each_key(&item->event, add_key, prover)
                : err;
 }
 

@@ -1,5 +1,6 @@
 #include "log/mirror/terms.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,31 +51,47 @@ static void add_input_subject(void *terms, const char *subject)
     add(terms, MIRROR_INPUT_SUBJECT, subject, strlen(subject));
 }
 
-static void add_key(struct terms *terms, struct bytes public_key)
+static enum tally_err add_key(void *terms, const char *owner, struct bytes public_key)
 {
     struct tally_hash key_id;
 
+    (void)owner;
     pubkey_id(public_key, &key_id);
     add(terms, MIRROR_KEY, &key_id, sizeof key_id);
+    return TALLY_OK;
 }
 
-static void add_key_list(struct terms *terms, const uint8_t (*keys)[EVENT_KEY_BYTES],
-                         uint32_t count)
+static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY_BYTES],
+                              uint32_t count, mirror_key_fn *visit, void *context)
 {
-    for (uint32_t i = 0; i < count; i++) add_key(terms, bytes_of(keys[i], sizeof keys[i]));
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
+    return err;
 }
 
-static void add_keys(struct terms *terms, const struct event *event)
+enum tally_err mirror_each_key(const struct event *event, mirror_key_fn *visit, void *context)
 {
+    const struct event_genesis *genesis = &event->genesis;
+
     if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
-        add_key(terms, event->key_enrolled.public_key);
+        return visit(context, event->subject, event->key_enrolled.public_key);
     if (event->type == EVENT_ROOT_ROTATED)
-        add_key_list(terms, event->root_rotated.keys, event->root_rotated.keys_count);
-    if (event->type != EVENT_LEDGER_GENESIS) return;
-    add_key_list(terms, event->genesis.root_keys, event->genesis.root_keys_count);
-    for (uint32_t i = 0; i < event->genesis.principals_count; i++)
-        add_key_list(terms, event->genesis.principals[i].public_keys,
-                     event->genesis.principals[i].keys_count);
+        return each_of("root", event->root_rotated.keys, event->root_rotated.keys_count, visit,
+                       context);
+    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
+    enum tally_err err =
+        each_of("root", genesis->root_keys, genesis->root_keys_count, visit, context);
+
+    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
+        const struct event_principal *from = &genesis->principals[i];
+        char principal[LIMIT_SUBJECT_SIZE + 1];
+
+        (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
+        err = each_of(principal, from->public_keys, from->keys_count, visit, context);
+    }
+    return err;
 }
 
 static enum tally_err add_documents(struct terms *terms, const struct event *event)
@@ -107,9 +124,10 @@ enum tally_err terms_add(struct terms *terms, const struct replay_item *item,
     terms->item = item;
     add(terms, MIRROR_SUBJECT, event->subject, strlen(event->subject));
     add(terms, MIRROR_TYPE, type, sizeof type);
-    if (item->record.event.decision.allowed) add_keys(terms, event);
     enum tally_err err = event_inputs(event, terms->scratch, &inputs);
 
+    if (err == TALLY_OK && item->record.event.decision.allowed)
+        err = mirror_each_key(event, add_key, terms);
     if (err == TALLY_OK) err = add_documents(terms, event);
     if (terms->no_memory) err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK || arena_used(terms->arena) < PENDING_SIZE) return err;
