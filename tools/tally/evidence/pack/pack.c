@@ -17,6 +17,7 @@
 
 #include "artifact/leftovers.h"
 #include "base/fail.h"
+#include "base/map.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -337,50 +338,40 @@ static void check_notes(struct reader *reader)
 static enum tally_err learn_subjects(struct reader *reader)
 {
     struct pack *pack = reader->pack;
-    struct record *record = malloc(sizeof *record);
-    struct event *event = malloc(sizeof *event);
-    json_t *known = json_object();
-    enum tally_err err =
-        record == NULL || event == NULL || known == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    MAP_OF(struct pack_subject *) known = {0};
 
     pack->subjects = arena_zalloc(reader->arena, pack->count + 1, sizeof *pack->subjects);
-    if (pack->subjects == NULL) err = TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
+    if (pack->subjects == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < pack->count; i++) {
         const struct bytes leaf = pack->records[i].leaf;
+        struct record record;
+        struct event event;
 
         arena_reset(reader->file, 0);
-        err = record_decode(leaf, reader->file, record, NULL);
-        if (err == TALLY_OK) err = record_event(record, reader->file, event, NULL);
-        if (err != TALLY_OK) break;
-        const json_t *position = json_object_get(known, event->subject);
-        const uint32_t number =
-            position == NULL ? pack->subjects_count++ : (uint32_t)json_integer_value(position);
-        struct pack_subject *subject = &pack->subjects[number];
+        enum tally_err err = record_decode(leaf, reader->file, &record, NULL);
 
-        if (position == NULL) {
-            subject->name = arena_strdup(reader->arena, event->subject);
-            if (subject->name == NULL ||
-                json_object_set_new(known, event->subject, json_integer(number)) != 0)
-                err = TALLY_E_NO_MEMORY;
-        }
+        if (err == TALLY_OK) err = record_event(&record, reader->file, &event, NULL);
+        if (err != TALLY_OK) return err;
+        struct pack_subject **slot = MAP_PUT(reader->arena, &known, event.subject);
+
+        if (slot == NULL) return TALLY_E_NO_MEMORY;
+        if (*slot == NULL) *slot = &pack->subjects[pack->subjects_count++];
+        struct pack_subject *subject = *slot;
+
+        subject->name = map_key(slot);
         tally_story_add(&subject->story, leaf.data, leaf.size);
-        if (event->type == EVENT_VERSION_REGISTERED && record->event.decision.allowed) {
-            const struct event_artifact *artifact =
-                event_artifact(event, event_type_info(event->type)->artifact);
+        if (event.type != EVENT_VERSION_REGISTERED || !record.event.decision.allowed) continue;
+        const struct event_artifact *artifact =
+            event_artifact(&event, event_type_info(event.type)->artifact);
 
-            subject->root =
-                arena_copy(reader->arena, bytes_of(&artifact->manifest_root, TALLY_HASH_BYTES))
-                    .data;
-            subject->files_root =
-                arena_copy(reader->arena, bytes_of(&artifact->files_root, TALLY_HASH_BYTES))
-                    .data;
-            if (subject->root == NULL || subject->files_root == NULL) err = TALLY_E_NO_MEMORY;
-        }
+        subject->root =
+            arena_copy(reader->arena, bytes_of(&artifact->manifest_root, TALLY_HASH_BYTES))
+                .data;
+        subject->files_root =
+            arena_copy(reader->arena, bytes_of(&artifact->files_root, TALLY_HASH_BYTES)).data;
+        if (subject->root == NULL || subject->files_root == NULL) return TALLY_E_NO_MEMORY;
     }
-    json_decref(known);
-    free(record);
-    free(event);
-    return err;
+    return TALLY_OK;
 }
 
 /* Returns whether the newest record's receipt proves this subject's entry, whose key is 's'

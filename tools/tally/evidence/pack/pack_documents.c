@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/map.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -45,10 +46,9 @@ struct listing {
     const struct pack_folder *folder;
     struct pack_document *items;
     uint32_t count;
-    size_t capacity;
-    json_t *first; /* stem -> the element of `items` that first had this file */
+    MAP_OF(struct pack_file) files; /* by stem */
     struct erasure_index erasures;
-    json_t *named; /* the set of principals whose newest name was seen */
+    MAP_OF(bool) named; /* the set of principals whose newest name was seen */
 };
 
 static enum tally_err add_document(struct listing *listing, uint32_t position,
@@ -56,26 +56,17 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
 {
     struct arena *arena = listing->folder->arena;
     char stem[PACK_STEM_SIZE];
-    const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
-
-    ASSERT(first == NULL || listing->items != NULL);
-    struct pack_file *file = first != NULL ? listing->items[json_integer_value(first)].file
-                                           : arena_zalloc(arena, 1, sizeof *file);
-
-    if (!ARRAY_RESERVE(listing->items, listing->capacity, listing->count + 1))
-        return TALLY_E_NO_MEMORY;
     struct pack_document document = {
-        .position = position, .role = arena_strdup(arena, from->role), .file = file};
+        .position = position,
+        .role = arena_strdup(arena, from->role),
+        .file = MAP_PUT(arena, &listing->files, pack_document_stem(&from->id, stem))};
 
-    if (document.role == NULL || document.file == NULL ||
-        json_object_set_new(listing->first, stem, json_integer(listing->count)) != 0)
-        return TALLY_E_NO_MEMORY;
+    if (document.role == NULL || document.file == NULL) return TALLY_E_NO_MEMORY;
     (void)erasure_index_find(&listing->erasures, &event->hash, &from->id.hash,
                              &document.erased_by);
     document.file->id = from->id;
     document.file->personal |= from->id.salted || event->data_class == DATA_CLASS_PERSONAL;
-    listing->items[listing->count++] = document;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, listing->items, listing->count, document);
 }
 
 static enum tally_err list_record(struct listing *listing, uint32_t position,
@@ -83,43 +74,39 @@ static enum tally_err list_record(struct listing *listing, uint32_t position,
 {
     const struct event *event = &item->event;
     struct event_documents documents;
-    int status = 0;
 
     if (!item->record.event.decision.allowed) return TALLY_OK;
     if (event->type == EVENT_PRINCIPAL_NAMED) {
-        if (json_object_get(listing->named, event->subject) != NULL) return TALLY_OK;
-        status = json_object_set_new(listing->named, event->subject, json_true());
+        if (MAP_GET(&listing->named, event->subject) != NULL) return TALLY_OK;
+        if (MAP_PUT(listing->folder->arena, &listing->named, event->subject) == NULL)
+            return TALLY_E_NO_MEMORY;
     }
     enum tally_err err = event_documents(event, listing->folder->scratch, &documents);
     for (uint32_t i = documents.count; i-- > 0 && err == TALLY_OK;)
         err = add_document(listing, position, event, &documents.items[i]);
-    if (err == TALLY_OK) err = erasure_index_add(&listing->erasures, item->record.index, event);
-    return status == 0 ? err : TALLY_E_NO_MEMORY;
+    return err == TALLY_OK ? erasure_index_add(&listing->erasures, item->record.index, event)
+                           : err;
 }
 
 enum tally_err pack_list_documents(const struct pack_folder *folder)
 {
     struct pack *pack = folder->pack;
-    struct listing listing = {.folder = folder, .first = json_object(), .named = json_object()};
-    struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct listing listing = {.folder = folder};
+    struct replay_item item;
+    enum tally_err err = TALLY_OK;
 
     for (uint32_t i = pack->count; i-- > 0 && err == TALLY_OK;) {
         arena_reset(folder->scratch, 0);
         err = replay_decode(pack->records[i].leaf, pack->records[i].index, folder->scratch,
-                            item, NULL);
-        if (err == TALLY_OK) err = list_record(&listing, i, item);
+                            &item, NULL);
+        if (err == TALLY_OK) err = list_record(&listing, i, &item);
     }
     struct pack_document *items = arena_zalloc(folder->arena, listing.count + 1, sizeof *items);
     if (items == NULL) err = TALLY_E_NO_MEMORY;
     for (uint32_t i = listing.count; i-- > 0 && err == TALLY_OK;)
         items[pack->documents_count++] = listing.items[i];
     pack->documents = items;
-    json_decref(listing.first);
     erasure_index_free(&listing.erasures);
-    json_decref(listing.named);
-    free(listing.items);
-    free(item);
     return err;
 }
 

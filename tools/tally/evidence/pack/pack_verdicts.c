@@ -42,46 +42,35 @@ bool pack_asks(const struct pack *pack, const char *version, const char *environ
 
 /* ---- how the ledger judges the results --------------------------------------------------- */
 
-struct result_list {
-    struct arena *arena;
-    struct pack_result *items;
-    uint32_t count;
-    bool out_of_memory;
-};
-
-static void add_result(struct result_list *list, uint64_t index, enum pack_use use)
-{
-    const struct pack_result item = {index, use};
-
-    list->out_of_memory |=
-        ARENA_APPEND(list->arena, list->items, list->count, item) != TALLY_OK;
-}
-
-static void add_failures(struct result_list *list, const struct provenance_item *item)
-{
-    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
-        const struct findings *findings = &item->contents[i].findings;
-
-        for (uint32_t k = 0; k < findings->count; k++)
-            if (findings->items[k].kind == FINDING_FAILURE)
-                add_result(list, findings->items[k].index, PACK_ENDED_FAILURE);
-    }
-}
-
 static enum tally_err take_uses(const struct verdict *verdict, struct arena *arena,
                                 struct pack_verdict *to)
 {
-    struct result_list list = {.arena = arena};
+    const struct concerns *concerns = &verdict->concerns;
+    const struct provenance_item *own = concerns->provenance.items;
+    struct pack_result *items = NULL;
+    enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; verdict->stage.approved && i < verdict->terms.passes_count; i++)
-        add_result(&list, verdict->terms.passes[i].index, PACK_RELIED_ON);
-    add_failures(&list, verdict->concerns.provenance.items);
-    for (uint32_t i = 0; i < verdict->concerns.count; i++)
-        if (verdict->concerns.items[i].reason == REASON_EVALUATION_FAILED)
-            add_result(&list, verdict->concerns.items[i].finding->index, PACK_FAILURE);
-    to->results = list.items;
-    to->results_count = list.count;
-    return list.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+        if (err == TALLY_OK)
+            err = ARENA_APPEND(
+                arena, items, to->results_count,
+                (struct pack_result){verdict->terms.passes[i].index, PACK_RELIED_ON});
+    for (uint32_t i = 0; i < own->registration.keys.count; i++) {
+        const struct findings *findings = &own->contents[i].findings;
+
+        for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
+            if (findings->items[k].kind == FINDING_FAILURE)
+                err = ARENA_APPEND(
+                    arena, items, to->results_count,
+                    (struct pack_result){findings->items[k].index, PACK_ENDED_FAILURE});
+    }
+    for (uint32_t i = 0; i < concerns->count && err == TALLY_OK; i++)
+        if (concerns->items[i].reason == REASON_EVALUATION_FAILED)
+            err = ARENA_APPEND(
+                arena, items, to->results_count,
+                (struct pack_result){concerns->items[i].finding->index, PACK_FAILURE});
+    to->results = items;
+    return err;
 }
 
 static enum tally_err take_ancestors(const struct inquiry *inquiry,
