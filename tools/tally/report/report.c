@@ -96,12 +96,6 @@ void report_documents_complete(struct report_documents *documents, struct json_t
     }
 }
 
-static void report_documents_close(struct report_documents *documents)
-{
-    naming_free(&documents->naming);
-    arena_close(documents->scratch);
-}
-
 /* ---- report ---------------------------------------------------------------------------- */
 
 enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };
@@ -114,8 +108,8 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     *report = (struct report){.output = output, .kind = kind, .keys = json_object()};
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
-    if (report->recoveries == NULL) return TALLY_E_NO_MEMORY;
-    if (report->keys == NULL || arena_open(0, &report->arena) != TALLY_OK)
+    if (report->recoveries == NULL || report->keys == NULL ||
+        arena_open(0, &report->arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     report->incidents.arena = report->arena;
     if (kind == NULL || kind->state_size == 0) return TALLY_OK;
@@ -129,7 +123,8 @@ void report_close(struct report *report)
     json_decref(report->keys);
     json_decref(report->filters);
     json_decref(report->recoveries);
-    report_documents_close(&report->documents);
+    naming_free(&report->documents.naming);
+    arena_close(report->documents.scratch);
     spool_close(&report->rows);
     spool_close(&report->kept);
     arena_close(report->arena);
@@ -186,8 +181,13 @@ enum tally_err report_keep(struct report *report, const struct replay_item *item
 
 struct visitor {
     struct report *report;
-    struct arena *arena;
+    struct arena *scratch;
     report_item_fn *visit;
+
+    /* For report_history(), in place of `visit`. */
+    report_wanted_fn *wanted;
+    struct arena *arena;
+    struct history *history;
 };
 
 static enum tally_err visit_kept(void *context, uint64_t index, struct bytes leaf)
@@ -196,61 +196,45 @@ static enum tally_err visit_kept(void *context, uint64_t index, struct bytes lea
     struct replay_item item;
     struct tally_diag diag;
 
-    arena_reset(visitor->arena, 0);
-    const enum tally_err err = replay_decode(leaf, index, visitor->arena, &item, &diag);
-    return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
-}
+    arena_reset(visitor->scratch, 0);
+    enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, &diag);
 
-enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
-{
-    struct visitor visitor = {.report = report, .visit = visit};
-    enum tally_err err = arena_open(0, &visitor.arena);
-
-    if (err == TALLY_OK)
-        err = spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
-    arena_close(visitor.arena);
-    return err;
-}
-
-struct loader {
-    struct report *report;
-    report_wanted_fn *wanted;
-    struct arena *arena, *scratch;
-    struct history *history;
-};
-
-static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf)
-{
-    const struct loader *loader = context;
-    struct history *history = loader->history;
-    struct replay_item item;
-    struct tally_diag diag;
-
-    arena_reset(loader->scratch, 0);
-    enum tally_err err = replay_decode(leaf, index, loader->scratch, &item, &diag);
-    if (err != TALLY_OK || !loader->wanted(loader->report, &item)) return err;
-    const struct bytes copy = arena_copy(loader->arena, leaf);
+    if (err != TALLY_OK) return err;
+    if (visitor->visit != NULL) return visitor->visit(visitor->report, &item);
+    if (!visitor->wanted(visitor->report, &item)) return TALLY_OK;
+    const struct bytes copy = arena_copy(visitor->arena, leaf);
 
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    err = replay_decode(copy, index, loader->arena, &item, &diag);
+    err = replay_decode(copy, index, visitor->arena, &item, &diag);
     if (err != TALLY_OK) return err;
-    return ARENA_APPEND(loader->arena, history->events, history->count,
+    return ARENA_APPEND(visitor->arena, visitor->history->events, visitor->history->count,
                         (struct history_event){.index = index,
                                                .time_ms = item.record.time_ms,
                                                .event = item.event});
 }
 
+static enum tally_err each_kept(struct visitor visitor)
+{
+    struct report *report = visitor.report;
+    enum tally_err err = arena_open(0, &visitor.scratch);
+
+    if (err == TALLY_OK)
+        err = spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
+    arena_close(visitor.scratch);
+    return err;
+}
+
+enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
+{
+    return each_kept((struct visitor){report, .visit = visit});
+}
+
 enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
                               struct arena *arena, struct history *ret_history)
 {
-    struct loader loader = {
-        .report = report, .wanted = wanted, .arena = arena, .history = ret_history};
-    enum tally_err err = arena_open(0, &loader.scratch);
-
     *ret_history = (struct history){.count = 0};
-    if (err == TALLY_OK) err = spool_each(&report->kept, load_kept, &loader, &report->refusal);
-    arena_close(loader.scratch);
-    return err;
+    return each_kept(
+        (struct visitor){report, .wanted = wanted, .arena = arena, .history = ret_history});
 }
 
 /* ---- the columns of an event ---- */

@@ -94,13 +94,12 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
 {
     json_t *row = report_event(report, item);
 
-    if (row == NULL) return TALLY_E_NO_MEMORY;
-    (void)json_object_set_new(
-        row, "key", json_string(compromised == NULL ? "" : OUT_HEX(compromised->key_id.bytes)));
-    (void)json_object_set_new(row, "since_index",
-                              compromised == NULL ? json_string("")
-                                                  : out_json_number(compromised->since));
-    (void)json_object_set_new(row, "why", json_string(why));
+    (void)json_object_update_new(
+        row,
+        json_pack("{s:s, s:o, s:s}", "key",
+                  compromised == NULL ? "" : OUT_HEX(compromised->key_id.bytes), "since_index",
+                  compromised == NULL ? json_string("") : out_json_number(compromised->since),
+                  "why", why));
     return report_add(report, row);
 }
 

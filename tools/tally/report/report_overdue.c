@@ -134,7 +134,7 @@ struct duty {
     const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
-enum mark { RETRACTED = 'r', SERVING = 's', BREACH = 'b' };
+enum mark { RETRACTED, SERVING, BREACH, MARKS };
 
 /* The newest record of a series, and the time that it is about. */
 struct series_end {
@@ -142,28 +142,19 @@ struct series_end {
 };
 
 struct overdue {
-    MAP_OF(bool) marks; /* by mark_key() */
+    MAP_OF(bool) marks[MARKS]; /* by a hash in hexadecimal */
     /* For each series of evaluations or monitoring reports of a serving artifact: */
     MAP_OF(struct series_end) ends;
     struct history newest; /* the records in `ends` */
     uint32_t level;        /* of the ledger */
 };
 
-static const char *mark_key(enum mark mark, const struct tally_hash *hash,
-                            char to[1 + OUT_HEX_SIZE])
-{
-    to[0] = (char)mark;
-    (void)out_hex(hash->bytes, to + 1);
-    return to;
-}
-
 static enum tally_err set_mark(struct report *report, enum mark mark,
                                const struct tally_hash *hash)
 {
     struct overdue *overdue = report->state;
-    char key[1 + OUT_HEX_SIZE];
 
-    return MAP_PUT(report->arena, &overdue->marks, mark_key(mark, hash, key)) == NULL
+    return MAP_PUT(report->arena, &overdue->marks[mark], OUT_HEX(hash->bytes)) == NULL
                ? TALLY_E_NO_MEMORY
                : TALLY_OK;
 }
@@ -171,28 +162,23 @@ static enum tally_err set_mark(struct report *report, enum mark mark,
 static bool has_mark(const struct report *report, enum mark mark, const struct tally_hash *hash)
 {
     const struct overdue *overdue = report->state;
-    char key[1 + OUT_HEX_SIZE];
 
-    return MAP_GET(&overdue->marks, mark_key(mark, hash, key)) != NULL;
+    return MAP_GET(&overdue->marks[mark], OUT_HEX(hash->bytes)) != NULL;
 }
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const struct event_ref *corrected;
 
     if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
-    switch (event->type) {
-    case EVENT_EVALUATION_RETRACTED:
-        corrected = event_ref(event, REL_CORRECTS);
-        return corrected == NULL ? TALLY_OK
-                                 : set_mark(report, RETRACTED, &corrected->event_hash);
-    case EVENT_EVALUATION_RECORDED:
-    case EVENT_MONITORING_REPORTED:
-        return report_keep(report, item);
-    default:
-        return deadline_is_set_by(event->type) ? report_keep(report, item) : TALLY_OK;
-    }
+    const struct event_ref *corrected = event_ref(event, REL_CORRECTS);
+
+    if (event->type == EVENT_EVALUATION_RETRACTED && corrected != NULL)
+        return set_mark(report, RETRACTED, &corrected->event_hash);
+    return event->type == EVENT_EVALUATION_RECORDED ||
+                   event->type == EVENT_MONITORING_REPORTED || deadline_is_set_by(event->type)
+               ? report_keep(report, item)
+               : TALLY_OK;
 }
 
 static enum tally_err add_duty(struct report *report, const struct duty *duty)

@@ -63,8 +63,7 @@ static char *cell_text(const json_t *value, bool brief)
 {
     char *text = NULL;
     bool first = true;
-    size_t size, i;
-    json_t *member;
+    size_t size;
     FILE *to = open_memstream(&text, &size);
 
     if (to == NULL) return NULL;
@@ -75,19 +74,17 @@ static char *cell_text(const json_t *value, bool brief)
     } else if (json_is_object(value)) {
         put_flat(to, "", value, brief, &first);
     } else {
-        json_array_foreach((json_t *)value, i, member) /* of names, or of typed warnings */
-        {
+        for (size_t i = 0; i < json_array_size(value); i++) { /* names, or typed warnings */
+            const json_t *member = json_array_get(value, i);
             const json_t *name =
                 json_is_object(member) ? json_object_get(member, "type") : member;
 
             (void)fprintf(to, "%s%s", i == 0 ? "" : " ", json_string_value(name));
         }
     }
-    if (fclose(to) != 0) {
-        free(text);
-        return NULL;
-    }
-    return text;
+    if (fclose(to) == 0) return text;
+    free(text);
+    return NULL;
 }
 
 /* ---- CSV: RFC 4180 ---- */

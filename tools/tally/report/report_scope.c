@@ -28,13 +28,10 @@ static bool names_any(const struct report_scope *scope, const json_t *value)
 {
     const char *key;
     json_t *member;
-    size_t i;
 
     if (json_is_string(value)) return belongs(scope, json_string_value(value));
-    json_array_foreach((json_t *)value, i, member)
-    {
-        if (names_any(scope, member)) return true;
-    }
+    JSON_EACH (value, element)
+        if (names_any(scope, element)) return true;
     json_object_foreach((json_t *)value, key, member)
     {
         if (names_any(scope, member)) return true;

@@ -409,16 +409,13 @@ static enum tally_err choose_all(struct pack_work *work, const json_t *value)
     enum tally_err err = TALLY_OK;
     struct tally_hash hash;
     json_t *member;
-    size_t i;
 
     if (text != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
         return choose_named(work, &hash, NULL);
     if (text != NULL && event_subject_kind(text, NULL) != SUBJECT_NONE)
         return pack_choose_subject(work, text);
-    json_array_foreach((json_t *)value, i, member)
-    {
-        if (err == TALLY_OK) err = choose_all(work, member);
-    }
+    JSON_EACH (value, element)
+        if (err == TALLY_OK) err = choose_all(work, element);
     json_object_foreach((json_t *)value, key, member)
     {
         if (err == TALLY_OK) err = choose_all(work, member);

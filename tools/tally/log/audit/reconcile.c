@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/build/erase.h"
 #include "client/documents/documents_client.h"
 #include "log/audit/audit.h"
@@ -155,12 +156,10 @@ enum tally_err reconcile_check(struct output *output, const struct inventory *in
 
 void reconcile_print(struct output *output, const struct reconciliation *comparison)
 {
-    char line[256] = "";
-    size_t i, size = 0;
-    json_t *one;
+    char line[256];
+    struct text text = text_begin(line, sizeof line);
 
-    json_array_foreach(comparison->listed, i, one)
-    {
+    JSON_EACH (comparison->listed, one) {
         const char *state = out_text_or_null(one, "state");
 
         if (out_text_or_null(one, "role") == NULL)
@@ -172,12 +171,11 @@ void reconcile_print(struct output *output, const struct reconciliation *compari
                      (long long)out_number_in(one, "index"), out_text_or_null(one, "event"),
                      out_text_or_null(one, "subject"));
     }
-    for (i = 0; i < STORED_STATES; i++)
+    for (size_t i = 0; i < STORED_STATES; i++)
         if (i == STORED_INTACT || comparison->counts[i] > 0)
-            size += (size_t)snprintf(line + size, sizeof line - size, "%s%llu %s",
-                                     size == 0 ? "" : ", ",
-                                     (unsigned long long)comparison->counts[i],
-                                     i == STORED_NOT_DELETED ? "not deleted" : words[i]);
+            text_put(&text, "%s%llu %s", text.at == 0 ? "" : ", ",
+                     (unsigned long long)comparison->counts[i],
+                     i == STORED_NOT_DELETED ? "not deleted" : words[i]);
     out_line(output, "documents", "%s", line);
 }
 
