@@ -256,16 +256,6 @@ static const char *rule_text_found(const struct replay_decision *why, uint16_t r
 
 /* ---- replaying from a mirror ------------------------------------------------------------- */
 
-static enum tally_err replay_at(struct mirror_reader *reader, uint64_t size,
-                                const struct audit_sink *sink,
-                                struct ledger_replay **ret_replay, struct tally_diag *diag)
-{
-    const struct replay_sink decisions = {sink->context, .decision = sink->decision,
-                                          .asked = sink->asked};
-
-    return mirror_replay_at(reader, size, &decisions, ret_replay, diag);
-}
-
 /* Replays the batch of record sink->asked, which must be in the reader's log and not be 0, to
  * the sink's `record` and `decision`. *ret_size is the size after that batch. Errors: those of
  * the reader and of the sink. */
@@ -273,8 +263,10 @@ static enum tally_err saved_audit_decision(struct mirror_reader *reader,
                                            const struct audit_sink *sink, uint64_t *ret_size,
                                            struct tally_diag *diag)
 {
+    const struct replay_sink decisions = {sink->context, .decision = sink->decision,
+                                          .asked = sink->asked};
     struct ledger_replay *replay = NULL;
-    enum tally_err err = replay_at(reader, sink->asked, sink, &replay, diag);
+    enum tally_err err = mirror_replay_at(reader, sink->asked, &decisions, &replay, diag);
 
     if (err == TALLY_OK)
         err = mirror_replay_to(reader, replay, sink->asked + 1, sink->record, sink->context,
@@ -284,11 +276,14 @@ static enum tally_err saved_audit_decision(struct mirror_reader *reader,
     return err;
 }
 
-static enum tally_err pass_deployments(struct mirror_reader *reader,
-                                       const struct audit_sink *sink, struct tally_diag *diag)
+static enum tally_err pass_state(struct mirror_reader *reader, const struct audit_sink *sink,
+                                 struct tally_diag *diag)
 {
     const struct mirror_query query = {
         .index = MIRROR_TYPE, .type = EVENT_DEPLOYMENT_STARTED, .allowed = true};
+    const struct replay_sink decisions = {sink->context, .decision = sink->decision,
+                                          .asked = sink->asked};
+    struct ledger_replay *replay = NULL;
     struct arena *arena = NULL, *scratch = NULL;
     struct mirror_matches found = {0};
     struct replay_item item;
@@ -303,17 +298,8 @@ static enum tally_err pass_deployments(struct mirror_reader *reader,
     }
     arena_close(scratch);
     arena_close(arena);
-    return err;
-}
-
-static enum tally_err pass_state(struct mirror_reader *reader, const struct audit_sink *sink,
-                                 struct tally_diag *diag)
-{
-    struct ledger_replay *replay = NULL;
-    enum tally_err err = pass_deployments(reader, sink, diag);
-
     if (err == TALLY_OK)
-        err = replay_at(reader, mirror_reader_size(reader), sink, &replay, diag);
+        err = mirror_replay_at(reader, mirror_reader_size(reader), &decisions, &replay, diag);
     if (err == TALLY_OK) err = sink->state(sink->context, replay);
     replay_close(replay);
     return err;
@@ -516,7 +502,6 @@ static json_t *json_decision(const struct explain *explain,
 {
     const struct event *event = decision->event;
     const struct event_type_info *info = event_type_info(event->type);
-    json_t *rules = json_rules(explain, decision);
     json_t *object = json_pack("{s:o, s:o, s:b, s:s?, s:s, s:s, s:b, s:o}", "index",
                                out_json_number(decision->facts->index), "time",
                                out_json_time(decision->facts->time_ms), "dry_run",
@@ -527,8 +512,7 @@ static json_t *json_decision(const struct explain *explain,
     if (decision->facts->delegation.used_index != 0)
         (void)json_object_set_new(object, "delegation_index",
                                   out_json_number(decision->facts->delegation.used_index));
-    (void)json_object_update(object, rules);
-    json_decref(rules);
+    (void)json_object_update_new(object, json_rules(explain, decision));
     return object;
 }
 
@@ -731,14 +715,6 @@ static enum tally_err load_key(struct explain *explain)
     return err;
 }
 
-/* Returns whether the draft names a principal whose key can be looked up. */
-static bool has_actor(const struct json_t *draft)
-{
-    const char *actor = out_text_or_null(draft, "actor");
-
-    return actor != NULL && event_subject_kind(actor, NULL) == SUBJECT_PRINCIPAL;
-}
-
 static enum tally_err load_draft(struct explain *explain, const char *path)
 {
     struct pending pending;
@@ -756,8 +732,9 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
         return err;
     }
     err = draft_parse(file, &explain->draft, &explain->diag);
-    if (err != TALLY_OK || explain->key.name[0] != '\0' || has_actor(explain->draft))
-        return err;
+    if (err != TALLY_OK || explain->key.name[0] != '\0') return err;
+    if (event_subject_kind(out_text_in(explain->draft, "actor"), NULL) == SUBJECT_PRINCIPAL)
+        return TALLY_OK;
     return fail(&explain->diag, TALLY_E_INVALID,
                 "the event has no actor of the form principal/<id>; add one, or give --key");
 }

@@ -79,7 +79,7 @@ static json_t *facts_of(const struct policy_view *view, const struct policy_clau
 
 /* ---- text ---------------------------------------------------------------------------- */
 
-/* Formats " (line 7)" for a clause or " (p.yaml:6)" for a rule; "" if there is no file. */
+/* Formats " (line 7)" for a clause; "" if there is no file. */
 static const char *clause_location(const struct policy_why *why, uint32_t rule, uint32_t clause,
                                    char to[LOCATION_SIZE])
 {
@@ -87,16 +87,6 @@ static const char *clause_location(const struct policy_why *why, uint32_t rule, 
     if (why->locations != NULL)
         (void)snprintf(to, LOCATION_SIZE, " (line %u)",
                        why->locations[rule].clauses[clause].line);
-    return to;
-}
-
-static const char *rule_location(const struct policy_why *why, uint32_t rule,
-                                 char to[LOCATION_SIZE])
-{
-    to[0] = '\0';
-    if (why->locations != NULL)
-        (void)snprintf(to, LOCATION_SIZE, " (%s:%u)", why->path,
-                       why->locations[rule].rule.line);
     return to;
 }
 
@@ -142,10 +132,13 @@ static void print_rule(struct output *output, const struct policy_why *why, uint
     const char *word = failed(why, rule->id)                  ? "failed"
                        : rule->effect == POLICY_EFFECT_PERMIT ? "permits"
                                                               : "held";
-    char location[LOCATION_SIZE];
+    char location[LOCATION_SIZE] = "";
 
+    if (why->locations != NULL)
+        (void)snprintf(location, sizeof location, " (%s:%u)", why->path,
+                       why->locations[number].rule.line);
     out_line(output, word, "%s %u %s%s", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
-             rule->id, rule->name, rule_location(why, number, location));
+             rule->id, rule->name, location);
     if (rule->effect == POLICY_EFFECT_FORBID) {
         print_forbid(output, why, number);
         return;
@@ -221,8 +214,7 @@ struct json_t *policy_why_json(const struct policy_why *why)
         if (failed(why, rule->id)) (void)json_array_append_new(failures, json_rule(why, i));
         if (held(why, rule)) (void)json_array_append_new(others, json_rule(why, i));
     }
-    return json_pack("{s:o, s:o, s:o}", "permitted_by",
-                     by == 0 ? json_null()
-                             : json_string(policy_load_rule_name(why->policy, by)),
-                     "failed", failures, "held", others);
+    return json_pack("{s:s?, s:o, s:o}", "permitted_by",
+                     by == 0 ? NULL : policy_load_rule_name(why->policy, by), "failed",
+                     failures, "held", others);
 }
