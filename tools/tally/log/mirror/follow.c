@@ -24,7 +24,6 @@ struct follower {
     struct mirror *mirror;
     struct follower_options options;
     pthread_t threads[2];
-    size_t threads_count;
 
     /* Of the copying thread. */
     struct source source;
@@ -309,10 +308,12 @@ enum tally_err follower_start(struct mirror *mirror, const struct follower_optio
                    "the server has not copied the log from the nodes yet");
     for (size_t i = 0; i < COUNT(runs); i++) {
         if (pthread_create(&follower->threads[i], NULL, runs[i], follower) != 0) {
-            follower_close(follower);
+            follower_stop(follower);
+            while (i-- > 0) (void)pthread_join(follower->threads[i], NULL);
+            mirror->stop = false;
+            free(follower);
             return TALLY_E_NO_MEMORY;
         }
-        follower->threads_count++;
     }
     *ret_follower = follower;
     return TALLY_OK;
@@ -324,16 +325,6 @@ void follower_stop(struct follower *follower)
     (void)pthread_mutex_lock(&follower->mirror->lock);
     follower->mirror->stop = true;
     announce_and_unlock(follower->mirror);
-}
-
-void follower_close(struct follower *follower)
-{
-    if (follower == NULL) return;
-    follower_stop(follower);
-    for (size_t i = 0; i < follower->threads_count; i++)
-        (void)pthread_join(follower->threads[i], NULL);
-    follower->mirror->stop = false;
-    free(follower);
 }
 
 void follower_wake(struct follower *follower)

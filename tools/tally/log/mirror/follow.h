@@ -44,9 +44,6 @@ TALLY_NODISCARD enum tally_err follower_start(struct mirror *mirror,
 /* Tells the threads to end, and makes follower_catch_up() return. It does not wait: the process
  * may exit at any point. NULL is accepted. */
 void follower_stop(struct follower *follower);
-/* Stops the threads and waits for them, which can take the timeout of a request to the nodes.
- * NULL is accepted. */
-void follower_close(struct follower *follower);
 
 /* Starts the next round without waiting for the interval. */
 void follower_wake(struct follower *follower);

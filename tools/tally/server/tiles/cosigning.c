@@ -227,42 +227,6 @@ static void report_failure(struct output *output, const struct cosigning_call *c
                 (pause_ms + 999) / 1000);
 }
 
-/* Writes metrics in the Prometheus text format. */
-static void put_metrics(FILE *out, const struct cosigning_status *statuses, size_t count)
-{
-    static const struct metrics_family rows[] = {
-        {"size", "Latest tree size that the witness is known to have cosigned."},
-        {"last_success_timestamp_seconds", "Time of its last cosignature, or 0."},
-        {"http_status", "Status of its last answer, or 0 if there was none."},
-        {"alert", "1 from an alert until the witness cosigns again."},
-        {"requests_total", "Requests to the witness that have ended."},
-        {"failures_total", "Requests that ended in an alert or a backoff."},
-    };
-    static const struct metrics_family states = {
-        "state", "1 for the meaning of the witness's last answer."};
-
-    if (count == 0) return;
-    for (size_t row = 0; row < COUNT(rows); row++) {
-        metrics_begin(out, PREFIX, &rows[row]);
-        for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
-            const uint64_t values[] = {at->size,  at->success_s, at->http_status,
-                                       at->alert, at->requests,  at->failures};
-
-            metrics_put_series(out, PREFIX, &rows[row],
-                               (const char *[]){"witness", at->name, NULL}, values[row]);
-        }
-    }
-    metrics_begin(out, PREFIX, &states);
-    for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
-        for (enum cosigning_outcome state = 0; state < COSIGNING_OUTCOMES; state++) {
-            const char *labels[] = {"witness", at->name, "state", cosigning_outcome_name(state),
-                                    NULL};
-
-            metrics_put_series(out, PREFIX, &states, labels, at->outcome == state);
-        }
-    }
-}
-
 /* The second offer after an answer is the first whose update certainly began after it. */
 enum { OFFERS_UNTIL_ALERT = 2, PUBLISH_RETRY_MS = 5000 };
 
@@ -544,6 +508,16 @@ enum tally_err cosigning_offer(struct cosigning *cosigning, const struct trust *
 
 void cosigning_metrics(struct cosigning *cosigning, FILE *out)
 {
+    static const struct metrics_family rows[] = {
+        {"size", "Latest tree size that the witness is known to have cosigned."},
+        {"last_success_timestamp_seconds", "Time of its last cosignature, or 0."},
+        {"http_status", "Status of its last answer, or 0 if there was none."},
+        {"alert", "1 from an alert until the witness cosigns again."},
+        {"requests_total", "Requests to the witness that have ended."},
+        {"failures_total", "Requests that ended in an alert or a backoff."},
+    };
+    static const struct metrics_family states = {
+        "state", "1 for the meaning of the witness's last answer."};
     struct cosigning_status statuses[TRUST_SUBMITTED_MAX];
 
     if (cosigning == NULL) return;
@@ -555,7 +529,25 @@ void cosigning_metrics(struct cosigning *cosigning, FILE *out)
         statuses[i].size = cosigning->rounds.peers[i].size;
     }
     (void)pthread_mutex_unlock(&cosigning->mutex);
-    put_metrics(out, statuses, count);
+    for (size_t row = 0; row < COUNT(rows); row++) {
+        metrics_begin(out, PREFIX, &rows[row]);
+        for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
+            const uint64_t values[] = {at->size,  at->success_s, at->http_status,
+                                       at->alert, at->requests,  at->failures};
+
+            metrics_put_series(out, PREFIX, &rows[row],
+                               (const char *[]){"witness", at->name, NULL}, values[row]);
+        }
+    }
+    metrics_begin(out, PREFIX, &states);
+    for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
+        for (enum cosigning_outcome state = 0; state < COSIGNING_OUTCOMES; state++) {
+            const char *labels[] = {"witness", at->name, "state", cosigning_outcome_name(state),
+                                    NULL};
+
+            metrics_put_series(out, PREFIX, &states, labels, at->outcome == state);
+        }
+    }
 }
 
 /* ---- opening and closing ---- */
