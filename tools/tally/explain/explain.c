@@ -24,7 +24,6 @@
 #include "governance/rule_table/rules.h"
 #include "ledger/replay/replay.h"
 #include "log/audit/audit.h"
-#include "log/mirror/mirror.h"
 #include "output/out.h"
 #include "submit/pending.h"
 

@@ -16,7 +16,6 @@
 #include "governance/state/subject.h"
 #include "ledger/views/keys.h"
 #include "ledger/views/place.h"
-#include "ledger/views/version_inputs.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 

@@ -23,7 +23,6 @@
 #include "governance/rule_table/rules.h"
 #include "log/mirror/mirror.h"
 #include "log/recoveries.h"
-#include "output/out.h"
 #include "review/document_view.h"
 
 /* ---- documents ------------------------------------------------------------------------- */

@@ -1,6 +1,5 @@
 /* The report `access`: who had which keys, roles and delegations, and when. */
 #include <jansson.h>
-#include <string.h>
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"

@@ -27,7 +27,6 @@
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
-#include "output/output.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 

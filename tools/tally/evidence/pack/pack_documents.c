@@ -2,12 +2,9 @@
 
 #include <dirent.h>
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/alloc.h"
-#include "base/assert.h"
 #include "base/count.h"
 #include "base/map.h"
 #include "base/text/out_values.h"

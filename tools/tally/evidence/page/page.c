@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"

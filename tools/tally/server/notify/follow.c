@@ -18,7 +18,6 @@
 #include "ledger/replay/replay.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/place.h"
-#include "log/mirror/mirror.h"
 #include "output/out.h"
 #include "server/notify/deadlines.h"
 #include "server/notify/message.h"

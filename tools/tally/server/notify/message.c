@@ -20,7 +20,6 @@
 #include "governance/state/stage.h"
 #include "ledger/views/judged_results.h"
 #include "log/mirror/mirror.h"
-#include "output/out.h"
 #include "server/runtime/plain.h"
 
 /* ---- questions and answers about a request ---- */

@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
@@ -23,8 +22,6 @@
 #include "formats/note/add_checkpoint.h"
 #include "formats/note/trust.h"
 #include "log/export_dir.h"
-#include "log/mirror/folder.h"
-#include "output/output.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/plain.h"
 #include "server/tiles/read.h"

@@ -7,7 +7,6 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "log/mirror/folder.h"
 
 #define CACHED ", max-age=604800, immutable"
 

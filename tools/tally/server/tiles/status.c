@@ -21,7 +21,6 @@
 #include "formats/event/event_types.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/receipt/receipt.h"
-#include "governance/eligibility/eligibility.h"
 #include "http_server/server.h"
 #include "log/audit/audit.h"
 #include "log/cluster.h"

@@ -20,7 +20,6 @@
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
-#include "log/mirror/follow.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 #include "server/tiles/follow.h"
