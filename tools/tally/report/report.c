@@ -21,8 +21,8 @@
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
+#include "log/mirror/mirror.h"
 #include "log/recoveries.h"
-#include "output/out.h"
 #include "review/document_view.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
@@ -95,12 +95,6 @@ void report_documents_complete(struct report_documents *documents, struct json_t
     }
 }
 
-static void report_documents_close(struct report_documents *documents)
-{
-    naming_free(&documents->naming);
-    arena_close(documents->scratch);
-}
-
 /* ---- report ---------------------------------------------------------------------------- */
 
 enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };
@@ -113,8 +107,8 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     *report = (struct report){.output = output, .kind = kind, .keys = json_object()};
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
-    if (report->recoveries == NULL) return TALLY_E_NO_MEMORY;
-    if (report->keys == NULL || arena_open(0, &report->arena) != TALLY_OK)
+    if (report->recoveries == NULL || report->keys == NULL ||
+        arena_open(0, &report->arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     report->incidents.arena = report->arena;
     if (kind == NULL || kind->state_size == 0) return TALLY_OK;
@@ -128,10 +122,16 @@ void report_close(struct report *report)
     json_decref(report->keys);
     json_decref(report->filters);
     json_decref(report->recoveries);
-    report_documents_close(&report->documents);
+    naming_free(&report->documents.naming);
+    arena_close(report->documents.scratch);
     spool_close(&report->rows);
     spool_close(&report->kept);
     arena_close(report->arena);
+}
+
+const struct entries *report_entries(struct report *report)
+{
+    return replay_entries(report->replay, &report->refusal);
 }
 
 uint64_t report_now(const struct report *report)
@@ -180,8 +180,13 @@ enum tally_err report_keep(struct report *report, const struct replay_item *item
 
 struct visitor {
     struct report *report;
-    struct arena *arena;
+    struct arena *scratch;
     report_item_fn *visit;
+
+    /* For report_history(), in place of `visit`. */
+    report_wanted_fn *wanted;
+    struct arena *arena;
+    struct history *history;
 };
 
 static enum tally_err visit_kept(void *context, uint64_t index, struct bytes leaf)
@@ -190,61 +195,45 @@ static enum tally_err visit_kept(void *context, uint64_t index, struct bytes lea
     struct replay_item item;
     struct tally_diag diag;
 
-    arena_reset(visitor->arena, 0);
-    const enum tally_err err = replay_decode(leaf, index, visitor->arena, &item, &diag);
-    return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
-}
+    arena_reset(visitor->scratch, 0);
+    enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, &diag);
 
-enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
-{
-    struct visitor visitor = {.report = report, .visit = visit};
-    enum tally_err err = arena_open(0, &visitor.arena);
-
-    if (err == TALLY_OK)
-        err = spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
-    arena_close(visitor.arena);
-    return err;
-}
-
-struct loader {
-    struct report *report;
-    report_wanted_fn *wanted;
-    struct arena *arena, *scratch;
-    struct history *history;
-};
-
-static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf)
-{
-    const struct loader *loader = context;
-    struct history *history = loader->history;
-    struct replay_item item;
-    struct tally_diag diag;
-
-    arena_reset(loader->scratch, 0);
-    enum tally_err err = replay_decode(leaf, index, loader->scratch, &item, &diag);
-    if (err != TALLY_OK || !loader->wanted(loader->report, &item)) return err;
-    const struct bytes copy = arena_copy(loader->arena, leaf);
+    if (err != TALLY_OK) return err;
+    if (visitor->visit != NULL) return visitor->visit(visitor->report, &item);
+    if (!visitor->wanted(visitor->report, &item)) return TALLY_OK;
+    const struct bytes copy = arena_copy(visitor->arena, leaf);
 
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    err = replay_decode(copy, index, loader->arena, &item, &diag);
+    err = replay_decode(copy, index, visitor->arena, &item, &diag);
     if (err != TALLY_OK) return err;
-    return ARENA_APPEND(loader->arena, history->events, history->count,
+    return ARENA_APPEND(visitor->arena, visitor->history->events, visitor->history->count,
                         (struct history_event){.index = index,
                                                .time_ms = item.record.time_ms,
                                                .event = item.event});
 }
 
+static enum tally_err each_kept(struct visitor visitor)
+{
+    struct report *report = visitor.report;
+    enum tally_err err = arena_open(0, &visitor.scratch);
+
+    if (err == TALLY_OK)
+        err = spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
+    arena_close(visitor.scratch);
+    return err;
+}
+
+enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
+{
+    return each_kept((struct visitor){report, .visit = visit});
+}
+
 enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
                               struct arena *arena, struct history *ret_history)
 {
-    struct loader loader = {
-        .report = report, .wanted = wanted, .arena = arena, .history = ret_history};
-    enum tally_err err = arena_open(0, &loader.scratch);
-
     *ret_history = (struct history){.count = 0};
-    if (err == TALLY_OK) err = spool_each(&report->kept, load_kept, &loader, &report->refusal);
-    arena_close(loader.scratch);
-    return err;
+    return each_kept(
+        (struct visitor){report, .wanted = wanted, .arena = arena, .history = ret_history});
 }
 
 /* ---- the columns of an event ---- */
@@ -368,39 +357,14 @@ struct report_policy {
 };
 
 /* Stores the owner of a key. A key never has a second owner. */
-static enum tally_err learn_key(struct report *report, const char *whose, struct bytes key)
+static enum tally_err learn_key(void *keys, const char *whose, struct bytes key)
 {
     struct tally_hash key_id;
 
     pubkey_id(key, &key_id);
-    return json_object_set_new(report->keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
+    return json_object_set_new(keys, OUT_HEX(key_id.bytes), json_string(whose)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
-}
-
-static enum tally_err learn_keys(struct report *report, const char *whose,
-                                 const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = learn_key(report, whose, bytes_of(keys[i], sizeof keys[i]));
-    return err;
-}
-
-static enum tally_err learn_genesis(struct report *report, const struct event_genesis *genesis)
-{
-    enum tally_err err =
-        learn_keys(report, "root", genesis->root_keys, genesis->root_keys_count);
-
-    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
-        const struct event_principal *from = &genesis->principals[i];
-        char principal[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
-        err = learn_keys(report, principal, from->public_keys, from->keys_count);
-    }
-    return err;
 }
 
 static enum tally_err learn_policy(struct report *report, uint64_t index, uint64_t version,
@@ -426,28 +390,16 @@ const enum event_type report_learn_types[] = {
 enum tally_err report_learn(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
+    enum tally_err err = TALLY_OK;
 
     if (!report_allowed(item)) return TALLY_OK;
-    switch (event->type) {
-    case EVENT_LEDGER_GENESIS:
-        if (event->genesis.policy.size > 0) {
-            const enum tally_err err = learn_policy(report, 0, 1, event->genesis.policy);
-
-            if (err != TALLY_OK) return err;
-        }
-        return learn_genesis(report, &event->genesis);
-    case EVENT_ROOT_ROTATED:
-        return learn_keys(report, "root", event->root_rotated.keys,
-                          event->root_rotated.keys_count);
-    case EVENT_KEY_ENROLLED:
-    case EVENT_KEY_ROTATED:
-        return learn_key(report, event->subject, event->key_enrolled.public_key);
-    case EVENT_POLICY_PUBLISHED:
-        return learn_policy(report, item->record.index, event->policy_published.version,
-                            event->policy_published.policy);
-    default:
-        return recoveries_learn(report->recoveries, event);
-    }
+    if (event->type == EVENT_LEDGER_GENESIS && event->genesis.policy.size > 0)
+        err = learn_policy(report, 0, 1, event->genesis.policy);
+    if (event->type == EVENT_POLICY_PUBLISHED)
+        err = learn_policy(report, item->record.index, event->policy_published.version,
+                           event->policy_published.policy);
+    if (err == TALLY_OK) err = mirror_each_key(event, learn_key, report->keys);
+    return err == TALLY_OK ? recoveries_learn(report->recoveries, event) : err;
 }
 
 static const struct report_policy *find_policy(const struct report *report, uint64_t version)

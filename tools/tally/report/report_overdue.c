@@ -77,8 +77,7 @@ static enum tally_err suites_of_records(struct report *report, const struct hist
         if (event->type != EVENT_EVALUATION_RECORDED ||
             !hash_equal(&event->judged.manifest_root, root))
             continue;
-        err = judgement_of(replay_entries(report->replay, &report->refusal), event, item->index,
-                           &judgement);
+        err = judgement_of(report_entries(report), event, item->index, &judgement);
         if (err != TALLY_OK) return err;
         const bool passed = !judgement.adverse && (event->judged.verdict == RESULT_PASSED ||
                                                    event->judged.verdict == METRIC_MEASURED);
@@ -102,8 +101,7 @@ static enum tally_err suites_of_version(struct report *report, const char *versi
     struct judged_suites judged = {.count = 0};
     struct inquiry inquiry;
     struct verdict verdict;
-    enum tally_err err = inquiry_open(replay_entries(report->replay, &report->refusal),
-                                      report_moment(report), &inquiry);
+    enum tally_err err = inquiry_open(report_entries(report), report_moment(report), &inquiry);
 
     *ret_suites = (struct suites){.count = 0};
     if (err == TALLY_OK)
@@ -136,7 +134,7 @@ struct duty {
     const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
-enum mark { RETRACTED = 'r', SERVING = 's', BREACH = 'b' };
+enum mark { RETRACTED, SERVING, BREACH, MARKS };
 
 /* The newest record of a series, and the time that it is about. */
 struct series_end {
@@ -144,28 +142,19 @@ struct series_end {
 };
 
 struct overdue {
-    MAP_OF(bool) marks; /* by mark_key() */
+    MAP_OF(bool) marks[MARKS]; /* by a hash in hexadecimal */
     /* For each series of evaluations or monitoring reports of a serving artifact: */
     MAP_OF(struct series_end) ends;
     struct history newest; /* the records in `ends` */
     uint32_t level;        /* of the ledger */
 };
 
-static const char *mark_key(enum mark mark, const struct tally_hash *hash,
-                            char to[1 + OUT_HEX_SIZE])
-{
-    to[0] = (char)mark;
-    (void)out_hex(hash->bytes, to + 1);
-    return to;
-}
-
 static enum tally_err set_mark(struct report *report, enum mark mark,
                                const struct tally_hash *hash)
 {
     struct overdue *overdue = report->state;
-    char key[1 + OUT_HEX_SIZE];
 
-    return MAP_PUT(report->arena, &overdue->marks, mark_key(mark, hash, key)) == NULL
+    return MAP_PUT(report->arena, &overdue->marks[mark], OUT_HEX(hash->bytes)) == NULL
                ? TALLY_E_NO_MEMORY
                : TALLY_OK;
 }
@@ -173,28 +162,23 @@ static enum tally_err set_mark(struct report *report, enum mark mark,
 static bool has_mark(const struct report *report, enum mark mark, const struct tally_hash *hash)
 {
     const struct overdue *overdue = report->state;
-    char key[1 + OUT_HEX_SIZE];
 
-    return MAP_GET(&overdue->marks, mark_key(mark, hash, key)) != NULL;
+    return MAP_GET(&overdue->marks[mark], OUT_HEX(hash->bytes)) != NULL;
 }
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const struct event_ref *corrected;
 
     if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
-    switch (event->type) {
-    case EVENT_EVALUATION_RETRACTED:
-        corrected = event_ref(event, REL_CORRECTS);
-        return corrected == NULL ? TALLY_OK
-                                 : set_mark(report, RETRACTED, &corrected->event_hash);
-    case EVENT_EVALUATION_RECORDED:
-    case EVENT_MONITORING_REPORTED:
-        return report_keep(report, item);
-    default:
-        return deadline_is_set_by(event->type) ? report_keep(report, item) : TALLY_OK;
-    }
+    const struct event_ref *corrected = event_ref(event, REL_CORRECTS);
+
+    if (event->type == EVENT_EVALUATION_RETRACTED && corrected != NULL)
+        return set_mark(report, RETRACTED, &corrected->event_hash);
+    return event->type == EVENT_EVALUATION_RECORDED ||
+                   event->type == EVENT_MONITORING_REPORTED || deadline_is_set_by(event->type)
+               ? report_keep(report, item)
+               : TALLY_OK;
 }
 
 static enum tally_err add_duty(struct report *report, const struct duty *duty)
@@ -220,12 +204,10 @@ static enum tally_err add_duty(struct report *report, const struct duty *duty)
 
 /* ---- serving artifacts ---- */
 
-static enum tally_err mark_serving(struct report *report, struct ledger_replay *replay,
-                                   const struct report_target *target)
+static enum tally_err mark_serving(struct report *report, const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
-    (void)replay;
     for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++)
         err = set_mark(report, SERVING, &target->served.items[i].manifest_root);
     return err;
@@ -255,8 +237,8 @@ static bool series_of(const struct report *report, const struct event *event,
 static enum tally_err mark_breach(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement;
-    const enum tally_err err = judgement_of(replay_entries(report->replay, &report->refusal),
-                                            &item->event, item->record.index, &judgement);
+    const enum tally_err err =
+        judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
 
     return err == TALLY_OK && judgement.adverse ? set_mark(report, BREACH, &item->event.hash)
                                                 : err;
@@ -416,8 +398,7 @@ static bool is_other_version(const struct endpoint *served, const struct served 
            strcmp(live->version, item->version) != 0;
 }
 
-static enum tally_err check_target(struct report *report, struct ledger_replay *replay,
-                                   const struct report_target *target)
+static enum tally_err check_target(struct report *report, const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
@@ -427,7 +408,7 @@ static enum tally_err check_target(struct report *report, struct ledger_replay *
         struct eligibility eligibility;
 
         if (repeated && !is_other_version(&target->served, item)) continue;
-        err = report_serving_answer(report, replay, target, item, &eligibility);
+        err = report_serving_answer(report, target, item, &eligibility);
         if (err == TALLY_OK) err = check_evaluations(report, target, item, &eligibility.answer);
         if (err == TALLY_OK && item->how != SERVED_ALIAS && !repeated)
             err = check_monitoring(report, target, item);
@@ -463,9 +444,8 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
         .endpoint = "", .alias = "", .environment = event->environment};
     char note[NOTE_SIZE];
     struct deadline deadline;
-    const enum tally_err err =
-        deadline_of_record(replay_entries(report->replay, &report->refusal), event,
-                           item->record.index, moment_ms, &deadline);
+    const enum tally_err err = deadline_of_record(report_entries(report), event,
+                                                  item->record.index, moment_ms, &deadline);
 
     if (err != TALLY_OK || !deadline_is_listed(&deadline, moment_ms)) return err;
     struct duty duty = {.what = deadline_name(deadline.kind),
@@ -501,18 +481,18 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
     return moment_ms < duty.due_ms ? TALLY_OK : add_duty(report, &duty);
 }
 
-static enum tally_err overdue_state(struct report *report, struct ledger_replay *replay)
+static enum tally_err overdue_state(struct report *report)
 {
     struct overdue *overdue = report->state;
     struct governance governance = {.level = 0};
-    enum tally_err err = governance_get(replay_entries(replay, &report->refusal), &governance);
+    enum tally_err err = governance_get(report_entries(report), &governance);
 
     overdue->level = governance.level;
-    if (err == TALLY_OK) err = report_serving_visit(report, replay, mark_serving);
+    if (err == TALLY_OK) err = report_serving_visit(report, mark_serving);
     if (err == TALLY_OK) err = report_each_kept(report, note_newest);
     if (err == TALLY_OK)
         err = report_history(report, is_newest, report->arena, &overdue->newest);
-    if (err == TALLY_OK) err = report_serving_visit(report, replay, check_target);
+    if (err == TALLY_OK) err = report_serving_visit(report, check_target);
     return err == TALLY_OK ? report_each_kept(report, check_deadline) : err;
 }
 

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
@@ -37,6 +36,13 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event)
     const json_t *position = json_object_get(page->hashes, OUT_HEX(event->bytes));
 
     return position == NULL ? UINT32_MAX : (uint32_t)json_integer_value(position);
+}
+
+struct page_event *page_entry(const struct page *page, const struct tally_hash *event)
+{
+    const uint32_t position = page_find(page, event);
+
+    return position == UINT32_MAX ? NULL : &page->events[position];
 }
 
 uint32_t page_position(const struct page *page, uint64_t index)
@@ -383,8 +389,7 @@ static void put_complete(struct page *page)
                       (unsigned long long)pack->size - 1, page->edition->texts.proves);
         for (uint32_t i = 0; i < pack->subjects_count; i++) {
             if (!pack->subjects[i].complete) continue;
-            (void)fputs("<li>", page->to);
-            html_word(page->to, pack->subjects[i].name);
+            html_between(page->to, "<li>", pack->subjects[i].name, "");
             (void)fprintf(page->to, ": %llu</li>\n",
                           (unsigned long long)pack->subjects[i].story.records);
         }
