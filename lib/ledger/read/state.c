@@ -63,107 +63,68 @@ enum tally_err ledger_read_reading(struct store *store, struct arena *arena,
 
 /* ---- small queries, each with its own arena ---- */
 
-/* `ask` puts its answer into *ret. */
-static enum tally_err with_entries(struct store *store,
-                                   enum tally_err (*ask)(const struct entries *entries,
-                                                         const void *what, void *ret),
-                                   const void *what, void *ret, struct tally_diag *diag)
+enum tally_err ledger_read_next_member(struct store *store, uint32_t *ret_id,
+                                       struct tally_diag *diag)
 {
     struct entries entries = entries_stored(store, NULL, diag);
     enum tally_err err = arena_open(0, &entries.arena);
 
-    if (err == TALLY_OK) err = ask(&entries, what, ret);
+    if (err == TALLY_OK) err = members_next(&entries, ret_id);
     arena_close(entries.arena);
     return err;
-}
-
-static enum tally_err ask_next_member(const struct entries *entries, const void *what,
-                                      void *ret)
-{
-    (void)what;
-    return members_next(entries, ret);
-}
-
-enum tally_err ledger_read_next_member(struct store *store, uint32_t *ret_id,
-                                       struct tally_diag *diag)
-{
-    return with_entries(store, ask_next_member, NULL, ret_id, diag);
-}
-
-static enum tally_err ask_revoked(const struct entries *entries, const void *what, void *ret)
-{
-    return reading_revoked(entries, *(const uint64_t *)what, ret);
 }
 
 enum tally_err ledger_read_reader_revoked(struct store *store, uint64_t serial,
                                           bool *ret_revoked, struct tally_diag *diag)
 {
-    return with_entries(store, ask_revoked, &serial, ret_revoked, diag);
-}
+    struct entries entries = entries_stored(store, NULL, diag);
+    enum tally_err err = arena_open(0, &entries.arena);
 
-static enum tally_err ask_policy(const struct entries *entries, const void *what, void *ret)
-{
-    return in_force_version(entries, *(const uint64_t *)what, ret);
+    if (err == TALLY_OK) err = reading_revoked(&entries, serial, ret_revoked);
+    arena_close(entries.arena);
+    return err;
 }
 
 enum tally_err ledger_read_policy(struct store *store, uint64_t time_ms, uint64_t *ret_version,
                                   struct tally_diag *diag)
 {
-    return with_entries(store, ask_policy, &time_ms, ret_version, diag);
-}
+    struct entries entries = entries_stored(store, NULL, diag);
+    enum tally_err err = arena_open(0, &entries.arena);
 
-static enum tally_err ask_event_index(const struct entries *entries, const void *what,
-                                      void *ret)
-{
-    struct event_position position = {0};
-    bool found = false;
-    const enum tally_err err = event_position_get(entries, what, &found, &position);
-
-    if (err != TALLY_OK) return err;
-    if (!found) return TALLY_E_NOT_FOUND;
-    *(uint64_t *)ret = position.index;
-    return TALLY_OK;
+    if (err == TALLY_OK) err = in_force_version(&entries, time_ms, ret_version);
+    arena_close(entries.arena);
+    return err;
 }
 
 enum tally_err ledger_read_event_index(struct store *store, const struct tally_hash *event_hash,
                                        uint64_t *ret_index, struct tally_diag *diag)
 {
-    return with_entries(store, ask_event_index, event_hash, ret_index, diag);
-}
-
-static enum tally_err ask_key(const struct entries *entries, const void *what, void *ret)
-{
-    struct ledger_key key;
+    struct entries entries = entries_stored(store, NULL, diag);
+    struct event_position position = {0};
     bool found = false;
-    const enum tally_err err = key_get(entries, what, &found, &key);
+    enum tally_err err = arena_open(0, &entries.arena);
 
+    if (err == TALLY_OK) err = event_position_get(&entries, event_hash, &found, &position);
+    arena_close(entries.arena);
     if (err != TALLY_OK) return err;
     if (!found) return TALLY_E_NOT_FOUND;
-    *(struct ledger_key *)ret = key;
+    *ret_index = position.index;
     return TALLY_OK;
 }
 
 enum tally_err ledger_read_key(struct store *store, const uint8_t key_id[32],
                                struct ledger_key *ret_key, struct tally_diag *diag)
 {
-    return with_entries(store, ask_key, key_id, ret_key, diag);
-}
+    struct entries entries = entries_stored(store, NULL, diag);
+    struct ledger_key key;
+    bool found = false;
+    enum tally_err err = arena_open(0, &entries.arena);
 
-static enum tally_err ask_subject(const struct entries *entries, const void *what, void *ret)
-{
-    struct subject_state subject_state;
-    bool found;
-    const enum tally_err err =
-        subject_state_find(entries, what, strlen(what), &found, &subject_state);
-
+    if (err == TALLY_OK) err = key_get(&entries, key_id, &found, &key);
+    arena_close(entries.arena);
     if (err != TALLY_OK) return err;
-    if (subject_state.events == 0) return TALLY_E_NOT_FOUND;
-    *(struct ledger_subject *)ret =
-        (struct ledger_subject){.head = subject_state.head,
-                                .registered = subject_state.registration,
-                                .manifest_root = subject_state.manifest_root,
-                                .head_index = subject_state.head_index,
-                                .events = subject_state.events};
+    if (!found) return TALLY_E_NOT_FOUND;
+    *ret_key = key;
     return TALLY_OK;
 }
 
@@ -171,61 +132,57 @@ enum tally_err ledger_read_subject(struct store *store, const char *subject,
                                    struct ledger_subject *ret_subject, struct tally_diag *diag)
 {
     if (strlen(subject) > LIMIT_SUBJECT_SIZE) return TALLY_E_NOT_FOUND;
-    return with_entries(store, ask_subject, subject, ret_subject, diag);
+    struct entries entries = entries_stored(store, NULL, diag);
+    struct subject_state state;
+    enum tally_err err = arena_open(0, &entries.arena);
+
+    if (err == TALLY_OK) err = subject_state_of(&entries, subject, &state);
+    arena_close(entries.arena);
+    if (err != TALLY_OK) return err;
+    if (state.events == 0) return TALLY_E_NOT_FOUND;
+    *ret_subject = (struct ledger_subject){.head = state.head,
+                                           .registered = state.registration,
+                                           .manifest_root = state.manifest_root,
+                                           .head_index = state.head_index,
+                                           .events = state.events};
+    return TALLY_OK;
 }
 
-struct service_at {
-    const char *service;
-    uint64_t time_ms;
-};
-
-static enum tally_err ask_lapsed(const struct entries *entries, const void *what, void *ret)
+enum tally_err ledger_read_lapsed(struct store *store, const char *subject, uint64_t now_ms,
+                                  struct tally_subject_result *to, struct tally_diag *diag)
 {
-    const struct service_at *asked = what;
-    struct tally_subject_result *to = ret;
+    struct entries entries = entries_stored(store, NULL, diag);
+    struct applied applied = {0};
     struct lapses lapses;
-    const enum tally_err err = lapses_find(entries, asked->service, asked->time_ms, &lapses);
 
+    to->lapsed_count = 0;
+    if (!text_is_below(subject, "principal")) return TALLY_OK;
+    enum tally_err err = ledger_read_applied(store, &applied, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &entries.arena);
+    if (err == TALLY_OK)
+        err = lapses_find(&entries, subject, max_u64(now_ms, applied.time_ms), &lapses);
     _Static_assert(COUNT(to->lapsed) == DELEGATIONS_MAX, "all fit");
     for (uint32_t i = 0; err == TALLY_OK && i < lapses.stored.count; i++) {
         if (lapses.of[i] == TALLY_LAPSE_NONE) continue;
         to->lapsed[to->lapsed_count] = lapses.stored.items[i].index;
         to->lapse_causes[to->lapsed_count++] = lapses.of[i];
     }
+    arena_close(entries.arena);
     return err;
 }
 
-enum tally_err ledger_read_lapsed(struct store *store, const char *subject, uint64_t now_ms,
-                                  struct tally_subject_result *to, struct tally_diag *diag)
-{
-    struct applied applied = {0};
-
-    to->lapsed_count = 0;
-    if (!text_is_below(subject, "principal")) return TALLY_OK;
-    const enum tally_err err = ledger_read_applied(store, &applied, diag);
-    const struct service_at asked = {subject,
-                                     now_ms > applied.time_ms ? now_ms : applied.time_ms};
-
-    return err == TALLY_OK ? with_entries(store, ask_lapsed, &asked, to, diag) : err;
-}
-
-struct may {
-    const uint8_t *key_id;
-    const char *role;
-    uint64_t time_ms;
-};
-
 /* A principal does not count if it is suspended or depends on a compromised key. */
-static enum tally_err ask_may(const struct entries *entries, const void *what, void *ret)
+static enum tally_err find_role(const struct entries *entries, const uint8_t key_id[32],
+                                const char *role, uint64_t time_ms, bool *ret_may)
 {
     struct principal *principal = arena_zalloc(entries->arena, 1, sizeof *principal);
-    const struct may *may = what;
     struct governance governance = {0};
     struct ledger_key key;
     bool found = false, known = false, compromised = false;
     enum tally_err err = principal == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    if (err == TALLY_OK) err = key_get(entries, may->key_id, &found, &key);
+    if (err == TALLY_OK) err = key_get(entries, key_id, &found, &key);
     if (err != TALLY_OK || !found || key.revoked) return err;
     err = governance_get(entries, &governance);
     const struct compromises compromises = {.from = governance.compromised_from};
@@ -238,9 +195,9 @@ static enum tally_err ask_may(const struct entries *entries, const void *what, v
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *held = &principal->roles[i];
 
-        if (bytes_equal(held->name, text_bytes(may->role)) &&
-            (held->expires_ms == 0 || may->time_ms < held->expires_ms))
-            *(bool *)ret = true;
+        if (bytes_equal(held->name, text_bytes(role)) &&
+            (held->expires_ms == 0 || time_ms < held->expires_ms))
+            *ret_may = true;
     }
     return TALLY_OK;
 }
@@ -248,8 +205,11 @@ static enum tally_err ask_may(const struct entries *entries, const void *what, v
 enum tally_err ledger_read_may(struct store *store, const uint8_t key_id[32], const char *role,
                                uint64_t time_ms, bool *ret_may, struct tally_diag *diag)
 {
-    const struct may may = {.key_id = key_id, .role = role, .time_ms = time_ms};
+    struct entries entries = entries_stored(store, NULL, diag);
+    enum tally_err err = arena_open(0, &entries.arena);
 
     *ret_may = false;
-    return with_entries(store, ask_may, &may, ret_may, diag);
+    if (err == TALLY_OK) err = find_role(&entries, key_id, role, time_ms, ret_may);
+    arena_close(entries.arena);
+    return err;
 }
