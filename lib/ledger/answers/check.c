@@ -59,15 +59,13 @@ enum tally_err ledger_prove_subject(struct store *store, struct state_tree *stat
     struct governance governance;
     struct entries entries;
     struct subject_state subject_state;
-    bool found;
     enum tally_err err;
 
     if (notes == NULL) return TALLY_E_NO_MEMORY;
     notes->from = &stored;
     entries = status_entries(notes, arena, diag);
     err = governance_get(&entries, &governance); /* it holds the Config version */
-    if (err == TALLY_OK)
-        err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
+    if (err == TALLY_OK) err = subject_state_of(&entries, subject, &subject_state);
     return err == TALLY_OK ? ledger_prove_notes(state_tree, size, notes, arena, ret_extra, diag)
                            : err;
 }
@@ -180,15 +178,13 @@ static enum tally_err find_root(const struct entries *entries,
                                 struct tally_hash *ret_root)
 {
     struct subject_state subject_state;
-    bool found;
     enum tally_err err;
 
     if (query->manifest_root != NULL) {
         memcpy(ret_root->bytes, query->manifest_root, sizeof ret_root->bytes);
         return TALLY_OK;
     }
-    err = subject_state_find(entries, query->version, strlen(query->version), &found,
-                             &subject_state);
+    err = subject_state_of(entries, query->version, &subject_state);
     *ret_root = subject_state.manifest_root;
     if (err != TALLY_OK || subject_state.registered) return err;
     return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", query->version);

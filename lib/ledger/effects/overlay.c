@@ -262,11 +262,9 @@ static enum tally_err find_root(const struct entries *stored,
                                 struct eligibility_question *question)
 {
     struct subject_state state;
-    bool found;
 
     if (question->version == NULL) return TALLY_OK;
-    const enum tally_err err = subject_state_find(stored, question->version,
-                                                  strlen(question->version), &found, &state);
+    const enum tally_err err = subject_state_of(stored, question->version, &state);
 
     if (err == TALLY_OK) question->root = state.manifest_root;
     return err;

@@ -359,9 +359,7 @@ static enum tally_err tell_running(struct remarks *remarks, const char *version,
 {
     struct tally_check_result check;
     struct subject_state state;
-    bool found;
-    enum tally_err err =
-        subject_state_find(&remarks->before, version, strlen(version), &found, &state);
+    enum tally_err err = subject_state_of(&remarks->before, version, &state);
 
     if (err == TALLY_OK)
         err = find_answer(remarks, &remarks->after, &state.manifest_root, NULL, environment,

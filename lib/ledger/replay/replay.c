@@ -430,12 +430,10 @@ enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
 {
     struct subject_state subject_state;
-    bool found;
 
     arena_reset(replay->ledger->scratch, 0);
-    const enum tally_err err =
-        subject_state_find(&ledger_govern(replay->ledger, diag)->entries, subject,
-                           strlen(subject), &found, &subject_state);
+    const enum tally_err err = subject_state_of(&ledger_govern(replay->ledger, diag)->entries,
+                                                subject, &subject_state);
     if (err == TALLY_OK) *ret_records = subject_state.records;
     return err;
 }
@@ -484,10 +482,8 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     err = governance_get(&entries, &governance); /* it holds the Config version */
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct subject_state subject_state;
-        bool found;
 
-        err = subject_state_find(&entries, subjects[i], strlen(subjects[i]), &found,
-                                 &subject_state);
+        err = subject_state_of(&entries, subjects[i], &subject_state);
     }
     return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }

@@ -74,9 +74,7 @@ static enum tally_err find_recipe(const struct entries *entries, const struct ev
 {
     struct subject_state state;
     struct recipe_entry entry;
-    bool found = false;
-    enum tally_err err =
-        subject_state_find(entries, event->subject, strlen(event->subject), &found, &state);
+    enum tally_err err = subject_state_of(entries, event->subject, &state);
 
     if (err == TALLY_OK) err = recipe_entry_get(entries, event->subject, &entry);
     if (err == TALLY_OK)

@@ -34,8 +34,7 @@ static enum tally_err read_incident(struct incidents *incidents, const struct en
     struct incident_links links;
     struct subject_state state;
     struct about about;
-    bool found = false;
-    enum tally_err err = subject_state_find(entries, subject, strlen(subject), &found, &state);
+    enum tally_err err = subject_state_of(entries, subject, &state);
 
     if (err != TALLY_OK || !state.registered || (state.ended && only_open)) return err;
     err = about_get(entries, subject, strlen(subject), &about);

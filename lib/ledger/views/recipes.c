@@ -271,9 +271,7 @@ enum tally_err recipe_view(const struct approval_check *checker, const struct en
                           .view = ret_view};
     struct recipe_validity *validity = &ret_view->validity;
     struct subject_state state;
-    bool found = false;
-    enum tally_err err = subject_state_find(entries, proposal->subject,
-                                            strlen(proposal->subject), &found, &state);
+    enum tally_err err = subject_state_of(entries, proposal->subject, &state);
 
     if (err == TALLY_OK) err = recipe_entry_get(entries, proposal->subject, &trial.entry);
     if (err != TALLY_OK) return err;
