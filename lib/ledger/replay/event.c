@@ -1,10 +1,10 @@
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/rules/ingress.h"
 #include "ledger/apply/apply.h"
@@ -39,19 +39,16 @@ static enum tally_err check_position(const struct ledger_replay *replay,
     const struct replay_item *first = position == 0 ? item : replay->pending[0];
 
     if (same_batch(&first->record, &item->record, position)) return TALLY_OK;
-    if (position == 0) {
-        tally_diag_set(
-            diag,
-            "the record should be the first event of its batch, but has batch index %" PRIu64,
-            item->record.event.signers[0].batch_index);
-    } else {
-        tally_diag_set(diag,
-                       "a batch is incomplete or out of order: the record should be event %u "
-                       "of the batch of %" PRIu64 " events that began at record %" PRIu64,
-                       (unsigned)position, first->record.event.signers[0].batch_size,
-                       first->record.index);
-    }
-    return TALLY_E_MISMATCH;
+    if (position == 0)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the record should be the first event of its batch, but has batch "
+                    "index %" PRIu64,
+                    item->record.event.signers[0].batch_index);
+    return fail(diag, TALLY_E_MISMATCH,
+                "a batch is incomplete or out of order: the record should be event %u "
+                "of the batch of %" PRIu64 " events that began at record %" PRIu64,
+                (unsigned)position, first->record.event.signers[0].batch_size,
+                first->record.index);
 }
 
 /* The event itself: its ledger, and whether the record's signers are those that it requires. */
@@ -198,17 +195,15 @@ static enum tally_err check_new(struct ledger_replay *replay, const struct batch
 
 static void put_rules(const uint16_t *rules, uint32_t count, char *to, size_t size)
 {
-    size_t used = 0;
+    struct text text = text_begin(to, size);
 
-    (void)snprintf(to, size, "allow");
-    for (uint32_t i = 0; i < count && used < size; i++) {
-        const char *before = i == 0 ? "deny: " : ", ";
-        const int put =
-            rules[i] > RULES_OF_POLICY
-                ? snprintf(to + used, size - used, "%srule %u", before, (unsigned)rules[i])
-                : snprintf(to + used, size - used, "%s%s", before, rule_name(rules[i]));
-
-        used += put > 0 ? (size_t)put : 0;
+    text_put(&text, count == 0 ? "allow" : "deny: ");
+    for (uint32_t i = 0; i < count; i++) {
+        if (i > 0) text_put(&text, ", ");
+        if (rules[i] > RULES_OF_POLICY)
+            text_put(&text, "rule %u", (unsigned)rules[i]);
+        else
+            text_put(&text, "%s", rule_name(rules[i]));
     }
 }
 

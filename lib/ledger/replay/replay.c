@@ -39,26 +39,18 @@ enum { REASON_SIGNERS = 3, REASON_SIGNATURE = 4, REASON_UNKNOWN_KEY = 5, REASON_
 
 enum { HEAD_SIZE = 64 };
 
-/* Check that `head` starts a well-formed event, and get its ledger id. Every event is longer
- * than the prefix that a Void record keeps. */
-static bool head_ledger(struct bytes head, const uint8_t **ret_ledger_id)
-{
-    static const uint8_t begin[] = {0x08, 0x01, 0x12, 0x20};
-
-    if (head.size < HEAD_SIZE || memcmp(head.data, begin, sizeof begin) != 0) return false;
-    *ret_ledger_id = head.data + sizeof begin;
-    return true;
-}
-
-/* Check that a Void record is plausible, as far as its leaf shows. */
+/* Check that a Void record is plausible, as far as its leaf shows. Every well-formed event is
+ * longer than the prefix that the record keeps. */
 static enum tally_err check_void(struct ledger_replay *replay, const struct replay_item *item,
                                  struct tally_diag *diag)
 {
+    static const uint8_t begin[] = {0x08, 0x01, 0x12, 0x20};
     const struct tally_hash *own = &replay->ledger->govern.ledger_id;
     const uint8_t reason = item->record.void_.reason;
-    const uint8_t *ledger_id = NULL;
-    const bool event = head_ledger(item->record.void_.head, &ledger_id);
-    const bool ours = event && memcmp(ledger_id, own->bytes, sizeof own->bytes) == 0;
+    const struct bytes head = item->record.void_.head;
+    const bool event = head.size >= HEAD_SIZE && memcmp(head.data, begin, sizeof begin) == 0;
+    const bool ours =
+        event && memcmp(head.data + sizeof begin, own->bytes, sizeof own->bytes) == 0;
 
     if (!replay->voids.open) {
         replay->voids = (struct replay_void_run){.open = true,
@@ -307,16 +299,12 @@ static enum tally_err push_config(struct apply *apply, const struct replay_item 
     err = apply_config(apply);
     if (err != TALLY_OK || hash_equal(&apply->ledger->leaf, &item->hash)) return err;
     if (pending.size == 0)
-        tally_diag_set(
-            apply->diag,
-            "no event authorised a change of the cluster configuration at this point");
-    else
-        tally_diag_set(
-            apply->diag,
-            "the record should contain the cluster configuration that record %" PRIu64
-            " authorised",
-            by);
-    return TALLY_E_MISMATCH;
+        return fail(apply->diag, TALLY_E_MISMATCH,
+                    "no event authorised a change of the cluster configuration at this point");
+    return fail(apply->diag, TALLY_E_MISMATCH,
+                "the record should contain the cluster configuration that record %" PRIu64
+                " authorised",
+                by);
 }
 
 static enum tally_err push_term(struct ledger_replay *replay, struct apply *apply,
@@ -430,10 +418,9 @@ enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
 {
     struct subject_state subject_state;
+    const enum tally_err err =
+        subject_state_of(replay_entries(replay, diag), subject, &subject_state);
 
-    arena_reset(replay->ledger->scratch, 0);
-    const enum tally_err err = subject_state_of(&ledger_govern(replay->ledger, diag)->entries,
-                                                subject, &subject_state);
     if (err == TALLY_OK) *ret_records = subject_state.records;
     return err;
 }

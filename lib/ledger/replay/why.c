@@ -112,13 +112,12 @@ enum tally_err replay_effects(struct ledger_replay *replay, struct bytes event,
 enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal,
                              struct pubkey *ret_public_key, struct tally_diag *diag)
 {
-    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    const struct entries *entries = replay_entries(replay, diag);
     struct principal *found = &replay->facts->actor;
     struct ledger_key key;
     bool is_there = false;
     enum tally_err err;
 
-    arena_reset(replay->ledger->scratch, 0);
     err = principal_get(entries, principal, &is_there, found);
     if (err != TALLY_OK) return err;
     if (!is_there || found->keys_count == 0)
@@ -137,15 +136,12 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
 enum tally_err replay_compromised(struct ledger_replay *replay, uint64_t index,
                                   bool *ret_compromised, struct tally_diag *diag)
 {
-    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    const struct entries *entries = replay_entries(replay, diag);
     struct governance governance;
-    struct compromises compromises = {0};
-    enum tally_err err;
+    const enum tally_err err = governance_get(entries, &governance);
 
-    arena_reset(replay->ledger->scratch, 0);
-    err = governance_get(entries, &governance);
     if (err != TALLY_OK) return err;
-    compromises.from = governance.compromised_from;
+    const struct compromises compromises = {.from = governance.compromised_from};
     return compromise_check_record(entries, &compromises, index, ret_compromised);
 }
 
