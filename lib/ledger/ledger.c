@@ -520,30 +520,21 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
     return create_block(store, block, diag);
 }
 
-static enum tally_err create_from_file(struct store *store, struct bytes genesis_file,
-                                       struct arena *arena, struct tally_diag *diag)
-{
-    struct genesis *genesis = arena_alloc(arena, sizeof *genesis);
-    struct tally_hash ledger_id;
-    struct bytes record, block;
-    enum tally_err err;
-
-    if (genesis == NULL) return TALLY_E_NO_MEMORY;
-    err = genesis_decode(genesis_file, arena, genesis, diag);
-    if (err == TALLY_OK) {
-        err = genesis_seal(genesis, arena, &record, &ledger_id, &block, diag);
-    }
-    return err != TALLY_OK ? err : create_block(store, block, diag);
-}
-
 enum tally_err ledger_create(struct store *store, struct bytes genesis_file,
                              struct tally_diag *diag)
 {
     struct arena *arena = NULL;
-    enum tally_err err;
+    struct tally_hash ledger_id;
+    struct bytes record, block;
+    enum tally_err err = arena_open(0, &arena);
 
-    err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = create_from_file(store, genesis_file, arena, diag);
+    if (err != TALLY_OK) return err;
+    struct genesis *genesis = arena_alloc(arena, sizeof *genesis);
+
+    err = genesis == NULL ? TALLY_E_NO_MEMORY
+                          : genesis_decode(genesis_file, arena, genesis, diag);
+    if (err == TALLY_OK) err = genesis_seal(genesis, arena, &record, &ledger_id, &block, diag);
+    if (err == TALLY_OK) err = create_block(store, block, diag);
     arena_close(arena);
     return err;
 }

@@ -52,38 +52,31 @@ size_t subject_state_encode(const struct subject_state *subject_state,
     return writer.at;
 }
 
-static void get_head(struct bytes_reader *reader, struct subject_state *ret_subject_state)
+bool subject_state_decode(struct bytes value, void *ret)
 {
-    const uint8_t flags = bytes_get_u8(reader);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct subject_state *subject_state = ret;
+    const uint8_t flags = bytes_get_u8(&reader);
 
-    *ret_subject_state =
+    *subject_state =
         (struct subject_state){.has_head = (flags & SUBJECT_STATE_HEAD) != 0,
                                .registered = (flags & SUBJECT_STATE_REGISTERED) != 0,
                                .has_bytes = (flags & SUBJECT_STATE_BYTES) != 0,
                                .ended = (flags & SUBJECT_STATE_ENDED) != 0,
                                .failed = (flags & SUBJECT_STATE_FAILED) != 0};
-    if (flags >= 2 * SUBJECT_STATE_FAILED) reader->bad = true;
-    ret_subject_state->list = bytes_get_u64(reader);
-    ret_subject_state->events = bytes_get_u64(reader);
-    ret_subject_state->records = bytes_get_u64(reader);
-    if (ret_subject_state->records > 0)
-        bytes_get_copy(reader, ret_subject_state->story.bytes, 32);
-    if (ret_subject_state->has_head) {
-        ret_subject_state->head_index = bytes_get_u64(reader);
-        bytes_get_copy(reader, ret_subject_state->head.bytes, 32);
+    if (flags >= 2 * SUBJECT_STATE_FAILED) reader.bad = true;
+    subject_state->list = bytes_get_u64(&reader);
+    subject_state->events = bytes_get_u64(&reader);
+    subject_state->records = bytes_get_u64(&reader);
+    if (subject_state->records > 0) bytes_get_copy(&reader, subject_state->story.bytes, 32);
+    if (subject_state->has_head) {
+        subject_state->head_index = bytes_get_u64(&reader);
+        bytes_get_copy(&reader, subject_state->head.bytes, 32);
     }
-    if (ret_subject_state->registered)
-        bytes_get_copy(reader, ret_subject_state->registration.bytes, 32);
-    if (ret_subject_state->has_bytes)
-        bytes_get_copy(reader, ret_subject_state->manifest_root.bytes, 32);
-}
-
-bool subject_state_decode(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct subject_state *subject_state = ret;
-
-    get_head(&reader, subject_state);
+    if (subject_state->registered)
+        bytes_get_copy(&reader, subject_state->registration.bytes, 32);
+    if (subject_state->has_bytes)
+        bytes_get_copy(&reader, subject_state->manifest_root.bytes, 32);
     subject_state->count = bytes_get_u64(&reader);
     bytes_get_copy(&reader, subject_state->tail,
                    subject_state->count % LIST_CHUNK * LIST_ENTRY_SIZE);

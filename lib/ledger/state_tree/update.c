@@ -372,13 +372,10 @@ bool ledger_is_reading(const struct ledger *ledger)
 
 void ledger_state_tree_stop(struct ledger *ledger)
 {
-    struct ledger_mapping *mapping = ledger->mapping;
-
-    if (mapping == NULL) return;
+    if (ledger->mapping == NULL) return;
     keeper_stop(ledger->keeper);
-    atomic_store(&mapping->stop, true);
-    (void)pthread_join(mapping->thread, NULL);
-    free(mapping);
+    atomic_store(&ledger->mapping->stop, true);
+    (void)!ledger_wait(ledger, NULL);
 }
 
 /* ---- after startup --------------------------------------------------------------------- */

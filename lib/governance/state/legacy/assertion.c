@@ -102,7 +102,7 @@ enum tally_err own_assertions_put(const struct entries *entries, const struct ta
 
 /* ---- overrides ---- */
 
-static bool decode_override(struct bytes_reader *reader, struct override *ret_override)
+static void decode_override(struct bytes_reader *reader, struct override *ret_override)
 {
     uint8_t flags, status;
 
@@ -115,7 +115,7 @@ static bool decode_override(struct bytes_reader *reader, struct override *ret_ov
     ret_override->withdrawn = (flags & 1) != 0;
     ret_override->quarantined = (flags & 2) != 0;
     ret_override->status = (enum assertion_status)status;
-    return !reader->bad && flags <= 2 && status <= ASSERTION_REVOKED;
+    if (flags > 2 || status > ASSERTION_REVOKED) reader->bad = true;
 }
 
 #define OVERRIDES_KEY(weights) KEY_OF_HASH_AND('a', weights, 0, 1)
@@ -134,10 +134,8 @@ enum tally_err overrides_get(const struct entries *entries, const struct tally_h
     *ret_overrides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_overrides);
     if (*ret_overrides == NULL) return TALLY_E_NO_MEMORY;
     reader = bytes_reader(value.data, value.size);
-    for (uint32_t i = 0; i < *ret_count; i++) {
-        if (!decode_override(&reader, &(*ret_overrides)[i]))
-            return entry_damaged(entries, "list of overrides for a set of weights");
-    }
+    for (uint32_t i = 0; i < *ret_count && !reader.bad; i++)
+        decode_override(&reader, &(*ret_overrides)[i]);
     return bytes_reader_done(&reader)
                ? TALLY_OK
                : entry_damaged(entries, "list of overrides for a set of weights");
