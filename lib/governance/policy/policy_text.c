@@ -355,11 +355,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         put_evidence(&text, policy, &clause->evidence);
         break;
     case POLICY_CLAUSE_BASE_OK:
-        text_put(&text, "every base to be registered, pinned and usable%s",
-                 clause->input_needed ? ", and at least one to be named" : "");
-        break;
     case POLICY_CLAUSE_DATA_OK:
-        text_put(&text, "every data set to be registered, pinned and usable%s",
+        text_put(&text, "every %s to be registered, pinned and usable%s",
+                 clause->type == POLICY_CLAUSE_BASE_OK ? "base" : "data set",
                  clause->input_needed ? ", and at least one to be named" : "");
         break;
     case POLICY_CLAUSE_LICENCES:
@@ -439,8 +437,7 @@ static void put_test_data_lack(struct text *text, const struct policy_evidence_n
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (result->retracted || result->kind != need->kind ||
-            (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0) ||
+        if (result->retracted || !policy_evidence_about(need, result) ||
             policy_test_data_accepted(need->test_data, result))
             continue;
         if (refused == NULL || result->index > refused->index) refused = result;

@@ -648,8 +648,7 @@ static void add_clause(struct table *table, const struct policy_evidence_need *n
         for (uint32_t i = 0; i < view->results_count; i++) {
             const struct policy_result *result = &view->results[i];
 
-            if (result->kind != need->kind || !is_shown(table, result) ||
-                (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0) ||
+            if (!policy_evidence_about(need, result) || !is_shown(table, result) ||
                 (!lacking &&
                  policy_thresholds_judge(need, view, result, NULL) == THRESHOLD_LACKING))
                 continue;
@@ -689,9 +688,7 @@ static void prefer_deciding(const struct table *table, const struct policy_evide
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (result->kind != need->kind || !is_shown(table, result) ||
-            (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0))
-            continue;
+        if (!policy_evidence_about(need, result) || !is_shown(table, result)) continue;
         for (uint32_t k = 0; k < need->thresholds.count; k++) {
             const struct threshold *threshold = &need->thresholds.items[k];
             uint32_t in_use = view->in_use;
