@@ -1,9 +1,9 @@
+#include <poll.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
-#include <time.h>
 
 #include "base/count.h"
 #include "base/fail.h"
@@ -71,26 +71,7 @@ struct call {
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
 };
 
-static void pause_ms(uint64_t ms)
-{
-    const struct timespec time = {.tv_sec = (time_t)(ms / 1000),
-                                  .tv_nsec = (long)(ms % 1000) * 1000000};
-
-    (void)nanosleep(&time, NULL);
-}
-
 /* ---- opening and closing ---- */
-
-static enum tally_err options_check(const struct tally_client_options *options,
-                                    struct tally_diag *diag)
-{
-    if (options == NULL || options->urls == NULL)
-        return fail(diag, TALLY_E_INVALID, "no node URL was given");
-    if (options->timeout_ms > RPC_TIMEOUT_MS_MAX)
-        return fail(diag, TALLY_E_INVALID, "the timeout must be at most %d ms",
-                    RPC_TIMEOUT_MS_MAX);
-    return TALLY_OK;
-}
 
 enum tally_err tally_client_open(const struct tally_client_options *options,
                                  struct tally_client **ret_client, struct tally_diag *diag)
@@ -104,8 +85,12 @@ enum tally_err tally_client_open_as(const struct tally_client_options *options,
 {
     enum tally_err err = forks_check(diag);
 
-    if (err == TALLY_OK) err = options_check(options, diag);
     if (err != TALLY_OK) return err;
+    if (options == NULL || options->urls == NULL)
+        return fail(diag, TALLY_E_INVALID, "no node URL was given");
+    if (options->timeout_ms > RPC_TIMEOUT_MS_MAX)
+        return fail(diag, TALLY_E_INVALID, "the timeout must be at most %d ms",
+                    RPC_TIMEOUT_MS_MAX);
     struct tally_client *client = calloc(1, sizeof *client);
     if (client == NULL) return TALLY_E_NO_MEMORY;
     client->answer_ms = ANSWER_MS_FIRST;
@@ -367,7 +352,7 @@ static bool pause_between(struct call *call)
         call->straight = false;
         return true;
     }
-    pause_ms(call->pause_ms);
+    (void)poll(NULL, 0, (int)call->pause_ms);
     call->pause_ms = (uint32_t)min_u64(2 * call->pause_ms,
                                        call->election ? PAUSE_MS_ELECTION : PAUSE_MS_MAX);
     return true;

@@ -75,11 +75,6 @@ static bool follow_all(struct tally_client *client, struct trust_chain *chain,
 
 /* ---- TLS keys ---- */
 
-static bool has_followed(const struct members_tls *tls)
-{
-    return tls->version != 0;
-}
-
 static bool is_newer(const struct trust_chain *chain, const struct members_tls *tls)
 {
     const uint64_t recovered_ms = trust_chain_recovered_ms(chain);
@@ -162,7 +157,7 @@ enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uin
 {
     if (tls->path == NULL || strcmp(tls->path, WIRE_ANYONE) == 0)
         return reach_connect(reach, until_ms, ret_connected, diag);
-    if (has_followed(tls)) notice_new_file(tls, reach);
+    if (tls->version != 0) notice_new_file(tls, reach); /* it has followed proofs */
     for (;;) {
         uint64_t now_ms = clock_monotonic_ms();
 

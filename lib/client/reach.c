@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -266,9 +267,7 @@ void reach_next(struct reach *reach)
  * more nodes would only add load. */
 static uint64_t head_start_until(const struct node *node)
 {
-    const uint64_t others_ms = link_up_ms() + HEAD_START_MS;
-
-    return node->head_until_ms > others_ms ? node->head_until_ms : others_ms;
+    return max_u64(node->head_until_ms, link_up_ms() + HEAD_START_MS);
 }
 
 static bool head_start_over(struct node *node, uint64_t now_ms)

@@ -1,9 +1,9 @@
 #include "client/receipt_renew.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <tally/service.h>
-#include <time.h>
 
 #include "base/buffer.h"
 #include "base/fail.h"
@@ -351,9 +351,7 @@ enum tally_err receipt_renew_wait(struct bytes trust, const char *url, struct by
 
         if (!receipt_renew_retries(err) || now_ms >= deadline_ms) break;
         wait_ms = deadline_ms - now_ms;
-        const uint64_t ms = clamp(pause_ms, 0, wait_ms);
-        (void)nanosleep(&(struct timespec){(time_t)(ms / 1000), (long)(ms % 1000) * 1000000},
-                        NULL);
+        (void)poll(NULL, 0, (int)clamp(pause_ms, 0, wait_ms));
     }
     receipt_renewer_close(renewer);
     return err;

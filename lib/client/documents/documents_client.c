@@ -401,7 +401,6 @@ static enum tally_err server_authorise(struct documents_server *server, struct t
 /* ---- one request ----------------------------------------------------------------------- */
 
 enum {
-    HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
     TIMEOUT_MS = 30 * 1000,
     RETRIES = 6, /* after 0.1, 0.2, ... 3.2 seconds */
     FIRST_PAUSE_MS = 100,
@@ -421,7 +420,7 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                                 struct tally_diag *diag)
 {
     const struct document *document = request->document;
-    char url[sizeof server->base + HEX_SIZE + 64], hex[HEX_SIZE], salt[HEX_SIZE];
+    char url[sizeof server->base + OUT_HEX_SIZE + 64], salt[OUT_HEX_SIZE];
     struct http_field fields[3];
     struct http_call call = {.method = request->method,
                              .url = url,
@@ -431,9 +430,8 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                              .body_max = DOCUMENT_SIZE_MAX,
                              .kept = &server->connection};
 
-    bytes_hex(request->hash->bytes, TALLY_HASH_BYTES, hex);
-    (void)snprintf(url, sizeof url, "%sv1/%s/%s%s", server->base, request->route, hex,
-                   request->query == NULL ? "" : request->query);
+    (void)snprintf(url, sizeof url, "%sv1/%s/%s%s", server->base, request->route,
+                   OUT_HEX(request->hash->bytes), request->query == NULL ? "" : request->query);
     if (server->authorization[0] != '\0')
         fields[call.headers.count++] =
             (struct http_field){"Authorization", server->authorization};
@@ -591,13 +589,10 @@ static enum tally_err fail_on_reply(struct documents_server *server, struct http
 static enum tally_err fail_damaged(const struct documents_server *server,
                                    const struct tally_hash *hash, struct tally_diag *diag)
 {
-    char hex[HEX_SIZE];
-
-    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
     return fail(diag, TALLY_E_CORRUPT,
                 "document %s is damaged: it does not match its hash; restore it in the "
                 "store %s",
-                hex, server->base);
+                OUT_HEX(hash->bytes), server->base);
 }
 
 /* Explains a reply that brings no document, and frees it. */
@@ -605,14 +600,12 @@ static enum tally_err not_served(struct documents_server *server, const struct t
                                  struct http_reply *reply, struct tally_diag *diag)
 {
     const bool erased = states(reply, "erased"), is_damaged = states(reply, "damaged");
-    char hex[HEX_SIZE];
 
     if (!erased && !is_damaged && !states(reply, "missing"))
         return fail_on_reply(server, reply, diag);
     free(reply->body);
     if (is_damaged) return fail_damaged(server, hash, diag);
-    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
-    return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", hex,
+    return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", OUT_HEX(hash->bytes),
                 erased ? "was erased, and is not served by" : "is not in", server->base);
 }
 

@@ -9,7 +9,6 @@
 
 #include "base/fail.h"
 #include "base/text/text.h"
-#include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"

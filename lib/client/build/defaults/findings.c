@@ -258,10 +258,8 @@ static enum tally_err forget_other_version(struct workflow_run *run)
     const json_t *earlier = json_object_get(run->earlier, "refs");
     json_t *refs = json_array();
     const enum tally_err err = refer_to_version(run, refs);
-    bool same = false;
+    const bool same = out_has(earlier, json_array_get(refs, 0));
 
-    for (size_t i = 0; i < json_array_size(earlier) && !same; i++)
-        same = json_equal(json_array_get(earlier, i), json_array_get(refs, 0)) != 0;
     json_decref(refs);
     if (!same) {
         json_decref(run->earlier);
