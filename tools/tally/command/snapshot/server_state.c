@@ -92,29 +92,11 @@ static const char *copy_path(const char *snapshot, uint64_t number, const char *
     return to;
 }
 
-static enum tally_err digest(const char *snapshot, uint64_t number, struct tally_hash *ret_hash,
-                             struct tally_diag *diag)
+static enum tally_err hash_files(const char *folder, const char *part,
+                                 struct tally_hash *ret_hash, struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
     struct hash_state hash;
 
-    hash_begin(&hash);
-    const enum tally_err err =
-        walk(&(struct walk){.hash = &hash}, copy_path(snapshot, number, "", path), ".", diag);
-
-    hash_finish(&hash, ret_hash);
-    return err;
-}
-
-/* ---- saving -------------------------------------------------------------------------- */
-
-static enum tally_err hash_committed(const char *folder, const char *queue,
-                                     struct tally_hash *ret_hash, struct tally_diag *diag)
-{
-    char part[DISK_PATH_MAX];
-    struct hash_state hash;
-
-    (void)snprintf(part, sizeof part, "%s/committed", queue);
     hash_begin(&hash);
     const enum tally_err err = walk(&(struct walk){.hash = &hash}, folder, part, diag);
 
@@ -122,17 +104,22 @@ static enum tally_err hash_committed(const char *folder, const char *queue,
     return err;
 }
 
+/* ---- saving -------------------------------------------------------------------------- */
+
 /* The files of a queue (server/delivery/courier.h) fit together if `committed`, which is copied
  * first, is still the same after the others have been copied. */
 static enum tally_err save_queue(const char *from, const char *queue, const char *to,
                                  struct tally_diag *diag)
 {
+    char committed[DISK_PATH_MAX];
+
+    (void)snprintf(committed, sizeof committed, "%s/committed", queue);
     for (int i = 0; i < QUEUE_TRIES; i++) {
         struct tally_hash copied, now;
         enum tally_err err = walk(&(struct walk){.to = to}, from, queue, diag);
 
-        if (err == TALLY_OK) err = hash_committed(to, queue, &copied, diag);
-        if (err == TALLY_OK) err = hash_committed(from, queue, &now, diag);
+        if (err == TALLY_OK) err = hash_files(to, committed, &copied, diag);
+        if (err == TALLY_OK) err = hash_files(from, committed, &now, diag);
         if (err != TALLY_OK || hash_equal(&copied, &now)) return err;
     }
     return fail(diag, TALLY_E_BUSY,
@@ -207,7 +194,9 @@ enum tally_err server_state_save(const struct server_settings *server, const cha
         err = save_queues(notify, copy_path(snapshot, number, "/notify", path), diag);
     if (err == TALLY_OK && log != NULL)
         err = save_log(log, copy_path(snapshot, number, "/log", path), diag);
-    return err == TALLY_OK ? digest(snapshot, number, &manifest->server_digest, diag) : err;
+    if (err != TALLY_OK) return err;
+    return hash_files(copy_path(snapshot, number, "", path), ".", &manifest->server_digest,
+                      diag);
 }
 
 static int remove_one(const char *path, const struct stat *status, int type, struct FTW *at)
@@ -245,13 +234,14 @@ static enum tally_err verify_copy(const char *snapshot,
     struct tally_hash found;
 
     if (manifest->server == 0) return TALLY_OK;
-    const enum tally_err err = digest(snapshot, manifest->server, &found, diag);
+    const enum tally_err err =
+        hash_files(copy_path(snapshot, manifest->server, "", path), ".", &found, diag);
 
     if (err != TALLY_OK || hash_equal(&found, &manifest->server_digest)) return err;
     return fail(diag, TALLY_E_CORRUPT,
                 "the server's state in '%.120s' is damaged or incomplete; save the snapshot "
                 "again with --server-config",
-                copy_path(snapshot, manifest->server, "", path));
+                path);
 }
 
 enum tally_err server_state_open(struct output *output, const struct source *snapshot,
