@@ -70,12 +70,6 @@ const struct cli_command command_policy_compile = {
 
 /* ---- test ---------------------------------------------------------------------------- */
 
-/* Rule coverage. A PERMIT rule is covered by a case that it permits. Any other rule is covered
- * by a case in which it fails, sets the expected lifetime or finds the expected breach. */
-struct seen {
-    bool rules[POLICY_RULES_MAX];
-};
-
 static bool has(const uint16_t *ids, uint32_t count, uint16_t id)
 {
     for (uint32_t i = 0; i < count; i++)
@@ -100,18 +94,19 @@ static bool finds_breach(const struct policy *policy, const struct policy_rule *
            policy_monitor_rule(rule, &test->view, NULL) == POLICY_REPORT_BREACH;
 }
 
+/* Rule coverage. A PERMIT rule is covered by a case that it permits. Any other rule is covered
+ * by a case in which it fails, sets the expected lifetime or finds the expected breach. */
 static void note_seen(const struct policy *policy, const struct policy_case *test,
-                      const struct policy_decision *decision, struct seen *seen)
+                      const struct policy_decision *decision, bool *seen)
 {
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
         if (rule->effect == POLICY_EFFECT_PERMIT)
-            seen->rules[i] |= decision->permitted_by == rule->id;
+            seen[i] |= decision->permitted_by == rule->id;
         else
-            seen->rules[i] |= has(decision->failed, decision->failed_count, rule->id) ||
-                              sets_lifetime(policy, rule, test) ||
-                              finds_breach(policy, rule, test);
+            seen[i] |= has(decision->failed, decision->failed_count, rule->id) ||
+                       sets_lifetime(policy, rule, test) || finds_breach(policy, rule, test);
     }
 }
 
@@ -207,15 +202,15 @@ static void print_difference(struct cli *cli, const struct policy *policy,
 }
 
 /* Reports the rules that no case covers, and returns their number. */
-static uint32_t print_unseen(struct cli *cli, const struct policy_load *load,
-                             const struct seen *seen, json_t *list)
+static uint32_t print_unseen(struct cli *cli, const struct policy_load *load, const bool *seen,
+                             json_t *list)
 {
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < load->file.policy.rules_count; i++) {
         const struct policy_rule *rule = &load->file.policy.rules[i];
 
-        if (seen->rules[i]) continue;
+        if (seen[i]) continue;
         count++;
         (void)json_array_append_new(list, json_string(rule->name));
         if (!cli_flag(cli, "json"))
@@ -234,7 +229,7 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
     const struct policy *policy = &load->file.policy;
     json_t *results = json_array(), *unseen = json_array();
     struct policy_decision decision;
-    struct seen seen = {{false}};
+    bool seen[POLICY_RULES_MAX] = {false};
     uint32_t failures = 0;
     enum tally_err err = TALLY_OK;
 
@@ -242,13 +237,13 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
         const struct policy_case *test = &load->cases.cases[i];
 
         policy_decide(policy, &test->view, &decision, NULL);
-        note_seen(policy, test, &decision, &seen);
+        note_seen(policy, test, &decision, seen);
         (void)json_array_append_new(results, json_case(policy, test, &decision));
         if (as_expected(policy, test, &decision)) continue;
         failures++;
         if (!cli_flag(cli, "json")) print_difference(cli, policy, test, &decision);
     }
-    const uint32_t unseen_count = print_unseen(cli, load, &seen, unseen);
+    const uint32_t unseen_count = print_unseen(cli, load, seen, unseen);
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, json_pack("{s:i, s:i, s:O, s:O}", "cases",
                                               (int)load->cases.count, "failures", (int)failures,

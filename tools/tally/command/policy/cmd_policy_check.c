@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "explain/policy_load.h"
 #include "explain/policy_result.h"
@@ -31,31 +32,28 @@ static const char *where(const struct policy *policy, const struct policy_findin
                          char to[WHERE_SIZE])
 {
     const uint32_t facts = policy_event_facts(finding->event);
-    size_t at = (size_t)snprintf(to, WHERE_SIZE, "%s", policy_event(finding->event)->name);
+    struct text text = text_begin(to, WHERE_SIZE);
 
+    text_put(&text, "%s", policy_event(finding->event)->name);
     if ((facts & FACT_ENVIRONMENT) != 0)
-        at += (size_t)snprintf(to + at, WHERE_SIZE - at, ", %s",
-                               finding->environment < policy->environments_count
-                                   ? policy->environments[finding->environment]
-                                   : "another environment");
+        text_put(&text, ", %s",
+                 finding->environment < policy->environments_count
+                     ? policy->environments[finding->environment]
+                     : "another environment");
     if (finding->tier != 0)
-        at += (size_t)snprintf(to + at, WHERE_SIZE - at, ", tier %s",
-                               policy_word_text(POLICY_WORD_TIER, finding->tier));
+        text_put(&text, ", tier %s", policy_word_text(POLICY_WORD_TIER, finding->tier));
     if (finding->kind != 0)
-        (void)snprintf(to + at, WHERE_SIZE - at, ", kind %s",
-                       policy_word_text(POLICY_WORD_KIND, finding->kind));
+        text_put(&text, ", kind %s", policy_word_text(POLICY_WORD_KIND, finding->kind));
     return to;
 }
 
 static void name_persons(const struct policy_load *load, uint64_t persons, char to[WHERE_SIZE])
 {
-    size_t at = 0;
+    struct text text = text_begin(to, WHERE_SIZE);
 
-    to[0] = '\0';
-    for (uint32_t i = 0; i < load->cases.persons_count && at < WHERE_SIZE; i++)
+    for (uint32_t i = 0; i < load->cases.persons_count; i++)
         if ((persons >> i & 1) != 0)
-            at += (size_t)snprintf(to + at, WHERE_SIZE - at, "%s%s", at == 0 ? "" : ", ",
-                                   load->cases.persons[i].id);
+            text_put(&text, "%s%s", text.at == 0 ? "" : ", ", load->cases.persons[i].id);
 }
 
 /* Returns why nobody can satisfy a rule, and the remedy. */
@@ -74,17 +72,17 @@ static const char *why_closed(const struct policy_finding *finding)
 }
 
 static void describe_idle(const char *clause, const char *rule, const char *events,
-                          char to[TEXT_SIZE])
+                          struct text *to)
 {
-    (void)snprintf(to, TEXT_SIZE,
-                   "%s has no effect in rule '%s', because the rule never matches %s; move the "
-                   "clause to a rule that does",
-                   clause, rule, events);
+    text_put(to,
+             "%s has no effect in rule '%s', because the rule never matches %s; move the "
+             "clause to a rule that does",
+             clause, rule, events);
 }
 
 /* Describes a problem and its remedy. */
 static void describe(const struct policy_load *load, const struct policy_finding *finding,
-                     char to[TEXT_SIZE])
+                     struct text *to)
 {
     const struct policy *policy = &load->file.policy;
     const struct policy_rule *rule =
@@ -97,21 +95,21 @@ static void describe(const struct policy_load *load, const struct policy_finding
     (void)where(policy, finding, location);
     switch (finding->type) {
     case POLICY_FINDING_NEVER_MATCHES:
-        (void)snprintf(
-            to, TEXT_SIZE,
+        text_put(
+            to,
             "rule '%s' can never match: none of its event types has all the facts and subjects "
             "that it matches on; remove one of these conditions, or the rule",
             name);
         return;
     case POLICY_FINDING_EVENT_UNUSED:
-        (void)snprintf(to, TEXT_SIZE,
-                       "rule '%s' can never match %s: events of this type have no %s; remove "
-                       "the type from the rule",
-                       name, policy_event(finding->event)->name, fact_name(finding->fact));
+        text_put(to,
+                 "rule '%s' can never match %s: events of this type have no %s; remove "
+                 "the type from the rule",
+                 name, policy_event(finding->event)->name, fact_name(finding->fact));
         return;
     case POLICY_FINDING_CONTRADICTION:
-        (void)snprintf(
-            to, TEXT_SIZE,
+        text_put(
+            to,
             "rule '%s' can never be satisfied: it requires %s, which another clause forbids",
             name, asked);
         return;
@@ -125,34 +123,33 @@ static void describe(const struct policy_load *load, const struct policy_finding
         describe_idle("licences", name, "an event that uses a version or starts a run", to);
         return;
     case POLICY_FINDING_NEVER_PERMITS:
-        (void)snprintf(to, TEXT_SIZE,
-                       "rule '%s' never permits anything: every event that it matches also "
-                       "matches a forbid rule without clauses; narrow that forbid rule",
-                       name);
+        text_put(to,
+                 "rule '%s' never permits anything: every event that it matches also "
+                 "matches a forbid rule without clauses; narrow that forbid rule",
+                 name);
         return;
     case POLICY_FINDING_GATE_ROLE:
     case POLICY_FINDING_GATE_APPROVALS:
     case POLICY_FINDING_GATE_EVIDENCE:
-        (void)snprintf(to, TEXT_SIZE,
-                       "nobody can satisfy rule '%s' (%s): it requires %s, but %s", name,
-                       location, asked, why_closed(finding));
+        text_put(to, "nobody can satisfy rule '%s' (%s): it requires %s, but %s", name,
+                 location, asked, why_closed(finding));
         return;
     case POLICY_FINDING_LOCK_OUT:
-        (void)snprintf(to, TEXT_SIZE,
-                       "lock-out: under this policy nobody could append %s; permit it for "
-                       "someone, and make sure that enough people can approve it",
-                       policy_event(finding->event)->name);
+        text_put(to,
+                 "lock-out: under this policy nobody could append %s; permit it for "
+                 "someone, and make sure that enough people can approve it",
+                 policy_event(finding->event)->name);
         return;
     case POLICY_FINDING_NARROW:
         name_persons(load, finding->persons, asked);
-        (void)snprintf(to, TEXT_SIZE,
-                       "note: nobody could satisfy rule '%s' (%s) if the person whom it "
-                       "excludes is one of: %s",
-                       name, location, asked);
+        text_put(to,
+                 "note: nobody could satisfy rule '%s' (%s) if the person whom it "
+                 "excludes is one of: %s",
+                 name, location, asked);
         return;
     case POLICY_FINDING_CUT:
-        (void)snprintf(to, TEXT_SIZE, "note: only the first %d combinations of %s were checked",
-                       POLICY_SURVEY_CELLS_MAX, policy_event(finding->event)->name);
+        text_put(to, "note: only the first %d combinations of %s were checked",
+                 POLICY_SURVEY_CELLS_MAX, policy_event(finding->event)->name);
         return;
     }
 }
@@ -212,8 +209,9 @@ static void tell(struct report *report, const struct policy_findings *findings,
         const struct policy_finding *finding = &findings->items[i];
         const struct config_location location = location_of(load, finding);
         const bool note = policy_finding_is_note(finding->type);
+        struct text description = text_begin(text, sizeof text);
 
-        describe(load, finding, text);
+        describe(load, finding, &description);
         *(note ? &report->notes : &report->wrong) += 1;
         if (cli_flag(report->cli, "json"))
             (void)json_array_append_new(
