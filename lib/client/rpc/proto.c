@@ -64,58 +64,24 @@ static const void *value_at(const ProtobufCMessage *message,
                                                      : *member;
 }
 
-static bool strings_valid(const ProtobufCMessage *message)
+/* Checks in every nested message that strings are UTF-8 and, if strict, that no field is
+ * unknown. The root has depth 1. */
+/* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
+static bool tree_valid(const ProtobufCMessage *message, bool strict, unsigned depth)
 {
+    if (depth > DEPTH_MAX || (strict && message->n_unknown_fields > 0)) return false;
     for (unsigned f = 0; f < message->descriptor->n_fields; f++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[f];
-        if (field->type != PROTOBUF_C_TYPE_STRING) continue;
-        const size_t count = values_count(message, field);
-        for (size_t i = 0; i < count; i++) {
-            const char *text = value_at(message, field, i);
-            if (!bytes_utf8(text, strlen(text))) return false;
+        const bool nested = field->type == PROTOBUF_C_TYPE_MESSAGE;
+
+        if (!nested && field->type != PROTOBUF_C_TYPE_STRING) continue;
+        for (size_t i = 0; i < values_count(message, field); i++) {
+            const void *value = value_at(message, field, i);
+
+            if (nested ? value != NULL && !tree_valid(value, strict, depth + 1)
+                       : !bytes_utf8(value, strlen(value)))
+                return false;
         }
-    }
-    return true;
-}
-
-/* The next sub-message of `at->message` after the position in `at`; NULL when there is none. */
-struct position {
-    const ProtobufCMessage *message;
-    unsigned field;
-    size_t value;
-};
-
-static const ProtobufCMessage *next_message(struct position *at)
-{
-    const ProtobufCMessageDescriptor *descriptor = at->message->descriptor;
-
-    for (; at->field < descriptor->n_fields; at->field++, at->value = 0) {
-        const ProtobufCFieldDescriptor *field = &descriptor->fields[at->field];
-        if (field->type != PROTOBUF_C_TYPE_MESSAGE) continue;
-        if (at->value >= values_count(at->message, field)) continue;
-        return value_at(at->message, field, at->value++);
-    }
-    return NULL;
-}
-
-/* Checks in every nested message that strings are UTF-8 and, if strict, that no field is
- * unknown. */
-static bool tree_valid(const ProtobufCMessage *root, bool strict)
-{
-    struct position positions[DEPTH_MAX];
-    size_t depth = 1;
-
-    positions[0] = (struct position){.message = root};
-    if ((strict && root->n_unknown_fields > 0) || !strings_valid(root)) return false;
-    while (depth > 0) {
-        const ProtobufCMessage *message = next_message(&positions[depth - 1]);
-        if (message == NULL) {
-            depth--;
-            continue;
-        }
-        if ((strict && message->n_unknown_fields > 0) || !strings_valid(message)) return false;
-        if (depth == DEPTH_MAX) return false;
-        positions[depth++] = (struct position){.message = message};
     }
     return true;
 }
@@ -134,7 +100,7 @@ enum tally_err proto_decode(const void *descriptor, struct bytes bytes, size_t s
     ProtobufCMessage *message = protobuf_c_message_unpack(
         descriptor, &allocator, bytes.size, bytes.data != NULL ? bytes.data : (uint8_t[1]){0});
     if (message == NULL && capped.exhausted) return TALLY_E_NO_MEMORY;
-    if (message == NULL || !tree_valid(message, reading == PROTO_STRICT))
+    if (message == NULL || !tree_valid(message, reading == PROTO_STRICT, 1))
         return fail(diag, TALLY_E_MALFORMED,
                     "the data is not a valid protobuf message of the expected type");
     /* The size differs if the parser dropped anything (a repeated value, the rest of a string
