@@ -109,23 +109,15 @@ static json_t *json_of(const struct public_file *file, const struct tally_hash *
 {
     const struct bytes key = pubkey_bytes(&file->key), origin = pubkey_origin(key);
     char code[PUBLIC_FILE_CODE_SIZE];
-    json_t *object = json_pack("{s:s, s:s, s:o, s:s}", "name", file->name, "type",
-                               pubkey_type_name(pubkey_type(key)), "key_id",
-                               out_json_hex(id->bytes, sizeof id->bytes), "code",
-                               public_file_code(file, code));
-    int status = 0;
+    const bool is_passkey = file->credential_size > 0;
 
-    if (origin.size > 0)
-        status |= json_object_set_new(object, "origin",
-                                      json_stringn((const char *)origin.data, origin.size));
-    if (file->credential_size > 0) {
-        status |= json_object_set_new(object, "ledger_id",
-                                      out_json_hex(file->ledger_id.bytes, TALLY_HASH_BYTES));
-        status |= json_object_set_new(object, "backup_eligible", json_boolean(file->synced));
-    }
-    if (status == 0) return object;
-    json_decref(object);
-    return NULL;
+    return json_pack(
+        "{s:s, s:s, s:o, s:s, s:o*, s:o*, s:o*}", "name", file->name, "type",
+        pubkey_type_name(pubkey_type(key)), "key_id", out_json_hex(id->bytes, sizeof id->bytes),
+        "code", public_file_code(file, code), "origin",
+        origin.size > 0 ? json_stringn((const char *)origin.data, origin.size) : NULL,
+        "ledger_id", is_passkey ? out_json_hex(file->ledger_id.bytes, TALLY_HASH_BYTES) : NULL,
+        "backup_eligible", is_passkey ? json_boolean(file->synced) : NULL);
 }
 
 static enum tally_err run_show(struct cli *cli)
