@@ -50,22 +50,20 @@ enum tally_err level_need(struct ledger *ledger, uint32_t level, struct tally_di
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     const struct store_put put = {
         .family = STORE_META, .key = codec_key_level(), .value = bytes_of(value, sizeof value)};
-    enum tally_err err;
 
     bytes_put_u32(&writer, level);
-    err = store_put(ledger->store, &put, 1, diag);
+    const enum tally_err err = store_put(ledger->store, &put, 1, diag);
     return err == TALLY_OK ? adopt_level(ledger, level, diag) : err;
 }
 
 enum tally_err ledger_read_level(struct store *store, uint32_t *ret_level,
                                  struct tally_diag *diag)
 {
-    struct bytes_reader reader;
     struct store_value value;
     const enum tally_err err = store_get(store, STORE_META, codec_key_level(), &value, diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
-    reader = bytes_reader(value.data, value.size);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
     *ret_level = bytes_get_u32(&reader);
     store_value_free(&value);
     return bytes_reader_done(&reader) ? TALLY_OK : TALLY_E_CORRUPT;
@@ -87,7 +85,6 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t
     struct entry_key key;
     struct tally_hash hash;
     enum tally_err err;
-    uint32_t count;
 
     ASSERT(leaf.size > 0 && leaf.size <= LIMIT_RECORD_SIZE);
     if (bytes_equal(leaf, ledger->expected))
@@ -96,7 +93,7 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t
         hash_leaf(leaf.data, leaf.size, &hash);
     ledger->expected = (struct bytes){0}; /* the caller owns its memory */
     ledger->leaf = hash;
-    count = merkle_append(&ledger->frontier, &hash, nodes);
+    const uint32_t count = merkle_append(&ledger->frontier, &hash, nodes);
     memcpy(locator, hash.bytes, sizeof hash.bytes);
     err = locators_add(&ledger->locators, &ledger->govern.entries, ledger->applied.size,
                        bytes_of(locator, size));
@@ -113,12 +110,11 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t
 
 enum tally_err ledger_add_record(struct ledger *ledger, struct record *record)
 {
-    struct bytes leaf;
     uint8_t *value;
 
     record->index = ledger->applied.size;
     record->time_ms = ledger->applied.time_ms;
-    leaf = record_encode(record, ledger->scratch);
+    struct bytes leaf = record_encode(record, ledger->scratch);
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
     value = arena_alloc(ledger->scratch, CODEC_INLINE_HEAD + leaf.size);
     if (value == NULL) return TALLY_E_NO_MEMORY;
@@ -454,11 +450,10 @@ enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier 
                               struct tally_diag *diag)
 {
     struct ledger *ledger = NULL;
-    enum tally_err err;
 
     if (store_last(store) == 0)
         return fail(diag, TALLY_E_NOT_FOUND, "the database contains no ledger");
-    err = store_whole(store, diag);
+    enum tally_err err = store_whole(store, diag);
     if (err == TALLY_OK) err = open_empty(store, &ledger);
     if (err == TALLY_OK) ledger->tree = tree;
     /* Without a tree, the store is a view of the past, in which the search passes later ids. */
@@ -495,11 +490,10 @@ static enum tally_err create_block(struct store *store, struct bytes data,
     const struct store_append append = {
         .hard_state = &hard_state, .blocks = &block, .blocks_count = 1};
     const struct store_append sync = {.hard_state = &hard_state};
-    enum tally_err err;
 
     if (store_last(store) != 0)
         return fail(diag, TALLY_E_CONFLICT, "the database already contains a ledger");
-    err = store_append(store, &append, diag);
+    enum tally_err err = store_append(store, &append, diag);
     if (err == TALLY_OK) err = apply_first(store, data, diag);
     /* Sync again to make the applied state durable. Otherwise a power failure could leave a log
      * without the ledger's identity. */
@@ -550,13 +544,12 @@ static enum tally_err is_derived_fully(struct store *store, bool *ret_all,
 {
     struct applied applied;
     struct store_value value;
-    struct bytes_reader reader;
     enum tally_err err = ledger_read_applied(store, &applied, diag);
 
     if (err == TALLY_OK) err = store_get(store, STORE_META, codec_key_kept(), &value, diag);
     *ret_all = false;
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    reader = bytes_reader(value.data, value.size);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
     *ret_all = bytes_get_u32(&reader) == LEDGER_DERIVED_VERSION &&
                bytes_get_u64(&reader) == applied.block;
     store_value_free(&value);

@@ -81,13 +81,12 @@ enum tally_err older_serving(struct tally_client *client,
     const struct rpc_request request = {
         .kind = RPC_LIVE,
         .live = {query->environment, query->after, query->endpoint, query->weights}};
-    enum tally_err err;
 
     /* An older node can continue only after a whole endpoint; other positions have a space. */
     if (query->strict || query->next_level ||
         (query->after != NULL && strchr(query->after, ' ') != NULL))
         return TALLY_E_MALFORMED;
-    err = client_perform(client, &request, 0, ret_result, diag);
+    enum tally_err err = client_perform(client, &request, 0, ret_result, diag);
     if (err != TALLY_OK) return err;
     err = serving_of_live(query, *ret_result);
     if (err != TALLY_OK) client_result_free(*ret_result);

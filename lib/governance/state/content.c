@@ -88,9 +88,8 @@ enum tally_err test_has_failed(const struct entries *entries, const struct test 
                                bool *ret_failed)
 {
     struct bytes value;
-    enum tally_err err;
+    const enum tally_err err = entry_get(entries, key_of_test(NULL, test, NEW_KEY), &value);
 
-    err = entry_get(entries, key_of_test(NULL, test, NEW_KEY), &value);
     *ret_failed = value.data != NULL;
     return err;
 }

@@ -33,12 +33,11 @@ static enum tally_err get_item(struct bytes_reader *reader, struct arena *arena,
                                struct delegation *ret_item)
 {
     struct event_delegation *terms = &ret_item->terms;
-    enum tally_err err;
 
     bytes_get_copy(reader, ret_item->event.bytes, sizeof ret_item->event.bytes);
     ret_item->index = bytes_get_u64(reader);
     terms->expires_ms = bytes_get_u64(reader);
-    err = get_texts(reader, arena, &terms->scopes, &terms->scopes_count);
+    const enum tally_err err = get_texts(reader, arena, &terms->scopes, &terms->scopes_count);
     return err == TALLY_OK ? get_texts(reader, arena, &terms->types, &terms->types_count) : err;
 }
 
@@ -46,10 +45,9 @@ enum tally_err delegations_get(const struct entries *entries, const char *servic
                                struct delegations *ret_delegations)
 {
     struct bytes value;
-    enum tally_err err;
 
     ret_delegations->count = 0;
-    err = entry_get(entries, KEY_OF_TEXT('D', service), &value);
+    enum tally_err err = entry_get(entries, KEY_OF_TEXT('D', service), &value);
     if (err != TALLY_OK || value.data == NULL) return err;
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     const uint32_t count = bytes_get_u8(&reader);

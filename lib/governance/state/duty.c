@@ -176,7 +176,6 @@ static enum tally_err find_commitments(const struct entries *entries,
 enum tally_err commitments_get(const struct entries *entries, const struct tally_hash *event,
                                struct commitment **ret_items, uint32_t *ret_count)
 {
-    struct bytes_reader reader;
     struct bytes value;
     const enum tally_err err = find_commitments(entries, event, &value);
 
@@ -186,7 +185,7 @@ enum tally_err commitments_get(const struct entries *entries, const struct tally
     *ret_count = (uint32_t)(value.size / COMMITMENT_SIZE);
     *ret_items = arena_alloc(entries->arena, *ret_count * sizeof **ret_items);
     if (*ret_items == NULL) return TALLY_E_NO_MEMORY;
-    reader = bytes_reader(value.data, value.size);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count; i++) {
         uint8_t flags;
 

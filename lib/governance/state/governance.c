@@ -94,9 +94,8 @@ enum tally_err policy_get(const struct entries *entries, uint64_t version,
 {
     const size_t head = sizeof ret_digest->bytes;
     struct bytes value;
-    enum tally_err err;
+    const enum tally_err err = entry_get(entries, KEY_OF_NUMBER('g', "", version, 8), &value);
 
-    err = entry_get(entries, KEY_OF_NUMBER('g', "", version, 8), &value);
     if (err != TALLY_OK) return err;
     if (value.size < head) return entry_damaged(entries, "policy");
     memcpy(ret_digest->bytes, value.data, head);

@@ -192,10 +192,9 @@ enum tally_err in_use_add(const struct entries *entries, enum in_use_list which,
 {
     const struct list list = list_of(entries, which, version, environment);
     struct link own, head;
-    enum tally_err err;
 
     if (version[0] == '\0' || environment.size == 0) return TALLY_OK;
-    err = link_get(&list, version, &own);
+    enum tally_err err = link_get(&list, version, &own);
     if (err == TALLY_OK && own.uses > 0) err = join_links(&list, own.newer, own.older);
     if (err == TALLY_OK) err = link_get(&list, "", &head);
     own.uses = which == IN_USE_SERVING ? own.uses + 1 : 1;
@@ -209,10 +208,9 @@ enum tally_err in_use_remove(const struct entries *entries, enum in_use_list whi
 {
     const struct list list = list_of(entries, which, version, environment);
     struct link own;
-    enum tally_err err;
 
     if (version[0] == '\0' || environment.size == 0) return TALLY_OK;
-    err = link_get(&list, version, &own);
+    enum tally_err err = link_get(&list, version, &own);
     if (err != TALLY_OK || own.uses == 0) return err;
     if (--own.uses > 0) return link_put(&list, version, own);
     err = join_links(&list, own.newer, own.older);
@@ -255,11 +253,10 @@ enum tally_err in_use_find(const struct entries *entries, const char *version,
                            struct bytes environment, const char **ret_version)
 {
     struct list list = list_of(entries, IN_USE_SERVING, version, environment);
-    enum tally_err err;
 
     *ret_version = NULL;
     if (environment.size == 0) return TALLY_OK;
-    err = find_newest(&list, version, ret_version);
+    const enum tally_err err = find_newest(&list, version, ret_version);
     list.which = IN_USE_APPROVED;
     return err == TALLY_OK && *ret_version == NULL ? find_newest(&list, version, ret_version)
                                                    : err;

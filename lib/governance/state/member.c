@@ -53,15 +53,13 @@ enum tally_err former_config_put(const struct entries *entries, struct bytes con
 enum tally_err pending_config_get(const struct entries *entries, struct bytes *ret_config,
                                   uint64_t *ret_index)
 {
-    struct bytes_reader reader;
     struct bytes value;
-    enum tally_err err;
 
     *ret_config = (struct bytes){0};
     *ret_index = 0;
-    err = entry_get(entries, KEY_OF_META("pending"), &value);
+    const enum tally_err err = entry_get(entries, KEY_OF_META("pending"), &value);
     if (err != TALLY_OK || value.data == NULL) return err;
-    reader = bytes_reader(value.data, value.size);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
     if (bytes_get_u8(&reader) == 0) return TALLY_OK;
     *ret_index = bytes_get_u64(&reader);
     if (reader.bad || value.size == PENDING_HEAD)

@@ -167,14 +167,12 @@ static bool decode_key(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     struct ledger_key *key = ret;
-    uint8_t ends;
-    size_t rest;
 
     key->public_key.size = SIGN_PUBLIC_BYTES;
     bytes_get_copy(&reader, key->public_key.data, SIGN_PUBLIC_BYTES);
     key->line = bytes_get_u32(&reader);
     key->enrolled_index = bytes_get_u64(&reader);
-    ends = bytes_get_u8(&reader);
+    uint8_t ends = bytes_get_u8(&reader);
     key->revoked_index = bytes_get_u64(&reader);
     if (ends >= KEY_TYPED) {
         ends -= KEY_TYPED;
@@ -185,7 +183,7 @@ static bool decode_key(struct bytes value, void *ret)
     }
     key->revoked = ends >= 1;
     key->rotated = ends == 2;
-    rest = reader.size - reader.at;
+    const size_t rest = reader.size - reader.at;
     if (rest > LIMIT_SUBJECT_SIZE) return false;
     bytes_get_copy(&reader, key->principal, rest);
     key->principal[rest] = '\0';

@@ -76,10 +76,9 @@ struct bytes shown_part(struct bytes key, struct bytes value)
 struct bytes shown_value(struct bytes key, struct bytes part, struct arena *arena)
 {
     static const uint8_t no_list[8]; /* an empty list */
-    uint8_t *value;
 
     if (key.data[0] != 's') return arena_copy(arena, part);
-    value = arena_alloc(arena, part.size + sizeof no_list);
+    uint8_t *value = arena_alloc(arena, part.size + sizeof no_list);
     if (value == NULL) return (struct bytes){0};
     memcpy(value, part.data, part.size);
     memcpy(value + part.size, no_list, sizeof no_list);

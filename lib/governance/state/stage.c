@@ -41,11 +41,10 @@ enum tally_err request_get(const struct entries *entries, const struct tally_has
                            bool *ret_found, struct request *ret_request)
 {
     struct entry_key key;
-    enum tally_err err;
 
     entry_key_numbered('q', name->bytes, sizeof name->bytes, 0, 1, &key);
     ret_request->name = *name;
-    err = request_read(entries, ret_found, ret_request);
+    enum tally_err err = request_read(entries, ret_found, ret_request);
     if (err != TALLY_OK || *ret_found) return err;
     err = entry_read(entries, &key, "repeated request", entry_decode_hash, &ret_request->name,
                      ret_found);
@@ -160,7 +159,6 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE + 1 + 32], position[32 + 2];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct bytes_writer position_writer = bytes_writer(position, sizeof position);
-    enum tally_err err;
 
     bytes_put_u8(&writer, APPROVAL_VERSION);
     bytes_put(&writer, approval->event.bytes, 32);
@@ -173,8 +171,8 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
         bytes_put(&writer, approval->reviewed.inputs.bytes, 32);
     }
     ASSERT(!writer.bad);
-    err = entry_put(entries, KEY_OF_HASH_AND('q', request, number, 2),
-                    bytes_of(value, writer.at));
+    const enum tally_err err = entry_put(entries, KEY_OF_HASH_AND('q', request, number, 2),
+                                         bytes_of(value, writer.at));
     bytes_put(&position_writer, request->bytes, sizeof request->bytes);
     bytes_put_u16(&position_writer, (uint16_t)number);
     return err == TALLY_OK ? entry_put(entries, KEY_OF_HASH('c', &approval->event),

@@ -230,10 +230,9 @@ static bool decode_position(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     struct event_position *position = ret;
-    uint8_t allowed;
 
     position->index = bytes_get_u64(&reader);
-    allowed = bytes_get_u8(&reader);
+    uint8_t allowed = bytes_get_u8(&reader);
     position->allowed = allowed == 1;
     position->type = bytes_get_u16(&reader);
     position->list = bytes_get_u64(&reader);
@@ -316,10 +315,9 @@ static enum tally_err newest_get(const struct entries *entries, const char *acto
 {
     const struct bytes who = id_of(actor);
     struct bytes value;
-    enum tally_err err;
 
     entry_key_make('m', who.data, who.size, ret_key);
-    err = entry_get(entries, ret_key, &value);
+    const enum tally_err err = entry_get(entries, ret_key, &value);
     memset(ret_id, 0, ID_SIZE);
     if (err != TALLY_OK || value.data == NULL) return err;
     if (value.size != ID_SIZE) return entry_damaged(entries, "event id");
@@ -350,10 +348,9 @@ enum tally_err event_id_put(const struct entries *entries, const uint8_t id[ID_S
 {
     uint8_t newest[ID_SIZE] = {0};
     struct entry_key key;
-    enum tally_err err;
 
     key_of_id(id, actor, &key);
-    err = entry_put_number(entries, &key, index);
+    enum tally_err err = entry_put_number(entries, &key, index);
     if (err == TALLY_OK) err = newest_get(entries, actor, &key, newest);
     if (err != TALLY_OK || memcmp(id, newest, ID_SIZE) <= 0) return err;
     return entry_put(entries, &key, bytes_of(id, ID_SIZE));

@@ -115,10 +115,9 @@ enum tally_err approval_check_open(const struct entries *entries, uint64_t index
 {
     struct approval_check *checker = ret_checker;
     bool found;
-    enum tally_err err;
 
     memset(checker, 0, sizeof *checker);
-    err = govern_open(&checker->govern);
+    enum tally_err err = govern_open(&checker->govern);
     if (err != TALLY_OK) return err;
     checker->govern.entries = *entries;
     checker->govern.index = index;

@@ -165,7 +165,6 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
     static const char every[] = "model/";
     const char *after = asking->query->after;
     struct entry_key first, from;
-    enum tally_err err;
 
     entry_key_make('x', every, strlen(every), &first);
     from = first;
@@ -174,7 +173,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
         uint8_t *end = memrchr(from.data, '/', from.size);
         if (end != NULL) *end = 0;
     }
-    err = add_scanned(asking, &first, &from, &result->next);
+    const enum tally_err err = add_scanned(asking, &first, &from, &result->next);
     if (err != TALLY_OK || text_or_null(after) != NULL ||
         text_or_null(asking->query->environment) != NULL)
         return err;

@@ -119,10 +119,9 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
 {
     struct arena *arena = govern->entries.arena;
     struct decide_verdict *verdict = arena_zalloc(arena, 1, sizeof *verdict);
-    enum tally_err err;
 
     if (verdict == NULL) return TALLY_E_NO_MEMORY;
-    err = govern_gather(govern, batch, batch->events, facts);
+    const enum tally_err err = govern_gather(govern, batch, batch->events, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, batch->events, verdict);
     result->allowed = verdict->allowed;

@@ -56,13 +56,12 @@ enum tally_err ledger_prove_subject(struct store *store, struct state_tree *stat
     const struct entries stored = entries_stored(store, arena, diag);
     struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
     struct governance governance;
-    struct entries entries;
     struct subject_state subject_state;
     enum tally_err err;
 
     if (notes == NULL) return TALLY_E_NO_MEMORY;
     notes->from = &stored;
-    entries = status_entries(notes, arena, diag);
+    struct entries entries = status_entries(notes, arena, diag);
     err = governance_get(&entries, &governance); /* it holds the Config version */
     if (err == TALLY_OK) err = subject_state_of(&entries, subject, &subject_state);
     return err == TALLY_OK ? ledger_prove_notes(state_tree, size, notes, arena, ret_extra, diag)
@@ -177,13 +176,12 @@ static enum tally_err find_root(const struct entries *entries,
                                 struct tally_hash *ret_root)
 {
     struct subject_state subject_state;
-    enum tally_err err;
 
     if (query->manifest_root != NULL) {
         memcpy(ret_root->bytes, query->manifest_root, sizeof ret_root->bytes);
         return TALLY_OK;
     }
-    err = subject_state_of(entries, query->version, &subject_state);
+    const enum tally_err err = subject_state_of(entries, query->version, &subject_state);
     *ret_root = subject_state.manifest_root;
     if (err != TALLY_OK || subject_state.registered) return err;
     return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", query->version);
@@ -350,12 +348,11 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     const struct entries noted = status_entries(&proving->notes, stored->arena, stored->diag);
     struct eligibility_question question;
     struct status_answer unlimited;
-    enum tally_err err;
 
     (void)applied;
     proving->notes.from = stored;
     proving->notes.count = 0;
-    err = resolve(stored, &noted, proving->asked, &question);
+    enum tally_err err = resolve(stored, &noted, proving->asked, &question);
     question.time_ms = proving->checkpoint_ms;
     if (err == TALLY_OK) err = status_find(&noted, &question, &proving->found);
     if (err == TALLY_OK)

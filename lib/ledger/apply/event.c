@@ -236,10 +236,9 @@ enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint3
 {
     struct ledger *ledger = apply->ledger;
     const struct event *event = &batch->events[position];
-    enum tally_err err;
 
     arena_reset(ledger->scratch, 0);
-    err = govern_gather(ledger_govern(ledger, apply->diag), batch, event, facts);
+    enum tally_err err = govern_gather(ledger_govern(ledger, apply->diag), batch, event, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, event, ret_verdict);
     err = add_event(apply, event, part, position, ret_verdict, record);
@@ -328,10 +327,9 @@ static enum tally_err apply_batch(struct apply *apply, const struct batch *batch
 {
     const struct entries *entries = &ledger_govern(apply->ledger, apply->diag)->entries;
     enum ingress_ids ids = INGRESS_CONFLICT;
-    enum tally_err err;
 
     arena_reset(apply->ledger->scratch, 0);
-    err = ingress_authentic(entries, batch);
+    enum tally_err err = ingress_authentic(entries, batch);
     if (err == TALLY_E_MALFORMED) return void_batch(apply, batch, BATCH_FAULT_MALFORMED);
     if (err == TALLY_E_SIGNATURE) return void_batch(apply, batch, BATCH_FAULT_SIGNATURE);
     if (err == TALLY_E_UNKNOWN_KEY) return void_batch(apply, batch, VOID_UNKNOWN_KEY);

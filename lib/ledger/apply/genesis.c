@@ -40,7 +40,6 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
                                           .registration = event->hash};
     char subject[LIMIT_SUBJECT_SIZE + 1] = "principal/";
     struct entry_key key;
-    enum tally_err err;
 
     if (principal == NULL) return TALLY_E_NO_MEMORY;
     strncat(subject, from->id, LIMIT_NAME_SIZE);
@@ -49,7 +48,7 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
         principal->roles[principal->roles_count++] =
             (struct held_role){.name = text_bytes(from->roles[i])};
     }
-    err = enroll(ledger, subject, from, principal, governance);
+    enum tally_err err = enroll(ledger, subject, from, principal, governance);
     if (err == TALLY_OK) err = principal_put(&ledger->govern.entries, subject, principal);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++)
         err = policy_admins_keep(&ledger->govern.entries, subject, principal,
@@ -92,10 +91,9 @@ static enum tally_err put_ledger(struct ledger *ledger, const struct event *even
     struct root_keys root = {.threshold = genesis->root_threshold,
                              .count = genesis->root_keys_count,
                              .set_by = event->hash};
-    enum tally_err err;
 
     memcpy(root.keys, genesis->root_keys, root.count * sizeof root.keys[0]);
-    err = root_keys_put(entries, &root);
+    enum tally_err err = root_keys_put(entries, &root);
     if (err == TALLY_OK && genesis->reader_authorities.size > 0)
         err = reading_change(entries, &genesis->reader_authorities, (struct bytes){0}, 0);
     if (err == TALLY_OK) err = governance_put(entries, governance);
@@ -130,12 +128,11 @@ enum tally_err apply_genesis(struct apply *apply)
     uint8_t value[CODEC_LOCATOR_MAX];
     struct record record;
     struct event event;
-    enum tally_err err;
 
     if (facts == NULL) return TALLY_E_NO_MEMORY;
     arena_reset(ledger->scratch, 0);
     (void)ledger_govern(ledger, apply->diag);
-    err = record_decode(apply->body, ledger->block, &record, apply->diag);
+    enum tally_err err = record_decode(apply->body, ledger->block, &record, apply->diag);
     if (err == TALLY_OK) err = record_event(&record, ledger->block, &event, apply->diag);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK || event.type != EVENT_LEDGER_GENESIS || record.index != 0 ||

@@ -99,13 +99,12 @@ enum tally_err ledger_barred(struct store *store, const struct batch *batch,
     struct signer_state *signers;
     struct governance governance;
     struct tally_hash root;
-    enum tally_err err;
 
     *ret_barred = (struct ledger_barred){0};
     if (first->actor[0] == '\0') return TALLY_OK; /* signed by the root keys */
     signers = arena_zalloc(arena, batch->signers_count, sizeof *signers);
     if (signers == NULL) return TALLY_E_NO_MEMORY;
-    err = governance_get(&entries, &governance);
+    enum tally_err err = governance_get(&entries, &governance);
     if (err != TALLY_OK) return err;
     const struct compromises compromises = compromises_of(&governance);
     for (uint32_t i = 0; i < batch->signers_count; i++) {

@@ -164,10 +164,9 @@ static enum tally_err rebuild_genesis(struct bytes body, struct arena *arena,
     struct record *record = arena_alloc(arena, sizeof *record);
     struct event event;
     struct bytes *keys;
-    enum tally_err err;
 
     if (record == NULL) return TALLY_E_NO_MEMORY;
-    err = record_decode(body, arena, record, diag);
+    enum tally_err err = record_decode(body, arena, record, diag);
     if (err == TALLY_OK) err = record_event(record, arena, &event, diag);
     if (err != TALLY_OK) return as_damage(err);
     keys = arena_zalloc(arena, record->event.signers_count, sizeof *keys);
@@ -303,12 +302,11 @@ enum tally_err ledger_read_event(struct store *store, uint64_t index, struct are
 {
     struct record *record;
     struct ledger_leaf leaf;
-    enum tally_err err;
 
     arena_reset(scratch, 0);
     record = arena_alloc(scratch, sizeof *record);
     if (record == NULL) return TALLY_E_NO_MEMORY;
-    err = ledger_read_leaf(store, index, scratch, &leaf, diag);
+    enum tally_err err = ledger_read_leaf(store, index, scratch, &leaf, diag);
     if (err == TALLY_OK) err = record_decode(leaf.record, scratch, record, diag);
     return err == TALLY_OK ? record_event(record, scratch, ret_event, diag) : err;
 }

@@ -219,10 +219,9 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
 {
     struct store_value value;
     struct entry_key key;
-    enum tally_err err;
 
     codec_key_chunk(list->subject_state->list, chunk, &key);
-    err = store_get(list->store, STORE_INDEX, codec_bytes(&key), &value, diag);
+    enum tally_err err = store_get(list->store, STORE_INDEX, codec_bytes(&key), &value, diag);
     if (err == TALLY_OK) {
         if (value.size == sizeof list->entries) {
             memcpy(list->entries, value.data, sizeof list->entries);

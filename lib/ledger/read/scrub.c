@@ -19,7 +19,6 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
 {
     const uint64_t index = scrub->frontier.size;
     struct merkle_node nodes[MERKLE_LEVELS];
-    uint32_t count;
     enum tally_err err =
         index < scrub->records ? TALLY_OK : ledger_read_size(store, &scrub->records, diag);
 
@@ -32,7 +31,7 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
     err = ledger_read_next_leaf(store, index, arena, &scrub->leaf, diag);
     if (err == TALLY_E_NOT_FOUND) return damaged(diag, "the stored location", index);
     if (err != TALLY_OK) return err;
-    count = merkle_append(&scrub->frontier, &scrub->leaf.hash, nodes);
+    const uint32_t count = merkle_append(&scrub->frontier, &scrub->leaf.hash, nodes);
     for (uint32_t i = LOCATORS_LEVEL; i < count; i++) { /* lower nodes derive from leaves */
         struct tally_hash stored;
 

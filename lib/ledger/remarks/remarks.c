@@ -162,7 +162,6 @@ static enum tally_err is_registered(const struct remarks *remarks, const char *p
 {
     const enum event_subject_kind kind = event_subject_kind(path, NULL);
     struct subject_state state;
-    enum tally_err err;
 
     if (kind == SUBJECT_PRINCIPAL) {
         struct principal *principal = arena_alloc(remarks->before.arena, sizeof *principal);
@@ -170,7 +169,7 @@ static enum tally_err is_registered(const struct remarks *remarks, const char *p
         if (principal == NULL) return TALLY_E_NO_MEMORY;
         return principal_get(&remarks->before, path, ret_registered, principal);
     }
-    err = subject_state_of(&remarks->before, path, &state);
+    const enum tally_err err = subject_state_of(&remarks->before, path, &state);
     /* No event registers these two kinds, and the genesis can contain a policy. */
     *ret_registered = state.registered || kind == SUBJECT_POLICY ||
                       (kind == SUBJECT_LEDGER && state.events > 0);

@@ -222,13 +222,12 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     struct genesis *genesis = arena_alloc(replay->arena, sizeof *genesis);
     struct tally_hash ledger_id;
     struct bytes file, record, block;
-    enum tally_err err;
 
     if (item->record.kind != RECORD_EVENT || item->event.type != EVENT_LEDGER_GENESIS)
         return fail(diag, TALLY_E_MISMATCH, "the first record is not a ledger.genesis event");
     file = genesis_unseal(&item->record, &item->event, replay->arena);
     if (genesis == NULL || file.data == NULL) return TALLY_E_NO_MEMORY;
-    err = genesis_decode(file, replay->arena, genesis, diag);
+    enum tally_err err = genesis_decode(file, replay->arena, genesis, diag);
     if (err == TALLY_OK)
         err = genesis_seal(genesis, replay->arena, &record, &ledger_id, &block, diag);
     if (err != TALLY_OK) return err;
@@ -458,11 +457,10 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
     const struct entries stored = entries_stored(replay->store, arena, diag);
     struct governance governance;
-    enum tally_err err;
 
     if (notes == NULL) return TALLY_E_NO_MEMORY;
     if (!has_tree(replay)) return TALLY_E_LEVEL;
-    err = replay_flush(replay, diag);
+    enum tally_err err = replay_flush(replay, diag);
     if (err != TALLY_OK) return err;
     notes->from = &stored;
     const struct entries entries = status_entries(notes, arena, diag);

@@ -65,11 +65,10 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
 {
     const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
     enum ingress_ids ids = INGRESS_CONFLICT;
-    enum tally_err err;
 
     if (!hash_equal(&batch->events[0].ledger_id, &replay->ledger->govern.ledger_id))
         return fail(diag, TALLY_E_WRONG_LEDGER, "the event was created for a different ledger");
-    err = ingress_authentic(entries, batch);
+    enum tally_err err = ingress_authentic(entries, batch);
     if (err == TALLY_OK) err = ingress_known(entries, batch, &ids);
     if (err != TALLY_OK || ids == INGRESS_NEW) return err;
     return fail(diag, TALLY_E_CONFLICT, "the event id was already used");
@@ -82,12 +81,11 @@ enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *
     const uint64_t newest_ms = applied->time_ms;
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
     struct batch batch;
-    enum tally_err err;
 
     ASSERT(!replay_waits(replay));
     batch_if_signed(event, signers, &batch);
     arena_reset(replay->ledger->scratch, 0);
-    err = check_authentic(replay, &batch, diag);
+    enum tally_err err = check_authentic(replay, &batch, diag);
     if (err != TALLY_OK) return err;
     if (time_ms > newest_ms) applied->time_ms = time_ms;
     err = report_decision(replay, &batch, 0, NULL, diag);
@@ -116,9 +114,8 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
     struct principal *found = &replay->facts->actor;
     struct ledger_key key;
     bool is_there = false;
-    enum tally_err err;
+    enum tally_err err = principal_get(entries, principal, &is_there, found);
 
-    err = principal_get(entries, principal, &is_there, found);
     if (err != TALLY_OK) return err;
     if (!is_there || found->keys_count == 0)
         return fail(diag, TALLY_E_UNKNOWN_KEY,

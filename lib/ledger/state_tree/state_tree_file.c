@@ -108,7 +108,6 @@ static bool fetch(struct state_tree *state_tree, struct side *side,
                   const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
 {
     struct fork *fork;
-    size_t middle;
 
     if (count == 0 || hash_is_zero(&side->hash)) return true;
     if (side->node == NULL) {
@@ -123,7 +122,7 @@ static bool fetch(struct state_tree *state_tree, struct side *side,
     }
     if (side->node->leaves_count > 0) return true;
     fork = (struct fork *)side->node;
-    middle = state_tree_part(leaves, count, depth);
+    const size_t middle = state_tree_part(leaves, count, depth);
     return fetch(state_tree, &fork->sides[0], leaves, middle, depth + 1) &&
            fetch(state_tree, &fork->sides[1], leaves + middle, count - middle, depth + 1);
 }

@@ -77,10 +77,9 @@ static void fill_add(void *context, struct bytes key, struct bytes value)
 {
     struct fill_leaves *leaves = context;
     const uint32_t since = shown_since(key);
-    struct bytes part;
 
     if (since <= leaves->above || since > leaves->up_to) return;
-    part = shown_part(key, value);
+    struct bytes part = shown_part(key, value);
     if (part.data != NULL) shown_leaf(key, part, next_leaf(leaves));
 }
 
@@ -268,13 +267,11 @@ static enum tally_err read_noted(struct ledger *ledger, struct tally_hash *ret_r
     struct store_value noted;
     const enum tally_err err =
         store_get(ledger->store, STORE_META, codec_key_state_tree(), &noted, diag);
-    struct bytes_reader reader;
-    bool whole;
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
-    reader = bytes_reader(noted.data, noted.size);
+    struct bytes_reader reader = bytes_reader(noted.data, noted.size);
     bytes_get_copy(&reader, ret_root->bytes, sizeof *ret_root);
-    whole = bytes_reader_done(&reader);
+    const bool whole = bytes_reader_done(&reader);
     store_value_free(&noted);
     return whole ? TALLY_OK : TALLY_E_CORRUPT;
 }
@@ -354,11 +351,10 @@ enum tally_err ledger_state_tree_restore(struct ledger *ledger, struct tally_dia
 enum tally_err ledger_wait(struct ledger *ledger, struct tally_diag *diag)
 {
     struct ledger_mapping *mapping = ledger->mapping;
-    enum tally_err err;
 
     if (mapping == NULL) return TALLY_OK;
     (void)pthread_join(mapping->thread, NULL);
-    err = mapping->err;
+    const enum tally_err err = mapping->err;
     if (err != TALLY_OK && diag != NULL) *diag = mapping->diag;
     free(mapping);
     ledger->mapping = NULL;

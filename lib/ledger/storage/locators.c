@@ -20,10 +20,9 @@ enum tally_err locators_get(const struct entries *entries, uint64_t index,
 {
     struct entry_key key;
     struct bytes value;
-    enum tally_err err;
 
     codec_key_page(first_of(index), &key);
-    err = entry_get(entries, &key, &value);
+    enum tally_err err = entry_get(entries, &key, &value);
     if (err != TALLY_OK) return err;
     if (value.data != NULL) {
         struct bytes_reader page = bytes_reader(value.data, value.size);

@@ -485,7 +485,6 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
                          struct bytes value)
 {
     const uint64_t hash = hash_of(state, family, key);
-    struct slot *slot;
     enum tally_err err;
 
     if (is_discarded(state, family)) return TALLY_OK;
@@ -493,7 +492,7 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
     if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
-    slot = find_slot(state, hash, family, key);
+    struct slot *slot = find_slot(state, hash, family, key);
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* An event hash is worth caching only once it is looked up. It is written only once, so the
      * value that a lookup caches stays valid. */
@@ -529,18 +528,16 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
 {
     const uint64_t hash = hash_of(state, family, key);
     struct store_value stored;
-    const struct slot *slot;
     struct bytes value;
-    enum tally_err err;
 
     if (is_event_id(family, key) && recent_ids_new(&state->ids, id_beginning(key), hash))
         return TALLY_E_NOT_FOUND;
     if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
     }
-    slot = find_slot(state, hash, family, key);
+    const struct slot *slot = find_slot(state, hash, family, key);
     if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
-    err = store_get(state->store, family, key, &stored, diag);
+    enum tally_err err = store_get(state->store, family, key, &stored, diag);
     /* state_set does not write event hashes through. */
     if (err == TALLY_E_NOT_FOUND && cacheable(family, key) && key.data[0] != 'e')
         cache_absent(state, hash, key);

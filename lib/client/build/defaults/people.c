@@ -65,13 +65,11 @@ enum tally_err find_own_key(struct workflow_run *run)
 enum tally_err find_root_keys(struct workflow_run *run)
 {
     struct history history = {0};
-    const struct history_event *set_by;
-    enum tally_err err;
 
     if (workflow_has(run, "previous")) return TALLY_OK;
-    err = find_history(run, run->subject, 0, &history);
+    const enum tally_err err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
-    set_by = history_newest(&history, EVENT_ROOT_ROTATED);
+    const struct history_event *set_by = history_newest(&history, EVENT_ROOT_ROTATED);
     if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);
     if (set_by == NULL)
         return context_failf(run->context, TALLY_E_NOT_FOUND,

@@ -124,16 +124,14 @@ enum tally_err overrides_get(const struct entries *entries, const struct tally_h
                              uint32_t *ret_count, struct override **ret_overrides)
 {
     struct bytes value;
-    struct bytes_reader reader;
-    enum tally_err err;
+    const enum tally_err err = entry_get(entries, OVERRIDES_KEY(weights), &value);
 
-    err = entry_get(entries, OVERRIDES_KEY(weights), &value);
     if (err != TALLY_OK) return err;
     *ret_count = (uint32_t)(value.size / OVERRIDE_SIZE);
     /* Allocate capacity for one more. */
     *ret_overrides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_overrides);
     if (*ret_overrides == NULL) return TALLY_E_NO_MEMORY;
-    reader = bytes_reader(value.data, value.size);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count && !reader.bad; i++)
         decode_override(&reader, &(*ret_overrides)[i]);
     return bytes_reader_done(&reader)
@@ -266,9 +264,8 @@ enum tally_err lineage_known(const struct entries *entries, const struct tally_h
                              bool *ret_known)
 {
     struct bytes value;
-    enum tally_err err;
+    const enum tally_err err = entry_get(entries, KEY_OF_HASH('l', root), &value);
 
-    err = entry_get(entries, KEY_OF_HASH('l', root), &value);
     *ret_known = value.data != NULL;
     return err;
 }

@@ -103,7 +103,6 @@ enum tally_err change_carry_out(struct change *change, const char *action,
     char subject[LIMIT_SUBJECT_SIZE + 1];
     const bool new_log_key =
         cli_has(change->cli, "new-log-key") && cli_flag(change->cli, "new-log-key");
-    json_t *draft;
     enum tally_err err = choose_policy(change, member);
 
     if (err != TALLY_OK) return err;
@@ -113,10 +112,10 @@ enum tally_err change_carry_out(struct change *change, const char *action,
             "--new-log-key requires feature level 3; at lower levels each member has its own "
             "log key, which is retired with the member, so omit the option");
     (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
-    draft = json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject,
-                      "ledger_member_changed", "action", action, "member", member_json(member),
-                      "publication_policy", change->next.publication, "config_version",
-                      out_json_number(now->config.version + 1));
+    json_t *draft = json_pack(
+        "{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject, "ledger_member_changed", "action",
+        action, "member", member_json(member), "publication_policy", change->next.publication,
+        "config_version", out_json_number(now->config.version + 1));
     if (draft == NULL) return cli_fail(change->cli, TALLY_E_NO_MEMORY, NULL);
     if (new_log_key)
         (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),

@@ -146,7 +146,6 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
 {
     const char *root = cli_text(cli, "root"), *base = cli_text(cli, "base");
     struct question *question = ret_question;
-    enum tally_err err;
 
     *question = (struct question){.asked.strict = cli_flag(cli, "strict"),
                                   .artifact.directory = directory};
@@ -159,7 +158,7 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
     if (directory != NULL || root != NULL)
         question->asked.check.manifest_root = question->artifact.manifest.root.bytes;
     if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;
-    err = take_names(cli, question);
+    enum tally_err err = take_names(cli, question);
     if (err == TALLY_OK && base != NULL) err = take_base(cli, base, accept_name, question);
     /* A strict gate reads the tensors itself, and a base has no behaviour to compare. */
     if (err == TALLY_OK)
