@@ -506,9 +506,8 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
     struct block_header header;
     struct tally_hash hash = {0};
 
-    if (block_header_decode(block, &header, diag) == TALLY_OK) {
+    if (block_header_decode(block, &header, diag) == TALLY_OK)
         hash_leaf(block_body(block).data, block_body(block).size, &hash);
-    }
     if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1)
         return fail(diag, TALLY_E_CORRUPT, "the block is not the genesis block of this ledger");
     return create_block(store, block, diag);

@@ -50,9 +50,8 @@ enum tally_err reading_change(const struct entries *entries, const struct bytes 
     reading.changes++;
     if (authorities != NULL) reading.authorities = *authorities;
     if (err == TALLY_OK) err = reading_put(entries, &reading);
-    for (size_t i = 0; i < serials.size / sizeof(uint64_t) && err == TALLY_OK; i++) {
+    for (size_t i = 0; i < serials.size / sizeof(uint64_t) && err == TALLY_OK; i++)
         err = entry_put_number(entries, serial_key(bytes_get_u64(&reader), NEW_KEY), index);
-    }
     return err;
 }
 

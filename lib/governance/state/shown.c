@@ -90,9 +90,8 @@ static struct bytes owning_subject(struct bytes path)
 {
     size_t size = 0;
 
-    for (int words = 0; size < path.size && path.data[size] != 0; size++) {
+    for (int words = 0; size < path.size && path.data[size] != 0; size++)
         if (path.data[size] == '/' && ++words == 2) break;
-    }
     return bytes_of(path.data, size);
 }
 

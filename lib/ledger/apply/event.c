@@ -370,13 +370,12 @@ enum tally_err apply_events(struct apply *apply)
     for (uint32_t i = 0; i < body.parts_count && err == TALLY_OK; i++) {
         const struct body_part *part = &body.parts[i];
 
-        if (part->fault != BATCH_FAULT_NONE && part->events == NULL) { /* from the cache */
+        if (part->fault != BATCH_FAULT_NONE && part->events == NULL) /* from the cache */
             err = void_batch(apply, &part->batch, (uint8_t)part->fault);
-        } else if (part->fault != BATCH_FAULT_NONE) {
+        else if (part->fault != BATCH_FAULT_NONE)
             err = void_events(apply, part->events, part->events_count, (uint8_t)part->fault);
-        } else {
+        else
             err = apply_batch(apply, &part->batch, i, facts);
-        }
     }
     apply->result->events = apply->events;
     return err;

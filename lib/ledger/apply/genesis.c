@@ -71,9 +71,8 @@ static enum tally_err add_principals(struct ledger *ledger, const struct event *
     enum tally_err err = TALLY_OK;
 
     if (genesis->principals_count == 0) return TALLY_OK;
-    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++)
         err = add_principal(ledger, event, &genesis->principals[i], governance);
-    }
     if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
     subject_state_key("principal", strlen("principal"), &key);
     return err != TALLY_OK ? err : effects_subject_state_put(ledger, &key, &subject_state);

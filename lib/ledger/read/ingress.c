@@ -27,9 +27,8 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
         if (err != TALLY_OK) return err;
         failed = arena_alloc(results, sizeof *failed * locator.failed_count);
         if (failed == NULL) return TALLY_E_NO_MEMORY;
-        for (uint16_t k = 0; k < locator.failed_count; k++) {
+        for (uint16_t k = 0; k < locator.failed_count; k++)
             failed[k] = codec_failed(&locator, k);
-        }
         result->time_ms = locator.time_ms;
         result->policy_version = locator.policy;
         result->failed_rules = failed;

@@ -223,11 +223,10 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
     codec_key_chunk(list->subject_state->list, chunk, &key);
     enum tally_err err = store_get(list->store, STORE_INDEX, codec_bytes(&key), &value, diag);
     if (err == TALLY_OK) {
-        if (value.size == sizeof list->entries) {
+        if (value.size == sizeof list->entries)
             memcpy(list->entries, value.data, sizeof list->entries);
-        } else {
+        else
             err = TALLY_E_CORRUPT;
-        }
         store_value_free(&value);
     }
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT)
@@ -268,11 +267,10 @@ static enum tally_err bisect(struct list *list, uint64_t from, uint64_t *ret_pos
         const enum tally_err err = entry_at(list, middle, &entry, diag);
 
         if (err != TALLY_OK) return err;
-        if (entry.index < from) {
+        if (entry.index < from)
             low = middle + 1;
-        } else {
+        else
             high = middle;
-        }
     }
     *ret_position = low;
     return TALLY_OK;
@@ -289,11 +287,10 @@ static enum tally_err find_subject_state(struct store *store, const char *subjec
 
     if (err != TALLY_OK) return err;
     const struct entries entries = entries_stored(store, arena, diag);
-    if (subject[0] != '\0') {
+    if (subject[0] != '\0')
         subject_state_key(subject, strlen(subject), &key);
-    } else {
+    else
         subject_state_key_type(type, &key);
-    }
     err = subject_state_get(&entries, &key, ret_found, ret_subject_state);
     arena_close(arena);
     return err;
@@ -370,9 +367,8 @@ enum tally_err ledger_read_list(struct store *store, const char *subject, uint32
         bool found = false;
 
         err = find_subject_state(store, subject, type, &found, &subject_state, diag);
-        if (err == TALLY_OK && found) {
+        if (err == TALLY_OK && found)
             err = collect_indexes(&list, type, from, to, limit, ret_indexes, &count, diag);
-        }
         if (err != TALLY_OK) return err;
     }
     *ret_count = count;

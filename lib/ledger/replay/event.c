@@ -231,9 +231,8 @@ static enum tally_err explain(const struct record *record, const struct decide_v
 
 static bool failed(const struct record_decision *decision, uint16_t rule)
 {
-    for (uint32_t i = 0; i < decision->failed_rules_count; i++) {
+    for (uint32_t i = 0; i < decision->failed_rules_count; i++)
         if (decision->failed_rules[i] == rule) return true;
-    }
     return false;
 }
 

@@ -254,9 +254,8 @@ bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leave
 
     if (count == 0) return state_tree_fetch(state_tree, leaves, 0);
     qsort(leaves, count, sizeof *leaves, state_tree_compare);
-    for (size_t i = 1; i < count; i++) {
+    for (size_t i = 1; i < count; i++)
         if (state_tree_compare(&leaves[kept], &leaves[i]) != 0) leaves[++kept] = leaves[i];
-    }
     count = kept + 1;
     if (!state_tree_fetch(state_tree, leaves, count)) return false;
     if (state_tree->merge_capacity < count + BUCKET_MAX) {

@@ -449,9 +449,8 @@ enum tally_err state_add(struct ledger_state *state, enum store_family family, s
 
     ASSERT(key.size > 0);
     if (is_discarded(state, family)) return TALLY_OK;
-    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
-    }
     copy = arena_alloc(state->arena, key.size + value.size);
     if (copy == NULL) return TALLY_E_NO_MEMORY;
     memcpy(copy, key.data, key.size);
@@ -489,9 +488,8 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
 
     if (is_discarded(state, family)) return TALLY_OK;
     /* Grow first, because growing moves the slots. */
-    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow_puts(state) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
-    }
     struct slot *slot = find_slot(state, hash, family, key);
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* An event hash is worth caching only once it is looked up. It is written only once, so the
@@ -532,9 +530,8 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
 
     if (is_event_id(family, key) && recent_ids_new(&state->ids, id_beginning(key), hash))
         return TALLY_E_NOT_FOUND;
-    if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
+    if (cacheable(family, key) && cache_get(state, hash, key, &value))
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
-    }
     const struct slot *slot = find_slot(state, hash, family, key);
     if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
     enum tally_err err = store_get(state->store, family, key, &stored, diag);
