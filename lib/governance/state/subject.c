@@ -52,38 +52,31 @@ size_t subject_state_encode(const struct subject_state *subject_state,
     return writer.at;
 }
 
-static void get_head(struct bytes_reader *reader, struct subject_state *ret_subject_state)
+bool subject_state_decode(struct bytes value, void *ret)
 {
-    const uint8_t flags = bytes_get_u8(reader);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct subject_state *subject_state = ret;
+    const uint8_t flags = bytes_get_u8(&reader);
 
-    *ret_subject_state =
+    *subject_state =
         (struct subject_state){.has_head = (flags & SUBJECT_STATE_HEAD) != 0,
                                .registered = (flags & SUBJECT_STATE_REGISTERED) != 0,
                                .has_bytes = (flags & SUBJECT_STATE_BYTES) != 0,
                                .ended = (flags & SUBJECT_STATE_ENDED) != 0,
                                .failed = (flags & SUBJECT_STATE_FAILED) != 0};
-    if (flags >= 2 * SUBJECT_STATE_FAILED) reader->bad = true;
-    ret_subject_state->list = bytes_get_u64(reader);
-    ret_subject_state->events = bytes_get_u64(reader);
-    ret_subject_state->records = bytes_get_u64(reader);
-    if (ret_subject_state->records > 0)
-        bytes_get_copy(reader, ret_subject_state->story.bytes, 32);
-    if (ret_subject_state->has_head) {
-        ret_subject_state->head_index = bytes_get_u64(reader);
-        bytes_get_copy(reader, ret_subject_state->head.bytes, 32);
+    if (flags >= 2 * SUBJECT_STATE_FAILED) reader.bad = true;
+    subject_state->list = bytes_get_u64(&reader);
+    subject_state->events = bytes_get_u64(&reader);
+    subject_state->records = bytes_get_u64(&reader);
+    if (subject_state->records > 0) bytes_get_copy(&reader, subject_state->story.bytes, 32);
+    if (subject_state->has_head) {
+        subject_state->head_index = bytes_get_u64(&reader);
+        bytes_get_copy(&reader, subject_state->head.bytes, 32);
     }
-    if (ret_subject_state->registered)
-        bytes_get_copy(reader, ret_subject_state->registration.bytes, 32);
-    if (ret_subject_state->has_bytes)
-        bytes_get_copy(reader, ret_subject_state->manifest_root.bytes, 32);
-}
-
-bool subject_state_decode(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct subject_state *subject_state = ret;
-
-    get_head(&reader, subject_state);
+    if (subject_state->registered)
+        bytes_get_copy(&reader, subject_state->registration.bytes, 32);
+    if (subject_state->has_bytes)
+        bytes_get_copy(&reader, subject_state->manifest_root.bytes, 32);
     subject_state->count = bytes_get_u64(&reader);
     bytes_get_copy(&reader, subject_state->tail,
                    subject_state->count % LIST_CHUNK * LIST_ENTRY_SIZE);
@@ -237,10 +230,9 @@ static bool decode_position(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     struct event_position *position = ret;
-    uint8_t allowed;
 
     position->index = bytes_get_u64(&reader);
-    allowed = bytes_get_u8(&reader);
+    uint8_t allowed = bytes_get_u8(&reader);
     position->allowed = allowed == 1;
     position->type = bytes_get_u16(&reader);
     position->list = bytes_get_u64(&reader);
@@ -323,10 +315,9 @@ static enum tally_err newest_get(const struct entries *entries, const char *acto
 {
     const struct bytes who = id_of(actor);
     struct bytes value;
-    enum tally_err err;
 
     entry_key_make('m', who.data, who.size, ret_key);
-    err = entry_get(entries, ret_key, &value);
+    const enum tally_err err = entry_get(entries, ret_key, &value);
     memset(ret_id, 0, ID_SIZE);
     if (err != TALLY_OK || value.data == NULL) return err;
     if (value.size != ID_SIZE) return entry_damaged(entries, "event id");
@@ -357,10 +348,9 @@ enum tally_err event_id_put(const struct entries *entries, const uint8_t id[ID_S
 {
     uint8_t newest[ID_SIZE] = {0};
     struct entry_key key;
-    enum tally_err err;
 
     key_of_id(id, actor, &key);
-    err = entry_put_number(entries, &key, index);
+    enum tally_err err = entry_put_number(entries, &key, index);
     if (err == TALLY_OK) err = newest_get(entries, actor, &key, newest);
     if (err != TALLY_OK || memcmp(id, newest, ID_SIZE) <= 0) return err;
     return entry_put(entries, &key, bytes_of(id, ID_SIZE));

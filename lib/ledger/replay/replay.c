@@ -39,26 +39,18 @@ enum { REASON_SIGNERS = 3, REASON_SIGNATURE = 4, REASON_UNKNOWN_KEY = 5, REASON_
 
 enum { HEAD_SIZE = 64 };
 
-/* Check that `head` starts a well-formed event, and get its ledger id. Every event is longer
- * than the prefix that a Void record keeps. */
-static bool head_ledger(struct bytes head, const uint8_t **ret_ledger_id)
-{
-    static const uint8_t begin[] = {0x08, 0x01, 0x12, 0x20};
-
-    if (head.size < HEAD_SIZE || memcmp(head.data, begin, sizeof begin) != 0) return false;
-    *ret_ledger_id = head.data + sizeof begin;
-    return true;
-}
-
-/* Check that a Void record is plausible, as far as its leaf shows. */
+/* Check that a Void record is plausible, as far as its leaf shows. Every well-formed event is
+ * longer than the prefix that the record keeps. */
 static enum tally_err check_void(struct ledger_replay *replay, const struct replay_item *item,
                                  struct tally_diag *diag)
 {
+    static const uint8_t begin[] = {0x08, 0x01, 0x12, 0x20};
     const struct tally_hash *own = &replay->ledger->govern.ledger_id;
     const uint8_t reason = item->record.void_.reason;
-    const uint8_t *ledger_id = NULL;
-    const bool event = head_ledger(item->record.void_.head, &ledger_id);
-    const bool ours = event && memcmp(ledger_id, own->bytes, sizeof own->bytes) == 0;
+    const struct bytes head = item->record.void_.head;
+    const bool event = head.size >= HEAD_SIZE && memcmp(head.data, begin, sizeof begin) == 0;
+    const bool ours =
+        event && memcmp(head.data + sizeof begin, own->bytes, sizeof own->bytes) == 0;
 
     if (!replay->voids.open) {
         replay->voids = (struct replay_void_run){.open = true,
@@ -230,13 +222,12 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     struct genesis *genesis = arena_alloc(replay->arena, sizeof *genesis);
     struct tally_hash ledger_id;
     struct bytes file, record, block;
-    enum tally_err err;
 
     if (item->record.kind != RECORD_EVENT || item->event.type != EVENT_LEDGER_GENESIS)
         return fail(diag, TALLY_E_MISMATCH, "the first record is not a ledger.genesis event");
     file = genesis_unseal(&item->record, &item->event, replay->arena);
     if (genesis == NULL || file.data == NULL) return TALLY_E_NO_MEMORY;
-    err = genesis_decode(file, replay->arena, genesis, diag);
+    enum tally_err err = genesis_decode(file, replay->arena, genesis, diag);
     if (err == TALLY_OK)
         err = genesis_seal(genesis, replay->arena, &record, &ledger_id, &block, diag);
     if (err != TALLY_OK) return err;
@@ -307,16 +298,12 @@ static enum tally_err push_config(struct apply *apply, const struct replay_item 
     err = apply_config(apply);
     if (err != TALLY_OK || hash_equal(&apply->ledger->leaf, &item->hash)) return err;
     if (pending.size == 0)
-        tally_diag_set(
-            apply->diag,
-            "no event authorised a change of the cluster configuration at this point");
-    else
-        tally_diag_set(
-            apply->diag,
-            "the record should contain the cluster configuration that record %" PRIu64
-            " authorised",
-            by);
-    return TALLY_E_MISMATCH;
+        return fail(apply->diag, TALLY_E_MISMATCH,
+                    "no event authorised a change of the cluster configuration at this point");
+    return fail(apply->diag, TALLY_E_MISMATCH,
+                "the record should contain the cluster configuration that record %" PRIu64
+                " authorised",
+                by);
 }
 
 static enum tally_err push_term(struct ledger_replay *replay, struct apply *apply,
@@ -430,12 +417,9 @@ enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
 {
     struct subject_state subject_state;
-    bool found;
-
-    arena_reset(replay->ledger->scratch, 0);
     const enum tally_err err =
-        subject_state_find(&ledger_govern(replay->ledger, diag)->entries, subject,
-                           strlen(subject), &found, &subject_state);
+        subject_state_of(replay_entries(replay, diag), subject, &subject_state);
+
     if (err == TALLY_OK) *ret_records = subject_state.records;
     return err;
 }
@@ -473,21 +457,18 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
     const struct entries stored = entries_stored(replay->store, arena, diag);
     struct governance governance;
-    enum tally_err err;
 
     if (notes == NULL) return TALLY_E_NO_MEMORY;
     if (!has_tree(replay)) return TALLY_E_LEVEL;
-    err = replay_flush(replay, diag);
+    enum tally_err err = replay_flush(replay, diag);
     if (err != TALLY_OK) return err;
     notes->from = &stored;
     const struct entries entries = status_entries(notes, arena, diag);
     err = governance_get(&entries, &governance); /* it holds the Config version */
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct subject_state subject_state;
-        bool found;
 
-        err = subject_state_find(&entries, subjects[i], strlen(subjects[i]), &found,
-                                 &subject_state);
+        err = subject_state_of(&entries, subjects[i], &subject_state);
     }
     return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;
 }
