@@ -330,6 +330,28 @@ def test_a_folder_or_a_workbook_is_not_a_plan(site, capsys):
     assert "tally import --from=tree plan.csv" in capsys.readouterr().err
     assert main([site.source, "plan.xlsx"]) == 1
     assert not Path("plan.xlsx").exists()
+    assert main([site.source, "absent/plan.csv"]) == 7
+    assert "the folder of absent/plan.csv does not exist" in capsys.readouterr().err
+
+
+def test_a_refused_model_adds_to_the_notes_of_each_row(site, monkeypatch):
+    first, second = f"{site.team}/v1", f"{site.team}/v2"
+    site.add(first), site.add(second)
+    site.run(site.source, "--owner=nobody", "--risk-tier=low")
+    site.edit(first, environment="prod")
+    why = "the owner nobody is not a registered principal"
+    rows = site.run("--apply", status=1)
+    assert rows[first]["note"] == f"no environment prod is registered; {why}"
+    assert rows[second]["note"] == why
+    denied = tally_ledger.DryRun(False, (2200,), ("policy_rule",), False, "", None)
+    monkeypatch.setattr(tally_ledger.Ledger, "_dry_run", lambda *_: denied)
+    assert "an author's key" in site.run("--apply", status=1)[second]["note"]
+
+
+def test_a_failed_row_is_the_next_step(site, cluster, capsys):
+    (site.add(f"{site.team}/v1") / "adapter_model.safetensors").write_bytes(b"truncated")
+    assert main([site.source, "--apply", f"--key={cluster.key('author')}", *FILL, "plan.csv"]) == 1
+    assert "next: repair each failed row" in capsys.readouterr().out
 
 
 def test_a_missing_client_is_reported_before_anything_is_recorded(site, ledger, monkeypatch):

@@ -140,6 +140,8 @@ def _report(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, s
         step = f"complete {plan}; --owner, --risk-tier and --base fill all empty cells"
     elif counts["new"]:
         step = f"review {plan}, and run: tally import --apply {plan}"
+    elif counts["failed"]:
+        step = f"repair each failed row or clear its version; then run: tally import --apply {plan}"
     elif any(map(review.unknown_environments, unapproved)):
         step = f"correct the column environment of {plan}, or see: tally help environment register"
     elif any(row.status == "recorded" and row.environment for row in unapproved):

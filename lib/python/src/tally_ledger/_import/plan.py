@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from .._files import replace_file
-from ..errors import ConflictError, InvalidError
+from ..errors import ConflictError, InvalidError, NotFoundError
 from . import names
 from .table import Table, column, guarded, parse, unguarded
 
@@ -75,6 +75,8 @@ class Plan:
             raise InvalidError(f"{path} is a folder, but the plan is a CSV file", how)
         if path.suffix.lower() in (".numbers", ".ods", ".xls", ".xlsx"):
             raise InvalidError(f"{path} names a workbook", "give the plan the suffix .csv")
+        if not path.parent.is_dir():
+            raise NotFoundError(f"the folder of {path} does not exist", "create it first")
         self.path = path
         self.rows: list[Row] = []
         self._data = self._read()

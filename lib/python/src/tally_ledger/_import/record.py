@@ -18,12 +18,12 @@ from ..errors import ConflictError, DeniedError, InvalidError, MismatchError
 from . import sources
 from .bases import hub_name
 from .known import Base
+from .plan import Row
 from .review import attempt
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .plan import Row
     from .review import Review
 
 TEXT_MAX = 1024  # bytes in a text of an event
@@ -42,16 +42,25 @@ class Recorder:
         first = {row.model: row for row in reversed(self._review.having("new")) if row.model}
         absent = [row for row in first.values() if not self._known.model(row.model).owner]
         for row in self._review.steps("checking models", absent):
-            with attempt(row, "incomplete"):
-                expected = self._ledger._dry_run(self._model_event(row))
-                if "owner_absent" in expected.rules:
-                    raise InvalidError(f"the owner {row.owner} is not a registered principal")
-                if not expected.allowed:
-                    why = f"the ledger would not create the model ({', '.join(expected.rules)})"
-                    raise InvalidError(why, expected.why)
-            if row.status == "incomplete":
+            outcome = Row()  # it concerns every row of the model, unlike the row's earlier notes
+            with attempt(outcome, "incomplete"):
+                self._rehearse_model(row)
+            if outcome.status:
                 for other in grouped[row.model]:
-                    other.status, other.note = row.status, row.note
+                    other.remark(outcome.note, outcome.status)
+
+    def _rehearse_model(self, row: Row) -> None:
+        expected = self._ledger._dry_run(self._model_event(row))
+        if "owner_absent" in expected.rules:
+            raise InvalidError(f"the owner {row.owner} is not a registered principal")
+        if any(rule.startswith("policy_") for rule in expected.rules):
+            raise InvalidError(
+                "the policy does not allow this key to create the model",
+                "pass an author's key as --key; `tally model create --dry-run` names the rule",
+            )
+        if not expected.allowed:
+            why = f"the ledger would not create the model ({', '.join(expected.rules)})"
+            raise InvalidError(why, expected.why)
 
     def run(self) -> Iterator[Row]:
         """Yield each new row when it has been recorded or has failed."""
