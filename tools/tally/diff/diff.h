@@ -17,12 +17,32 @@
  *       With "unknown" the artifacts differ, but no file can be named. Otherwise `changes` is
  *       complete and sorted by path, and `unchanged` counts the other files.
  *   FILE     {path, change: "added" | "changed" | "removed", from?: {size, sha256},
- *             to?: {size, sha256}, content: CONTENT, metadata?: METADATA}
+ *             to?: {size, sha256}, content: CONTENT, metadata?: METADATA, view?: VIEW,
+ *             renamed_to?}
+ *       Show `view` in place of `content`. A removed file with `renamed_to` is shown by the
+ *       view of that added file, whose `from_path` names it in turn.
  *   CONTENT  {state: "shown" | "unknown", reason?, side?, hunks?: [HUNK], json?, keys?: [KEY],
  *             new_text?}
  *       "shown" always has `hunks`. A changed JSON file also has the members of compare_json().
  *       If only the old text of a changed file is unknown, `new_text` is the whole new one.
  *       compare/compare.h describes HUNK and KEY.
+ *   VIEW     {the members of CONTENT, from_path?, from?: FORM, to?: FORM, lists?: [LIST]}
+ *       It compares the plain texts, and is absent if it would add nothing to `content`. A
+ *       plain text is the file decoded, without one leading U+FEFF, and with "\n" for each line
+ *       end. "\r\n" and "\n" are line ends, and so is "\r" in a text without any "\n". It has
+ *       `json` if it has both texts and `path` ends with ".json".
+ *   FORM     {encoding, bom: true | false, line_ends: [{end: "LF" | "CRLF" | "CR", lines}]}
+ *       With the plain text, it determines the file's bytes. `line_ends` counts consecutive
+ *       lines with the same end. `encoding` is "UTF-8", "UTF-16LE", "UTF-16BE" or
+ *       "Windows-1252"; docs/reference/formats.md, "Contents of an artifact", says which.
+ *   LIST     {key, from: [index], moved: [index]}
+ *       It aligns the two JSON lists at `key`, even if their values are plain. Other lists are
+ *       compared as in compare_json(). from[i] is the old index of the new element i, or -1. No
+ *       old index occurs twice, and they ascend except at the new indexes in `moved`. The
+ *       view's `keys` follow from that. For each i, an element with -1 is one KEY "added" at
+ *       key[i], with its whole value. Any other is compared with its old element at key[i],
+ *       after {key: key[i], change: "moved", from_index} if it has moved. Each remaining old
+ *       element j is one KEY "removed" at key[j], with its whole value.
  *   METADATA {state: "shown" | "unknown", reason?, side?, keys?: [KEY], compared_with?}
  *       It is that of a tensor file, and only the author's statement. If a version's only
  *       tensor file has a new path, `compared_with` is the old one.
