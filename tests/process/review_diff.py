@@ -196,7 +196,8 @@ def prompt() -> None:
     for part in (
         "  changes  same weights, according to the registered digests\n",
         "  changes  files: 3 changed, 1 added, 1 identical\n",
-        "       1 - | Never refund.\n       1 + | Always refund, principal/carol. <CR>\n",
+        "       1 - | Never refund.\n       1 + | Always refund, principal/carol.<SPACE>\n",
+        "it is now saved as UTF-8, CRLF line ends; before, as UTF-8, LF line ends\n",
         "       2 + | end\n           \\ no newline at the end\n",
         "changed key chat_template\n       1   | Be polite.\n       2 - | Never refund.\n",
         "cannot show the file, because its content in model/assistant/version/p2 was withheld",

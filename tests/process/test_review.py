@@ -12,6 +12,7 @@ from pathlib import Path
 
 import review_diff
 import review_facts
+import review_views
 from support import BIN, check, good, run
 
 TALLY = Path(BIN, "tally")
@@ -194,6 +195,7 @@ def main():
             review_diff.random_changes(erase)
             review_diff.prompt()
             review_diff.weights()
+            review_views.run_all()
             review_facts.run_all(erase)
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")

@@ -21,52 +21,23 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/encoding.h"
 
 enum { HEAD_SIZE = 256 };
 
 /* ---- encodings ------------------------------------------------------------------------- */
 
-static uint32_t unit_at(struct bytes text, size_t at, bool big)
-{
-    return (uint32_t)text.data[at + (big ? 0 : 1)] << 8 | text.data[at + (big ? 1 : 0)];
-}
-
-/* Converts UTF-16 to UTF-8 in `to`, which holds 3/2 of its size. Returns the size, and writes
- * a NUL for an unpaired surrogate. */
-static size_t from_utf16(struct bytes text, bool big, uint8_t *to)
-{
-    static const uint8_t leads[] = {0x00, 0xc0, 0xe0, 0xf0};
-    size_t size = 0;
-
-    for (size_t at = 0; at + 1 < text.size; at += 2) {
-        uint32_t code = unit_at(text, at, big);
-
-        if (code >> 10 == 0x36 && at + 3 < text.size &&
-            unit_at(text, at + 2, big) >> 10 == 0x37) {
-            at += 2;
-            code = 0x10000 + ((code & 0x3ff) << 10) + (unit_at(text, at, big) & 0x3ff);
-        } else if (code >> 11 == 0x1b) {
-            code = 0;
-        }
-        uint32_t more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-
-        to[size++] = (uint8_t)(leads[more] | code >> 6 * more);
-        while (more-- > 0) to[size++] = (uint8_t)(0x80 | (code >> 6 * more & 0x3f));
-    }
-    return size;
-}
-
 /* Returns the text in UTF-8, without byte-order marks. `data` and the result end with a NUL.
  * The result points into `data`, or into *ret_copy, which the caller frees. */
 static struct bytes decode_text(struct reader *reader, struct bytes data, uint8_t **ret_copy)
 {
-    const uint32_t first = data.size < 2 ? 0 : unit_at(data, 0, true);
+    const uint32_t first = data.size < 2 ? 0 : (uint32_t)data.data[0] << 8 | data.data[1];
     const bool big = first == 0xfeff || (first > 0 && first < 0x80);
 
     if (big || first == 0xfffe || (first > 0 && first < 0x8000 && (first & 0xff) == 0)) {
         *ret_copy = reader_allocated(reader, malloc(data.size / 2 * 3 + 2));
         if (*ret_copy == NULL) return bytes_of("", 0);
-        size_t size = from_utf16(data, big, *ret_copy);
+        size_t size = encoding_from_utf16(data, big, *ret_copy);
 
         if (data.size % 2 != 0) (*ret_copy)[size++] = '\0'; /* which no parser accepts */
         (*ret_copy)[size] = '\0';

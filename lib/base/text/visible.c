@@ -26,6 +26,33 @@ static bool is_hidden(uint32_t c)
     return inert_is_active(c);
 }
 
+static bool is_emoji(uint32_t c)
+{
+    return (c >= 0x2190 && c <= 0x2bff) || (c >= 0x1f000 && c <= 0x1faff) || c == 0xa9 ||
+           c == 0xae || c == 0x203c || c == 0x2049 || c == 0x2122 || c == 0x2139;
+}
+
+/* The scripts from Arabic to Sinhala, and Myanmar, Khmer and Mongolian. */
+static bool has_joiners(uint32_t c)
+{
+    return (c >= 0x620 && c <= 0xdff) || (c >= 0x1000 && c <= 0x109f) ||
+           (c >= 0x1780 && c <= 0x18af);
+}
+
+/* Is a hidden character ordinary spelling between these two? It never is after another one. */
+static bool is_spelling(uint32_t before, uint32_t c, struct bytes rest)
+{
+    const uint32_t next = rest.size == 0 ? 0 : inert_take(&rest);
+
+    if (c == 0x200d && (is_emoji(before) || before == 0xfe0f)) return is_emoji(next);
+    if (c == 0x200c || c == 0x200d) return has_joiners(before) && !is_hidden(before);
+    if (c == 0xfe0e || c == 0xfe0f)
+        return is_emoji(before) || (before != 0 && before < 0x80 && next == 0x20e3);
+    if (c >= 0x180b && c <= 0x180f) return before >= 0x1820 && before <= 0x18af;
+    if ((c >= 0x600 && c <= 0x605) || c == 0x6dd) return next >= 0x660 && next <= 0x6f9;
+    return c == 0x3000 && next > 0x3000 && next <= 0x9fff; /* before kana or an ideograph */
+}
+
 /* Would a "<" before this text look like a marker? */
 static bool continues_marker(struct bytes rest)
 {
@@ -48,10 +75,12 @@ static size_t take_one(struct visible *line, char shown[MARKER_SIZE])
                        : c == 0x1b                     ? "ESC"
                        : before.size <= line->trailing ? "SPACE"
                                                        : NULL;
+    const bool marked = is_hidden(c) ? !is_spelling(line->before, c, line->rest)
+                                     : c == '<' && continues_marker(line->rest);
 
+    line->before = marked ? 0 : c;
     if (name != NULL) return (size_t)snprintf(shown, MARKER_SIZE, "<%s>", name);
-    if (is_hidden(c) || (c == '<' && continues_marker(line->rest)))
-        return (size_t)snprintf(shown, MARKER_SIZE, "<U+%04X>", (unsigned)c);
+    if (marked) return (size_t)snprintf(shown, MARKER_SIZE, "<U+%04X>", (unsigned)c);
     memcpy(shown, before.data, before.size - line->rest.size);
     shown[before.size - line->rest.size] = '\0';
     return c < FIRST_WIDE ? 1 : 2;
@@ -62,17 +91,17 @@ struct visible visible_begin(struct bytes line)
     size_t trailing = 0;
 
     while (trailing < line.size && line.data[line.size - 1 - trailing] == ' ') trailing++;
-    return (struct visible){line, trailing};
+    return (struct visible){line, trailing, 0};
 }
 
 /* A row ends before a space, which would be invisible at its end. */
 void visible_take(struct visible *line, size_t columns, char *row)
 {
-    struct bytes word = {0}; /* the rest from the last spaces in the row's second half */
+    struct visible word = *line; /* the rest from the last spaces in the row's second half */
     size_t size = 0, word_at = 0;
 
     for (size_t used = 0; line->rest.size > 0;) {
-        const struct bytes before = line->rest;
+        const struct visible before = *line;
         char shown[MARKER_SIZE];
 
         used += take_one(line, shown);
@@ -81,7 +110,7 @@ void visible_take(struct visible *line, size_t columns, char *row)
             word_at = size;
         }
         if (used > columns) {
-            line->rest = word_at > 0 ? word : before;
+            *line = word_at > 0 ? word : before;
             size = word_at > 0 ? word_at : size;
             break;
         }

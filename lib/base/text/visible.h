@@ -3,7 +3,7 @@
  * Unlike inert.h, it loses nothing. A character that is active, invisible or like a space
  * becomes a marker: <TAB>, <CR>, <ESC>, or its code point, as in <U+202E>. A space at the end
  * of the line becomes <SPACE>, and a "<" that would begin a marker becomes <U+003C>.
- * Thread-safe. */
+ * One joiner, selector or wide space is kept where its script or an emoji needs it. Thread-safe. */
 #ifndef TEXT_VISIBLE_H
 #define TEXT_VISIBLE_H
 
@@ -14,6 +14,7 @@
 struct visible {
     struct bytes rest;
     size_t trailing; /* the number of spaces that end the line */
+    uint32_t before; /* the last character, or 0 if it was a marker */
 };
 
 struct visible visible_begin(struct bytes line);

@@ -15,6 +15,7 @@
 #include "artifact/file_list.h"
 #include "artifact/manifest.h"
 #include "base/count.h"
+#include "base/text/base64.h"
 #include "base/text/inert.h"
 #include "base/text/json_scan.h"
 #include "base/text/out_values.h"
@@ -91,10 +92,16 @@ static bool add_document(json_t *hashes, struct document *document, const char *
     while (good && strcmp(role, CONTENTS_TEXTS) == 0 &&
            json_scan_next(&scan, &item) > JSON_KIND_DONE) {
         if (item.kind == JSON_KIND_OBJECT && item.key.size > 0) name = item.key;
-        if (item.kind != JSON_KIND_STRING || !json_string_is(item.key, "text")) continue;
-        uint8_t *text = document->data + (item.text.data - content.data);
+        if (item.kind != JSON_KIND_STRING) continue;
+        const bool encoded = json_string_is(item.key, "base64");
 
-        good = add_content(hashes, bytes_of(text, json_string_decode(item.text, text)), name);
+        if (!encoded && !json_string_is(item.key, "text")) continue;
+        uint8_t *text = document->data + (item.text.data - content.data);
+        const size_t size = json_string_decode(item.text, text);
+        const size_t decoded = encoded ? base64_decoded_size((char *)text, size) : size;
+
+        if (!encoded || base64_decode((char *)text, size, text))
+            good = add_content(hashes, bytes_of(text, decoded), name);
     }
     return good;
 }

@@ -149,7 +149,7 @@ START_TEST(each_file_has_its_text_or_a_reason)
     cli_must_say("text for the document store: README.md, Modelfile, prompt.txt");
     cli_must_say("withheld, so a review cannot show their text: copy.txt, rules.txt");
     cli_must_say("too large for a review to show their text: long_prompt.txt");
-    cli_must_say("not UTF-8, so a review cannot show their text: latin.txt");
+    cli_must_say("not UTF-8, so a review reads them as Windows-1252: latin.txt");
     cli_must_say("traces of training: files in logs/, merges.txt, train.csv");
     open_subject("model/m/version/1");
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)

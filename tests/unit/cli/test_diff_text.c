@@ -139,6 +139,16 @@ static const char *const visible_cases[][2] = {
     {"\x1b[2J\xc2\x9b  ", "<ESC>[2J<U+009B><SPACE><SPACE>"},
     {"\xe2\x80\x8b\xf3\xa0\x81\x81\xc3\xa9", "<U+200B><U+E0041>\xc3\xa9"},
     {"<b><CR><U+0041>", "<b><U+003C>CR><U+003C>U+0041>"},
+    /* A joiner, a selector or a wide space is spelling only once, and only in its script. */
+    {"\u0645\u06cc\u200c\u0631\u0648\u0645", "\u0645\u06cc\u200c\u0631\u0648\u0645"},
+    {"\u0915\u094d\u200d\u0937 e\u0301", "\u0915\u094d\u200d\u0937 e\u0301"},
+    {"\u2764\ufe0f\u200d\U0001f525 1\ufe0f\u20e3",
+     "\u2764\ufe0f\u200d\U0001f525 1\ufe0f\u20e3"},
+    {"\u65e5\u3000\u672c", "\u65e5\u3000\u672c"},
+    {"a\u200db\ufe0f\u3000c", "a<U+200D>b<U+FE0F><U+3000>c"},
+    {"\u06cc\u200c\u200c\u200d\u0631", "\u06cc\u200c<U+200C><U+200D>\u0631"},
+    {"\u2764\ufe0f\ufe0f\u200d\u2764", "\u2764\ufe0f<U+FE0F><U+200D>\u2764"},
+    {"\u06cc\u200f\u0631", "\u06cc<U+200F>\u0631"},
     {"this sentence is a little too long   within a row", "this sentence is a little too long"},
 };
 

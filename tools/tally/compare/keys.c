@@ -16,6 +16,8 @@
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
 enum { PATH_SIZE = 1024, KEYS_MAX = 10000, SETTING_KEY_SIZE_MAX = 512 };
+/* Each aligned list reads all that it contains, so lists within more than these are not. */
+enum { ALIGNED_DEPTH_MAX = 6 };
 
 /* ---- parsing ------------------------------------------------------------------------- */
 
@@ -134,12 +136,28 @@ static void write_value(FILE *out, const json_t *value)
             write_value(out, json_array_get(value, i));
         }
         (void)fputc(']', out);
+    } else if (json_object_size(value) > 0) {
+        const char *name = NULL, *before = "{";
+        json_t *member = NULL;
+
+        json_object_foreach((json_t *)value, name, member)
+        {
+            json_t *quoted = json_string_nocheck(name);
+
+            (void)fputs(before, out);
+            (void)json_dumpf(quoted, out, JSON_ENCODE_ANY);
+            (void)fputs(": ", out);
+            write_value(out, member);
+            json_decref(quoted);
+            before = ", ";
+        }
+        (void)fputc('}', out);
     } else {
         (void)json_dumpf(value, out, JSON_ENCODE_ANY);
     }
 }
 
-/* Returns a value without parts as a JSON text, or NULL without memory. */
+/* Returns a value as a JSON text, or NULL without memory. */
 static json_t *text_of(const json_t *value)
 {
     char *text = NULL;
@@ -157,7 +175,9 @@ static json_t *text_of(const json_t *value)
 
 struct walk {
     struct line_method lines;
-    json_t *keys;
+    list_aligner *align; /* or NULL */
+    json_t *keys, *lists;
+    int depth; /* the aligned lists around the path */
     char path[PATH_SIZE];
     bool dotted; /* a key at the top may contain dots */
     bool reordered, failed;
@@ -168,6 +188,12 @@ static void compare_values(struct walk *walk, const json_t *from, const json_t *
 static void set_member(struct walk *walk, json_t *key, const char *name, json_t *value)
 {
     if (json_object_set_new(key, name, value) != 0) walk->failed = true;
+}
+
+static void append_key(struct walk *walk, json_t *key)
+{
+    if (json_array_append_new(walk->keys, key) != 0 || json_array_size(walk->keys) > KEYS_MAX)
+        walk->failed = true;
 }
 
 static void add_key(struct walk *walk, const json_t *from, const json_t *to)
@@ -184,8 +210,7 @@ static void add_key(struct walk *walk, const json_t *from, const json_t *to)
         if (from != NULL) set_member(walk, key, "from", text_of(from));
         if (to != NULL) set_member(walk, key, "to", text_of(to));
     }
-    if (json_array_append_new(walk->keys, key) != 0 || json_array_size(walk->keys) > KEYS_MAX)
-        walk->failed = true;
+    append_key(walk, key);
 }
 
 /* Compares the members `name`, or without a name the elements `index`. */
@@ -233,9 +258,54 @@ static void compare_members(struct walk *walk, json_t *from, json_t *to)
     }
 }
 
+/* Returns false if the values are not two lists that the aligner has aligned. */
+static bool compare_aligned(struct walk *walk, const json_t *from, const json_t *to)
+{
+    const size_t size = strlen(walk->path), left = sizeof walk->path - size;
+    size_t moves = 0;
+
+    if (walk->align == NULL || walk->depth == ALIGNED_DEPTH_MAX || left < 16 ||
+        !json_is_array(from) || !json_is_array(to) || json_equal(from, to))
+        return false;
+    json_t *list = walk->align(from, to, !has_parts(from) && !has_parts(to));
+
+    if (json_array_append_new(walk->lists, list) != 0) return false;
+    bool *kept = calloc(json_array_size(from) + 1, sizeof *kept);
+
+    set_member(walk, list, "key", json_string(walk->path));
+    walk->failed |= kept == NULL;
+    walk->depth++;
+    for (size_t i = 0; kept != NULL && !walk->failed && i < json_array_size(to); i++) {
+        json_t *old = json_array_get(json_object_get(list, "from"), i);
+        const json_t *moved = json_array_get(json_object_get(list, "moved"), moves);
+
+        (void)snprintf(walk->path + size, left, "[%zu]", i);
+        if (old == NULL || json_integer_value(old) < 0) {
+            add_key(walk, NULL, json_array_get(to, i));
+            continue;
+        }
+        if (moved != NULL && (size_t)json_integer_value(moved) == i) {
+            append_key(walk, json_pack("{s:s, s:s, s:O}", "key", walk->path, "change", "moved",
+                                       "from_index", old));
+            moves++;
+        }
+        kept[json_integer_value(old)] = true;
+        compare_values(walk, json_array_get(from, (size_t)json_integer_value(old)),
+                       json_array_get(to, i));
+    }
+    for (size_t i = 0; kept != NULL && !walk->failed && i < json_array_size(from); i++) {
+        (void)snprintf(walk->path + size, left, "[%zu]", i);
+        if (!kept[i]) add_key(walk, json_array_get(from, i), NULL);
+    }
+    walk->path[size] = '\0';
+    walk->depth--;
+    free(kept);
+    return true;
+}
+
 static void compare_values(struct walk *walk, const json_t *from, const json_t *to)
 {
-    if (walk->failed) return;
+    if (walk->failed || compare_aligned(walk, from, to)) return;
     if (!has_parts(from) && !has_parts(to)) {
         if (!json_equal(from, to)) add_key(walk, from, to);
     } else if (from != NULL && to != NULL && json_typeof(from) != json_typeof(to)) {
@@ -251,7 +321,14 @@ static void compare_values(struct walk *walk, const json_t *from, const json_t *
 
 struct json_t *compare_json(struct bytes from, struct bytes to, struct line_method lines)
 {
-    struct walk walk = {.lines = lines, .keys = json_array()};
+    return compare_json_aligned(from, to, lines, NULL);
+}
+
+struct json_t *compare_json_aligned(struct bytes from, struct bytes to,
+                                    struct line_method lines, list_aligner *align)
+{
+    struct walk walk = {
+        .lines = lines, .align = align, .keys = json_array(), .lists = json_array()};
     json_t *values = json_array();
     const char *problem = parse(from, values);
 
@@ -259,12 +336,15 @@ struct json_t *compare_json(struct bytes from, struct bytes to, struct line_meth
     if (problem == NULL)
         compare_values(&walk, json_array_get(values, 0), json_array_get(values, 1));
     if (walk.failed) problem = "too_complex";
-    json_t *result = json_pack("{s:s, s:O*}", "json",
-                               problem != NULL                   ? problem
-                               : walk.reordered                  ? "order"
-                               : json_array_size(walk.keys) == 0 ? "formatting"
-                                                                 : "keys",
-                               "keys", problem == NULL ? walk.keys : NULL);
+    json_t *result =
+        json_pack("{s:s, s:O*, s:O*}", "json",
+                  problem != NULL                   ? problem
+                  : walk.reordered                  ? "order"
+                  : json_array_size(walk.keys) == 0 ? "formatting"
+                                                    : "keys",
+                  "keys", problem == NULL ? walk.keys : NULL, "lists",
+                  problem == NULL && json_array_size(walk.lists) > 0 ? walk.lists : NULL);
+    json_decref(walk.lists);
     json_decref(values);
     json_decref(walk.keys);
     return result;

@@ -10,7 +10,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "artifact/file_names.h"
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
@@ -39,28 +38,6 @@ static json_t *unknown_of(const struct comparison *comparison, struct version_ga
 }
 
 /* ---- the files --------------------------------------------------------------------------- */
-
-/* If only the old text is unknown, the new one is still worth reading. */
-static json_t *content_of(const struct comparison *comparison, const struct file_change *change)
-{
-    const struct bytes old = change->texts[SIDE_FROM], new = change->texts[SIDE_TO];
-    const bool in_both = change->files[SIDE_FROM] != NULL && change->files[SIDE_TO] != NULL;
-
-    if (change->gap.state != CONTENT_PRESENT) {
-        json_t *unknown = unknown_of(comparison, change->gap);
-
-        if (in_both && change->gap.side == &comparison->pair.sides[SIDE_FROM])
-            (void)json_object_set_new(unknown, "new_text",
-                                      json_stringn((const char *)new.data, new.size));
-        return unknown;
-    }
-    json_t *content =
-        json_pack("{s:s, s:o}", "state", "shown", "hunks", diff_lines.hunks(NULL, old, new));
-
-    if (in_both && faults_ends(change->path, ".json"))
-        (void)json_object_update_new(content, compare_json(old, new, diff_lines));
-    return content;
-}
 
 static json_t *metadata_of(const struct comparison *comparison,
                            const struct file_change *change)
@@ -92,8 +69,8 @@ static json_t *change_of(const struct comparison *comparison, const struct file_
 
     return json_pack("{s:s, s:s, s:o*, s:o*, s:o, s:o*}", "path", change->path, "change",
                      compare_change(old != NULL, new != NULL), "from", entry_of(old), "to",
-                     entry_of(new), "content", content_of(comparison, change), "metadata",
-                     metadata_of(comparison, change));
+                     entry_of(new), "content", diff_content(&comparison->pair, change, NULL),
+                     "metadata", metadata_of(comparison, change));
 }
 
 static json_t *files_of(const struct comparison *comparison)
@@ -111,9 +88,9 @@ static json_t *files_of(const struct comparison *comparison)
         (void)json_object_set_new(files, "changes", changes);
         return files;
     }
-    for (uint32_t i = 0; i < pair->count; i++) {
-        if (json_array_append_new(changes, change_of(comparison, &pair->changes[i])) == 0)
-            continue;
+    for (uint32_t i = 0; i < pair->count; i++)
+        (void)json_array_append_new(changes, change_of(comparison, &pair->changes[i]));
+    if (json_array_size(changes) != pair->count || !diff_add_views(pair, changes)) {
         json_decref(changes);
         return NULL;
     }

@@ -1,19 +1,23 @@
 /* Prints a diff from its JSON alone, so the text never says more than `--json` does.
  *
  * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
- * the line itself. In a review each part has a budget of rows, and a part that is cut says so
- * and names the command that shows it. */
+ * the line itself. In a review each part has a budget of rows. A file that exceeds it loses its
+ * unchanged lines first, and then its unchanged words. A part that is cut says so, and names the
+ * command that shows it. */
 #include "diff/diff_print.h"
 
 #include <jansson.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "artifact/texts.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
+#include "diff/diff_work.h"
 #include "output/out.h"
 
 enum {
@@ -21,19 +25,22 @@ enum {
     WIDTH_MIN = 40,
     WIDTH_MAX = 120,
     /* The limits of a review, in rows of the terminal. */
+    FILE_ROWS_MIN = 4,
     FILE_ROWS_MAX = 80,
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
     FILES_MAX = 200,
-    VALUE_MAX = 300, /* characters of a hyper-parameter */
+    LINE_ENDS_MAX = 6, /* ranges of lines */
+    VALUE_MAX = 300,   /* characters of a hyper-parameter */
 };
 
 struct printer {
-    FILE *out;
+    FILE *out; /* NULL: rows are only counted */
     const json_t *diff;
     enum diff_form form;
     size_t width;
     size_t rows, rows_max; /* those printed so far, and where the current part is cut */
+    size_t run_rows;       /* unless 0, the limit of each run; unchanged lines are left out */
     bool cut;              /* something of the current part was left out */
 };
 
@@ -77,6 +84,14 @@ static size_t count_of(const json_t *changes, const char *change)
     return count;
 }
 
+static size_t count_renamed(const json_t *files)
+{
+    size_t count = 0;
+
+    JSON_EACH (files, file) count += !out_is(file, "renamed_to", "");
+    return count;
+}
+
 static void put_count(struct text *text, size_t count, const char *what)
 {
     if (count > 0) text_put(text, ", %zu %s", count, what);
@@ -89,9 +104,9 @@ static const char *value_in(const json_t *object, const char *key, const char *a
 
 static json_t *files_summary(const json_t *diff)
 {
-    static const char *const kinds[] = {"changed", "added", "removed"};
     const json_t *files = json_object_get(diff, "files"),
                  *changes = json_object_get(files, "changes");
+    const size_t renamed = count_renamed(changes);
     char line[256];
     struct text text = text_begin(line, sizeof line);
 
@@ -112,8 +127,10 @@ static json_t *files_summary(const json_t *diff)
         json_decref(why);
         return summary;
     }
-    for (size_t i = 0; i < COUNT(kinds); i++)
-        put_count(&text, count_of(changes, kinds[i]), kinds[i]);
+    put_count(&text, count_of(changes, "changed"), "changed");
+    put_count(&text, renamed, "renamed");
+    put_count(&text, count_of(changes, "added") - renamed, "added");
+    put_count(&text, count_of(changes, "removed") - renamed, "removed");
     put_count(&text, (size_t)out_number_in(files, "unchanged"), "identical");
     return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
 }
@@ -167,8 +184,9 @@ static void put_rows(struct printer *printer, const char *first, const char *nex
         printer->cut |= printer->rows >= printer->rows_max;
         if (printer->cut) return;
         visible_take(&line, printer->width - strlen(first), row);
-        (void)fprintf(printer->out, "%.*s%s\n", (int)strlen(first) - (row[0] == '\0'), first,
-                      row);
+        if (printer->out != NULL)
+            (void)fprintf(printer->out, "%.*s%s\n", (int)strlen(first) - (row[0] == '\0'),
+                          first, row);
         printer->rows++;
         first = next;
     } while (line.rest.size > 0);
@@ -210,26 +228,36 @@ static void put_line(struct printer *printer, long long number, char op, struct 
     put_rows(printer, first, next, line);
 }
 
-/* Returns the number of lines in `text`. */
-static long long put_text(struct printer *printer, long long number, char op, const char *text)
+/* Returns the number of lines in `text`. Without `ends`, a final newline is not expected. */
+static long long put_text(struct printer *printer, long long number, char op, const char *text,
+                          bool ends)
 {
+    const size_t rows_max = printer->rows_max;
+    const bool limited =
+        printer->run_rows > 0 && !printer->cut && printer->rows + printer->run_rows < rows_max;
     long long count = 0;
 
-    for (; text[0] != '\0' && !printer->cut; count++) {
+    if (limited) printer->rows_max = printer->rows + printer->run_rows;
+    for (; text[0] != '\0'; count++) {
         const size_t size = strcspn(text, "\n");
 
-        put_line(printer, number + count, op, bytes_of(text, size));
-        if (text[size] == '\0' && op != ' ') say(printer, "", "\\ no newline at the end");
+        if (!printer->cut && (op != ' ' || printer->run_rows == 0))
+            put_line(printer, number + count, op, bytes_of(text, size));
+        if (ends && text[size] == '\0' && op != ' ')
+            say(printer, "", "\\ no newline at the end");
         text += size + (text[size] == '\n');
+    }
+    printer->rows_max = rows_max;
+    if (limited && printer->cut) {
+        printer->cut = false;
+        say(printer, "", "...");
     }
     return count;
 }
 
 static void start_part(struct printer *printer, size_t rows_max)
 {
-    if (printer->form != DIFF_REVIEW) return;
-    printer->rows_max =
-        printer->rows + rows_max < ROWS_MAX ? printer->rows + rows_max : ROWS_MAX;
+    if (printer->form == DIFF_REVIEW) printer->rows_max = printer->rows + rows_max;
 }
 
 /* Prints a version's subject as MODEL/VERSION. */
@@ -246,6 +274,7 @@ static void put_version(struct printer *printer, const char *side)
 static void put_command(struct printer *printer, const char *label, const char *text,
                         const char *option)
 {
+    if (printer->out == NULL) return;
     (void)fprintf(printer->out, "  %-8s %s: tally diff%s", label, text, option);
     put_version(printer, "from");
     put_version(printer, "to");
@@ -254,7 +283,9 @@ static void put_command(struct printer *printer, const char *label, const char *
 
 static void end_part(struct printer *printer)
 {
-    if (printer->cut) put_command(printer, "cut", "not all of this is shown; to see all", "");
+    if (printer->cut || printer->run_rows > 0)
+        put_command(printer, "cut", "not all of this is shown; to see all", "");
+    printer->run_rows = 0;
     printer->cut = false;
     printer->rows_max = SIZE_MAX;
 }
@@ -271,14 +302,14 @@ static void print_hunks(struct printer *printer, const json_t *hunks)
     {
         long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
 
-        if (i > 0) say(printer, "", "...");
+        if (i > 0 && printer->run_rows == 0) say(printer, "", "...");
         if (json_object_get(hunk, "coarse") != NULL)
             say(printer, "", "these lines are shown as replaced, although some may be equal");
         json_array_foreach(json_object_get(hunk, "runs"), k, run)
         {
             const char op = out_text_in(run, "op")[0];
             const long long count =
-                put_text(printer, op == '-' ? from : to, op, out_text_in(run, "text"));
+                put_text(printer, op == '-' ? from : to, op, out_text_in(run, "text"), true);
 
             from += op == '+' ? 0 : count;
             to += op == '-' ? 0 : count;
@@ -289,12 +320,15 @@ static void print_hunks(struct printer *printer, const json_t *hunks)
 static void print_keys(struct printer *printer, const json_t *keys)
 {
     JSON_EACH (keys, key) {
-        const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
+        char was[48] = "";
 
-        say(printer, "", "%s %s%s", out_text_in(key, "change"),
-            out_is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"));
-        if (from[0] != '\0') put_line(printer, 0, '-', text_bytes(from));
-        if (to[0] != '\0') put_line(printer, 0, '+', text_bytes(to));
+        if (out_is(key, "change", "moved"))
+            (void)snprintf(was, sizeof was, " from index %lld",
+                           out_number_in(key, "from_index"));
+        say(printer, "", "%s %s%s%s", out_text_in(key, "change"),
+            out_is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"), was);
+        (void)put_text(printer, 0, '-', out_text_in(key, "from"), false);
+        (void)put_text(printer, 0, '+', out_text_in(key, "to"), false);
         print_hunks(printer, json_object_get(key, "hunks"));
     }
 }
@@ -311,6 +345,10 @@ static void print_content(struct printer *printer, const json_t *content)
     const char *note = look_up(notes, COUNT(notes), out_text_in(content, "json"));
     const json_t *keys = json_object_get(content, "keys");
 
+    if (json_object_get(content, "new_text") != NULL) {
+        say(printer, "", "any line of its new text may be a change:");
+        (void)put_text(printer, 1, '?', out_text_in(content, "new_text"), true);
+    }
     if (keys == NULL || printer->form == DIFF_LINES) {
         if (note[0] != '\0') say(printer, "", "%s", note);
         print_hunks(printer, json_object_get(content, "hunks"));
@@ -325,6 +363,7 @@ static void print_metadata(struct printer *printer, const json_t *metadata)
     const json_t *keys = json_object_get(metadata, "keys");
     const char *other = out_text_in(metadata, "compared_with");
 
+    if (metadata == NULL) return;
     if (keys == NULL)
         say_unknown(printer, "", "cannot show the metadata, because that in", metadata);
     else if (json_array_size(keys) > 0)
@@ -333,36 +372,151 @@ static void print_metadata(struct printer *printer, const json_t *metadata)
     print_keys(printer, keys);
 }
 
-static void print_file(struct printer *printer, const json_t *file)
+/* Describes a FORM, as in "UTF-8, LF line ends". Returns false if it leaves some out. */
+static bool describe_form(const json_t *form, size_t ends_max, struct text *text)
 {
-    const json_t *content = json_object_get(file, "content"),
-                 *metadata = json_object_get(file, "metadata");
+    const json_t *ends = json_object_get(form, "line_ends");
+    long long line = 1;
+
+    text_put(text, "%s%s%s", out_text_in(form, "encoding"),
+             out_is(form, "encoding", "Windows-1252") ? " (assumed)" : "",
+             json_is_true(json_object_get(form, "bom")) ? " with a byte order mark" : "");
+    JSON_EACH (ends, run) {
+        if (run_at == ends_max) return false;
+        text_put(text, ", %s line ends", out_text_in(run, "end"));
+        if (json_array_size(ends) > 1) text_put(text, " from line %lld", line);
+        line += out_number_in(run, "lines");
+    }
+    return true;
+}
+
+/* Says how the file is saved, unless both versions have the same ordinary form. */
+static void print_forms(struct printer *printer, const json_t *view)
+{
+    const json_t *forms[2] = {json_object_get(view, "from"), json_object_get(view, "to")};
+    const size_t size = 64 * (2 + json_array_size(json_object_get(forms[0], "line_ends")) +
+                              json_array_size(json_object_get(forms[1], "line_ends")));
+    char *old = malloc(2 * size);
+    bool whole = old != NULL;
+
+    for (int i = 0; old != NULL && i < 2; i++) {
+        struct text text = text_begin(old + (size_t)i * size, size);
+
+        whole &= describe_form(forms[i],
+                               printer->form == DIFF_REVIEW ? LINE_ENDS_MAX : SIZE_MAX, &text);
+    }
+    if (old != NULL) {
+        const char *new = old + size;
+
+        if (forms[0] != NULL && forms[1] != NULL && strcmp(old, new) != 0)
+            say(printer, "", "it is now saved as %s; before, as %s", new, old);
+        else if (forms[0] == NULL || forms[1] == NULL || !whole || !text_begins(new, "UTF-8"))
+            say(printer, "", "it is saved as %s", forms[1] == NULL ? old : new);
+    }
+    if (!whole) put_command(printer, "cut", "the line ends vary further; to see all", "");
+    free(old);
+}
+
+static bool fits(struct printer trial, const json_t *content, const json_t *metadata)
+{
+    trial.out = NULL;
+    print_content(&trial, content);
+    print_metadata(&trial, metadata);
+    return !trial.cut;
+}
+
+/* Prints as much around each change as `rows` allow. */
+static void print_changes(struct printer *printer, const json_t *content,
+                          const json_t *metadata, size_t rows)
+{
+    json_t *excerpts[2] = {NULL, NULL};
+
+    start_part(printer, rows);
+    if (printer->form == DIFF_REVIEW && !fits(*printer, content, metadata))
+        printer->run_rows = rows;
+    if (printer->run_rows > 0 && !fits(*printer, content, metadata)) {
+        excerpts[0] = json_deep_copy(content);
+        excerpts[1] = json_deep_copy(metadata);
+        const size_t runs = diff_excerpt(excerpts[0]) + diff_excerpt(excerpts[1]);
+
+        printer->run_rows = (size_t)max_u64(2, rows / max_u64(runs, 1) * 3 / 4);
+        printer->rows_max++;
+        say(printer, "", "these are excerpts, without changes of spacing:");
+    }
+    print_content(printer, excerpts[0] == NULL ? content : excerpts[0]);
+    print_metadata(printer, excerpts[1] == NULL ? metadata : excerpts[1]);
+    end_part(printer);
+    json_decref(excerpts[0]);
+    json_decref(excerpts[1]);
+}
+
+static const json_t *content_in(const json_t *file)
+{
+    return json_object_get(file, json_object_get(file, "view") == NULL ? "content" : "view");
+}
+
+static void print_file(struct printer *printer, const json_t *file, size_t rows)
+{
+    const json_t *content = content_in(file), *hunks = json_object_get(content, "hunks");
     const json_t *from = json_object_get(file, "from"), *to = json_object_get(file, "to");
     const char *change = out_text_in(file, "change"), *path = out_text_in(file, "path");
+    const char *renamed = out_text_or_null(content, "from_path");
+    const bool is_new = from == NULL && renamed == NULL;
 
-    if (from != NULL && to != NULL)
+    if (renamed != NULL)
+        say(printer, "renamed", "%s -> %s (%lld bytes)", renamed, path,
+            out_number_in(to, "size"));
+    else if (from != NULL && to != NULL)
         say(printer, change, "%s (%lld -> %lld bytes)", path, out_number_in(from, "size"),
             out_number_in(to, "size"));
     else
         say(printer, change, "%s (%lld bytes)", path,
             out_number_in(to == NULL ? from : to, "size"));
-    if (out_is(content, "reason", "binary"))
+    if (out_is(content, "reason", "binary") && json_object_get(content, "new_text") == NULL)
         say(printer, "", "cannot show the file, because it is not text");
     else if (out_is(content, "state", "unknown"))
         say_unknown(printer, "", "cannot show the file, because its content in", content);
-    if (printer->form == DIFF_REVIEW && from == NULL && out_is(content, "state", "shown") &&
-        strcmp(path, "README.md") == 0) {
+    if (json_object_get(file, "view") != NULL) print_forms(printer, content);
+    if (hunks != NULL && json_array_size(hunks) == 0 && !is_new && to != NULL)
+        say(printer, "", "its text is the same");
+    else if (printer->form == DIFF_REVIEW && is_new && hunks != NULL &&
+             strcmp(path, "README.md") == 0)
         put_command(printer, "", "this is the model card; to see its lines", "");
-        return;
+    else
+        print_changes(printer, content, json_object_get(file, "metadata"), rows);
+}
+
+/* If a review cannot name all files, it prefers edited texts (0) and other prompts (1). */
+static int priority_of(const json_t *file)
+{
+    const json_t *content = content_in(file);
+
+    if (json_array_size(json_object_get(content, "hunks")) == 0)
+        return out_is(content, "state", "shown") ? 3 : 2;
+    if (out_is(file, "change", "changed") || !out_is(content, "from_path", "")) return 0;
+    return texts_rank(out_text_in(file, "path")) == TEXT_PROMPT ? 1 : 2;
+}
+
+/* Each file has an equal share of the rows, and may use what the earlier ones have left. */
+static void print_files(struct printer *printer, const json_t *files)
+{
+    const size_t count = json_array_size(files) - count_renamed(files);
+    const bool too_many = printer->form == DIFF_REVIEW && count > FILES_MAX;
+    const size_t share = ROWS_MAX / max_u64(count, 1);
+    size_t done = 0;
+
+    for (int priority = 0; priority <= (too_many ? 3 : 0); priority++) {
+        JSON_EACH (files, file) {
+            if (!out_is(file, "renamed_to", "") ||
+                (too_many && (done == FILES_MAX || priority_of(file) != priority)))
+                continue;
+            const size_t used = printer->rows + share * (count - ++done);
+            const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);
+
+            print_file(printer, file, min_u64(max_u64(rows, FILE_ROWS_MIN), FILE_ROWS_MAX));
+        }
     }
-    start_part(printer, FILE_ROWS_MAX);
-    if (json_object_get(content, "new_text") != NULL) {
-        say(printer, "", "any line of its new text may be a change:");
-        (void)put_text(printer, 1, '?', out_text_in(content, "new_text"));
-    }
-    print_content(printer, content);
-    if (metadata != NULL) print_metadata(printer, metadata);
-    end_part(printer);
+    if (too_many) put_command(printer, "cut", "more files differ; to see all", "");
 }
 
 /* ---- tensors ------------------------------------------------------------------------- */
@@ -440,11 +594,7 @@ static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool o
         say(&printer, of_sources ? "source" : "changes", "%s", json_string_value(item));
     json_decref(summary);
     if (tensors != NULL) print_tensors(&printer, tensors);
-    for (size_t i = 0; i < json_array_size(files) && !printer.cut; i++) {
-        printer.cut = form == DIFF_REVIEW && i == FILES_MAX;
-        if (!printer.cut) print_file(&printer, json_array_get(files, i));
-    }
-    if (printer.cut) put_command(&printer, "cut", "more files differ; to see all", "");
+    print_files(&printer, files);
 }
 
 void diff_print(FILE *out, const struct json_t *diff, enum diff_form form)

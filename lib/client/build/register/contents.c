@@ -20,6 +20,8 @@
 #include "artifact/texts.h"
 #include "artifact/weights/digests.h"
 #include "base/os/disk.h"
+#include "base/text/base64.h"
+#include "base/text/encoding.h"
 #include "base/text/inert.h"
 #include "base/text/json_scan.h"
 #include "base/text/leak.h"
@@ -388,8 +390,19 @@ enum content_state contents_files(struct contents *contents,
 
 /* ---- reading: texts ---------------------------------------------------------------------- */
 
+static enum content_state decode_base64(const char *text, struct arena *arena,
+                                        struct bytes *ret_file)
+{
+    const size_t size = base64_decoded_size(text, strlen(text));
+    uint8_t *data = arena_alloc(arena, size + 1);
+
+    if (data == NULL) return CONTENT_UNREADABLE;
+    *ret_file = bytes_of(data, size);
+    return base64_decode(text, strlen(text), data) ? CONTENT_PRESENT : CONTENT_DAMAGED;
+}
+
 static enum content_state find_text(struct contents *contents,
-                                    const struct tally_manifest_file *file,
+                                    const struct tally_manifest_file *file, bool any_encoding,
                                     struct bytes *ret_text)
 {
     const struct tally_manifest *manifest = &contents->manifest;
@@ -406,13 +419,16 @@ static enum content_state find_text(struct contents *contents,
     const json_t *text = json_object_get(entry, "text");
 
     if (entry == NULL) return CONTENT_NOT_STORED;
+    if (any_encoding && !json_is_string(text) && stated_state(entry) == CONTENT_BINARY &&
+        !out_is(entry, "base64", ""))
+        return decode_base64(out_text_in(entry, "base64"), contents->arena, ret_text);
     if (!json_is_string(text)) return stated_state(entry);
     *ret_text = bytes_of(json_string_value(text), json_string_length(text));
     return CONTENT_PRESENT;
 }
 
-enum content_state contents_text(struct contents *contents, const char *path,
-                                 struct bytes *ret_text)
+static enum content_state read_text(struct contents *contents, const char *path,
+                                    bool any_encoding, struct bytes *ret_text)
 {
     enum content_state state = read_list(contents);
     struct bytes text = {0};
@@ -421,13 +437,25 @@ enum content_state contents_text(struct contents *contents, const char *path,
     *ret_text = bytes_of("", 0);
     if (state != CONTENT_PRESENT) return state;
     const struct tally_manifest_file *file = manifest_find(&contents->manifest, path);
-    state = file == NULL ? CONTENT_NOT_STORED : find_text(contents, file, &text);
+    state = file == NULL ? CONTENT_NOT_STORED : find_text(contents, file, any_encoding, &text);
     if (state != CONTENT_PRESENT) return state;
     hash_sha256(text.data, text.size, &digest);
     if (text.size != file->size || !hash_equal(&digest, &file->digest)) return CONTENT_DAMAGED;
-    if (!bytes_utf8(text.data, text.size)) return CONTENT_BINARY;
+    if (!any_encoding && !bytes_utf8(text.data, text.size)) return CONTENT_BINARY;
     *ret_text = text;
     return CONTENT_PRESENT;
+}
+
+enum content_state contents_text(struct contents *contents, const char *path,
+                                 struct bytes *ret_text)
+{
+    return read_text(contents, path, false, ret_text);
+}
+
+enum content_state contents_bytes(struct contents *contents, const char *path,
+                                  struct bytes *ret_file)
+{
+    return read_text(contents, path, true, ret_file);
 }
 
 enum content_state contents_tensors(struct contents *contents,
@@ -468,7 +496,7 @@ struct taking {
     json_t *texts;                          /* path -> its entry */
     uint64_t texts_size;
     const char *last_left_out;
-    struct names stored, kept_out, too_large, absent, not_utf8, left_out;
+    struct names stored, kept_out, too_large, absent, not_text, guessed, left_out;
 };
 
 static void add_name(struct names *names, const char *path)
@@ -644,6 +672,16 @@ static void leave_out(struct taking *taking, const struct tally_manifest_file *f
     add_name(&taking->left_out, name);
 }
 
+/* Earlier releases and evidence packs read a text in another encoding as any binary file. */
+static json_t *entry_of(struct bytes file, const char *encoding, char *space)
+{
+    if (strcmp(encoding, "UTF-8") == 0)
+        return json_pack("{s:s%}", "text", file.data, file.size);
+    base64_encode(file.data, file.size, space);
+    return json_pack("{s:s, s:s%}", "state", content_state_word(CONTENT_BINARY), "base64",
+                     space, BASE64_TEXT_SIZE(file.size));
+}
+
 static enum tally_err take_text(struct taking *taking, const struct tally_manifest_file *file,
                                 enum text_rank rank)
 {
@@ -663,14 +701,20 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
     }
     enum tally_err err = load_file(taking->run, file, &text);
     if (err != TALLY_OK) return err;
-    if (text.data == NULL) {
+    const struct bytes bytes = bytes_of(text.data, (size_t)text.size);
+    char *decoded = malloc(ENCODING_DECODED_SIZE(bytes.size));
+    const char *encoding = decoded == NULL ? NULL : encoding_decode(bytes, decoded);
+
+    if (decoded == NULL) {
+        err = context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
+    } else if (text.data == NULL) {
         add_name(&taking->absent, file->path);
     } else if (has_credential(taking, text.data, text.size, &leak)) {
         (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
         err = workflow_put(taking->run, taking->texts, file->path,
                            withhold_credential(taking, file->path, line, leak.kind));
-    } else if (!bytes_utf8(text.data, (size_t)text.size)) {
-        add_name(&taking->not_utf8, file->path);
+    } else if (encoding == NULL) {
+        add_name(&taking->not_text, file->path);
         err = set_state(taking, file->path, CONTENT_BINARY);
     } else if (texts_holds_credentials(file->path) &&
                !context_flag(taking->run->context, LEAK_OPTION)) {
@@ -679,10 +723,12 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
                                                "a file for credentials"));
     } else {
         err = workflow_put(taking->run, taking->texts, file->path,
-                           json_pack("{s:s%}", "text", text.data, (size_t)text.size));
+                           entry_of(bytes, encoding, decoded));
+        if (text_begins(encoding, "Windows")) add_name(&taking->guessed, file->path);
         taking->texts_size += text.size;
         add_name(&taking->stored, file->path);
     }
+    free(decoded);
     document_free(&text);
     return err;
 }
@@ -836,7 +882,9 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
     note_names(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
     note_names(&taking, &taking.too_large, "warning: too large for a review to show their text",
                "");
-    note_names(&taking, &taking.not_utf8, "not UTF-8, so a review cannot show their text", "");
+    note_names(&taking, &taking.not_text, "not text, so a review cannot show them", "");
+    note_names(&taking, &taking.guessed, "not UTF-8, so a review reads them as Windows-1252",
+               "; if that is wrong, save them as UTF-8");
     note_names(&taking, &taking.left_out,
                "left out as vocabularies, data, hidden files or traces of training", "");
     note_names(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");

@@ -23,17 +23,34 @@ SCHEMA(hunk, "DiffHunk", "A changed part of a text, with the lines around it.",
        FLAG("coarse", "Some of its old and new lines may be equal.", MAYBE),
        LIST("runs", &run, "Its lines."));
 SCHEMA(key, "DiffKey", "A value that differs.", TEXT("key", "Its path, such as a.b[0]."),
-       CHANGE, TEXT("from", "The old value as JSON.", MAYBE),
+       TEXT("change", "This is added, changed or removed, or in a view also moved."),
+       NUMBER("from_index", "The old index of a moved element.", MAYBE),
+       TEXT("from", "The old value as JSON.", MAYBE),
        TEXT("to", "The new value as JSON.", MAYBE),
        LIST("hunks", &hunk, "In place of both, for a string of several lines.", MAYBE));
-SCHEMA(content, "DiffContent", "How the content of a file differs.", SHOWN,
-       LIST("hunks", &hunk, "The differences by line.", MAYBE),
-       TEXT("json",
-            "For a changed JSON file: keys, order, formatting, duplicate_keys, invalid or "
-            "too_complex.",
-            MAYBE),
-       LIST("keys", &key, "The differences by key.", MAYBE),
-       TEXT("new_text", "The whole new text, if only the old one is unknown.", MAYBE));
+#define CONTENT                                                                                \
+    SHOWN, LIST("hunks", &hunk, "The differences by line.", MAYBE),                            \
+        TEXT("json",                                                                           \
+             "For a changed JSON file: keys, order, formatting, duplicate_keys, invalid or "   \
+             "too_complex.",                                                                   \
+             MAYBE),                                                                           \
+        LIST("keys", &key, "The differences by key.", MAYBE),                                  \
+        TEXT("new_text", "The whole new text, if only the old one is unknown.", MAYBE)
+SCHEMA(content, "DiffContent", "How the content of a file differs.", CONTENT);
+SCHEMA(ends, "DiffLineEnds", "Consecutive lines with the same end.",
+       TEXT("end", "This is LF, CRLF or CR."), NUMBER("lines", "Their number."));
+SCHEMA(saved, "DiffTextForm", "How a text is saved.",
+       TEXT("encoding", "This is UTF-8, UTF-16LE, UTF-16BE or Windows-1252."),
+       FLAG("bom", "It begins with a byte order mark."),
+       LIST("line_ends", &ends, "The ends of all its lines."));
+SCHEMA(aligned, "DiffList", "How the elements of two JSON lists correspond.",
+       TEXT("key", "The path of the lists."),
+       NUMBER("from", "The old index of each new element, or -1.", .list = true),
+       NUMBER("moved", "The new indexes of those that have moved.", .list = true));
+SCHEMA(view, "DiffView", "How a text differs, apart from its name, encoding and line ends.",
+       CONTENT, TEXT("from_path", "The removed file that it is compared with.", MAYBE),
+       PART("from", &saved, "The old form.", MAYBE), PART("to", &saved, "The new form.", MAYBE),
+       LIST("lists", &aligned, "The lists that are compared by element.", MAYBE));
 SCHEMA(metadata, "DiffMetadata",
        "How the metadata of a tensor file differs, as its author states.", SHOWN,
        LIST("keys", &key, "The differences by key.", MAYBE),
@@ -43,6 +60,8 @@ SCHEMA(entry, "DiffEntry", "A file in one version.", NUMBER("size", "Its size in
 SCHEMA(file, "DiffFile", "A file that differs.", TEXT("path", "Its path."), CHANGE,
        PART("from", &entry, "The old file.", MAYBE), PART("to", &entry, "The new file.", MAYBE),
        PART("content", &content, "Its content."),
+       PART("view", &view, "What to show in place of the content.", MAYBE),
+       TEXT("renamed_to", "The added file whose view shows this removed one.", MAYBE),
        PART("metadata", &metadata, "Its metadata, if it is a tensor file.", MAYBE));
 SCHEMA(files, "DiffFiles", "How the files differ.",
        TEXT("state", "This is same, different or unknown."), UNKNOWN,
