@@ -31,12 +31,12 @@ def tally(line: str, *more: str) -> str:
     return str(good(Path(BIN, "tally"), *line.split(), *more).out)
 
 
-def register(version: str, files: Files, *options: str) -> None:
+def register(version: str, files: Files, *options: str, model: str = "assistant") -> None:
     folder = Path("versions", version)
     for name, content in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(content)
-    tally(f"register --key=alice --model=assistant --version={version} --base=tiny-llama",
+    tally(f"register --key=alice --model={model} --version={version} --base=tiny-llama",
           "--kind=full", *options, str(folder))  # fmt: skip
 
 

@@ -117,15 +117,25 @@ def cut_around_changes() -> None:
         texts["line.txt"] = text("line").replace("\n", " ").replace("case 9.", f"case {new}.")
         texts["value.json"] = json.dumps({"prompt": text("value").replace("\n", " ")})
         texts["indent.txt"] = text("indent").replace("\n", "\n" + "  " * new)
+        texts["huge.txt"] = f"{new} " + " ".join(map(str, range(35000))) + " always-huge" * new
         texts["block.txt"] = noise + text("block")
         texts["han.txt"] = "".join(f"规则{i}要礼貌。" for i in range(900)) + "从不总是"[2 * new :][:2]
-        return WEIGHTS | {name: content.encode() for name, content in texts.items()}
+        wide = {"wide.txt": text("wide").encode("utf-16")}
+        return WEIGHTS | wide | {name: content.encode() for name, content in texts.items()}
 
-    register("c1", files(False))
-    register("c2", files(True))
-    page = tally("pending --version=assistant/c2")
-    for part in ("always-line", "always-value", "always-indent", "always-block", "总是"):
+    tally("model create --key=alice --model=noisy --owner=alice --risk-tier=low")
+    register("c1", files(False), model="noisy")
+    register("c2", files(True), model="noisy")
+    place = "--version=noisy/c1 --environment=production"
+    tally(f"request --key=alice {place}")
+    tally("approve --key=bob --version=noisy/c1")
+    tally(f"promote --key=carol {place}")
+    tally("request --key=alice --version=noisy/c2 --environment=production")
+    page = tally("pending --version=noisy/c2")
+    for part in [f"always-{one}" for one in ("line", "value", "indent", "block", "huge")] + ["总是"]:
         check(part in page, f"no {part!r} in\n{page}")
+    check("always-wide" in page and "cannot show" not in page, page)
+    check(page.count("\n") < 1200 and "more files differ; to see all" in page, page)
 
 
 def run_all() -> None:

@@ -92,7 +92,8 @@ def erase(client: Client, url: str, way: str, subject: str, named: set[str], upl
 
 def one_round(client: Client, url: str, number: int, way: str, chance: random.Random) -> None:
     texts = ("prompt.txt", "README.md", "withheld.txt")
-    files = {path: f'"é"\n{path} of round {number}\n'.encode() for path in texts} | {"empty.py": b""}
+    encoding = ("utf-8", "utf-16", "cp1252")[number % 3]
+    files = {path: f'"é"\n{path} of round {number}\n'.encode(encoding) for path in texts} | {"empty.py": b""}
     kept = set(stored()) | {upload(client, b"")}
     kept |= {upload(client, f"unrelated {number}".encode(), salted) for salted in (False, True)}
     uploads = [upload(client, files[path]) for path in texts]

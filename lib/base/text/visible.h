@@ -3,7 +3,8 @@
  * Unlike inert.h, it loses nothing. A character that is active, invisible or like a space
  * becomes a marker: <TAB>, <CR>, <ESC>, or its code point, as in <U+202E>. A space at the end
  * of the line becomes <SPACE>, and a "<" that would begin a marker becomes <U+003C>.
- * One joiner, selector or wide space is kept where its script or an emoji needs it. Thread-safe. */
+ * One joiner, selector or wide space is kept where its script or an emoji needs it.
+ * Thread-safe. */
 #ifndef TEXT_VISIBLE_H
 #define TEXT_VISIBLE_H
 

@@ -157,6 +157,8 @@ START_TEST(each_file_has_its_text_or_a_reason)
     expect("copy.txt", "withheld");
     expect("empty.txt", "present");
     expect("latin.txt", "binary");
+    ck_assert_int_eq(contents_bytes(contents, "latin.txt", &text), CONTENT_PRESENT);
+    ck_assert(bytes_equal(text, bytes_of("caf\xe9", 4)));
     expect("fits.txt", "present");
     expect("long_prompt.txt", "too_large");
     expect("tokenizer_config.json", "present");
@@ -178,6 +180,7 @@ START_TEST(credentials_stay_out)
     cli_run_write_text("v/.system_prompt", "Be brief.");
     cli_run_write_text("v/openai_api_key.txt", "a");
     cli_run_write_text("v/hf_token", "b");
+    cli_run_write_text("v/password.txt", "caf\xe9");
     team_register("m/1", "v", "");
     cli_must_say("account.json is withheld from the review, because line 2 appears");
     cli_must_say("hf_token is withheld from the review, because its name");
@@ -186,6 +189,7 @@ START_TEST(credentials_stay_out)
     expect("README.md", "credential");
     expect("openai_api_key.txt", "credential");
     expect("hf_token", "credential");
+    expect("password.txt", "credential");
     expect("keep_secrets.md", "present");
     expect(".system_prompt", "present");
     team_register("copy/1", "v", "--store-credentials --withhold=hf_token");

@@ -80,8 +80,8 @@ struct line_method {
  * may be empty), "formatting" (nothing else differs), or why there are no keys:
  * "duplicate_keys", "invalid" or "too_complex". */
 struct json_t *compare_json(struct bytes from, struct bytes to, struct line_method lines);
-/* Returns a LIST (diff/diff.h) without its `key`, or NULL to compare the lists as usual. `plain`
- * says that they would then be compared as one value. */
+/* Returns a LIST (diff/diff.h) without its `key`, or NULL to compare the lists as usual.
+ * `plain` says that they would then be compared as one value. */
 typedef struct json_t *list_aligner(const struct json_t *from, const struct json_t *to,
                                     bool plain);
 /* The same with the member `lists`, unless `align` is NULL. Only then is the result frozen. */

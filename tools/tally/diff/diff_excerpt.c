@@ -1,6 +1,6 @@
 /* Reduces hunks that are too long for a review to the words around their changes.
  *
- * Both texts of a hunk are written with one word in each line, and the line diff compares those.
+ * Both texts of a hunk are written with one word per line, and the line diff compares them.
  * The amount and the kind of space between words are ignored, so an excerpt is not exact. */
 #include <jansson.h>
 #include <stdlib.h>
@@ -10,6 +10,8 @@
 #include "diff/diff_work.h"
 
 enum { WORD_SIZE_MIN = 8, WORD_SIZE_MAX = 24, VALUE_SIZE_MAX = 200 }; /* bytes */
+/* The line diff has a limit, so words are joined into groups for each of these many bytes. */
+enum { GROUPING_SIZE = 128 * 1024 };
 
 struct words {
     char *text;
@@ -32,8 +34,11 @@ static bool split(const json_t *runs, const char *other, long long line, struct 
 
     JSON_EACH (runs, run) total += strlen(out_text_in(run, "text")) + 1;
     words->text = malloc(2 * total);
-    words->lines = calloc(total / 2 + 1, sizeof *words->lines);
+    words->lines = calloc(total / 2 + 2, sizeof *words->lines);
     if (words->text == NULL || words->lines == NULL) return false;
+    const size_t group = 1 + total / GROUPING_SIZE;
+    size_t start = 0; /* of the group that has not ended */
+
     JSON_EACH (runs, run) {
         bool spaced = true;
 
@@ -45,16 +50,23 @@ static bool split(const json_t *runs, const char *other, long long line, struct 
             if (size > 0) {
                 if (spaced) words->text[words->size++] = ' ';
                 memcpy(words->text + words->size, at, size);
-                words->text[words->size + size] = '\n';
-                words->size += size + 1;
-                words->lines[words->count++] = line;
+                words->size += size;
+                words->lines[words->count] = line;
+            }
+            if (size > 0 && ((uint8_t)at[size - 1] % group == 0 ||
+                             words->size - start > group * WORD_SIZE_MAX)) {
+                words->text[words->size++] = '\n';
+                start = words->size;
+                words->count++;
             }
             spaced = size == 0;
             line += *at == '\n';
             at += size + spaced;
         }
     }
-    words->lines[words->count] = words->count == 0 ? line : words->lines[words->count - 1];
+    if (words->size == start)
+        words->lines[words->count] = words->count == 0 ? line : words->lines[words->count - 1];
+    words->lines[words->count + 1] = words->lines[words->count];
     return true;
 }
 

@@ -13,8 +13,9 @@
 #include "diff/diff_work.h"
 
 enum {
-    NEIGHBOURS = 64,     /* on each side, among the texts that have no equal */
+    NEIGHBOURS = 32,     /* on each side, among the texts that have no equal */
     CHOICES = 4,         /* the best of them, from which a partner is chosen */
+    UNEQUAL_MAX = 4096,  /* with more such new texts, similar ones are not sought */
     ID_SIZE = 8,         /* hexadecimal digits and a newline */
     PLAIN_SIZE_MAX = 120 /* bytes of a list of plain values that is shown as one value */
 };
@@ -119,7 +120,7 @@ static int by_value(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* A character of three or more bytes begins a word, because many such scripts have no spaces. */
+/* A character of three or more bytes begins a word, as many such scripts have no spaces. */
 static bool find_phrases(const json_t *text, struct arena *arena, struct item *item)
 {
     const uint8_t *at = (const uint8_t *)json_string_value(text);
@@ -182,6 +183,7 @@ static bool pair_similar(struct matching *matching)
             left[side][counts[side]++] = (uint32_t)text_at;
         }
     }
+    if (counts[1] > UNEQUAL_MAX) return true;
     const size_t count = (size_t)counts[1] * CHOICES;
     struct candidate *best = arena_zalloc(matching->arena, count, sizeof *best);
 

@@ -2,8 +2,8 @@
  *
  * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
  * the line itself. In a review each part has a budget of rows. A file that exceeds it loses its
- * unchanged lines first, and then its unchanged words. A part that is cut says so, and names the
- * command that shows it. */
+ * unchanged lines first, and then its unchanged words. A part that is cut says so, and names
+ * the command that shows it. */
 #include "diff/diff_print.h"
 
 #include <jansson.h>
@@ -26,6 +26,7 @@ enum {
     WIDTH_MAX = 120,
     /* The limits of a review, in rows of the terminal. */
     FILE_ROWS_MIN = 4,
+    EDITED_ROWS_MIN = 12,
     FILE_ROWS_MAX = 80,
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
@@ -441,7 +442,8 @@ static void print_changes(struct printer *printer, const json_t *content,
 
         printer->run_rows = (size_t)max_u64(2, rows / max_u64(runs, 1) * 3 / 4);
         printer->rows_max++;
-        say(printer, "", "these are excerpts, without changes of spacing:");
+        if (!json_equal(content, excerpts[0]) || metadata != NULL)
+            say(printer, "", "these are excerpts, without changes of spacing:");
     }
     print_content(printer, excerpts[0] == NULL ? content : excerpts[0]);
     print_metadata(printer, excerpts[1] == NULL ? metadata : excerpts[1]);
@@ -450,14 +452,15 @@ static void print_changes(struct printer *printer, const json_t *content,
     json_decref(excerpts[1]);
 }
 
-static const json_t *content_in(const json_t *file)
+const json_t *diff_shown_content(const json_t *file)
 {
     return json_object_get(file, json_object_get(file, "view") == NULL ? "content" : "view");
 }
 
 static void print_file(struct printer *printer, const json_t *file, size_t rows)
 {
-    const json_t *content = content_in(file), *hunks = json_object_get(content, "hunks");
+    const json_t *content = diff_shown_content(file),
+                 *hunks = json_object_get(content, "hunks");
     const json_t *from = json_object_get(file, "from"), *to = json_object_get(file, "to");
     const char *change = out_text_in(file, "change"), *path = out_text_in(file, "path");
     const char *renamed = out_text_or_null(content, "from_path");
@@ -489,7 +492,7 @@ static void print_file(struct printer *printer, const json_t *file, size_t rows)
 /* If a review cannot name all files, it prefers edited texts (0) and other prompts (1). */
 static int priority_of(const json_t *file)
 {
-    const json_t *content = content_in(file);
+    const json_t *content = diff_shown_content(file);
 
     if (json_array_size(json_object_get(content, "hunks")) == 0)
         return out_is(content, "state", "shown") ? 3 : 2;
@@ -512,8 +515,9 @@ static void print_files(struct printer *printer, const json_t *files)
                 continue;
             const size_t used = printer->rows + share * (count - ++done);
             const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);
+            const size_t least = priority_of(file) < 2 ? EDITED_ROWS_MIN : FILE_ROWS_MIN;
 
-            print_file(printer, file, min_u64(max_u64(rows, FILE_ROWS_MIN), FILE_ROWS_MAX));
+            print_file(printer, file, min_u64(max_u64(rows, least), FILE_ROWS_MAX));
         }
     }
     if (too_many) put_command(printer, "cut", "more files differ; to see all", "");

@@ -1,5 +1,5 @@
-/* Compares the content of a file: as bytes, and in a VIEW (diff.h) as a plain text that may have
- * had another name, another encoding and other line ends. */
+/* Compares the content of a file: as bytes, and in a VIEW (diff.h) as a plain text that may
+ * have had another name, another encoding and other line ends. */
 #include <jansson.h>
 #include <string.h>
 

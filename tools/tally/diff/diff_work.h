@@ -3,8 +3,6 @@
 #ifndef DIFF_DIFF_WORK_H
 #define DIFF_DIFF_WORK_H
 
-#include <jansson.h>
-
 #include "compare/versions.h"
 #include "diff/diff.h"
 #include "diff/records.h"
@@ -17,18 +15,18 @@ TALLY_NODISCARD enum tally_err diff_add_training(struct records records,
                                                  struct json_t *diff);
 
 /* Returns a CONTENT. `align` may be NULL. */
-json_t *diff_content(const struct version_pair *pair, const struct file_change *change,
-                     list_aligner *align);
+struct json_t *diff_content(const struct version_pair *pair, const struct file_change *change,
+                            list_aligner *align);
 /* Adds `view` and `renamed_to` to the [FILE] of the pair's changes. */
-bool diff_add_views(const struct version_pair *pair, json_t *changes);
+bool diff_add_views(const struct version_pair *pair, struct json_t *changes);
 
 /* Pairs two arrays of strings. For each new string, the result in the arena has the index of an
  * equal or similar old one, or -1. No index occurs twice. */
-json_int_t *diff_match(const json_t *old, const json_t *new, struct arena *arena);
+long long *diff_match(const struct json_t *old, const struct json_t *new, struct arena *arena);
 list_aligner diff_align_lists;
 
 /* Replaces the hunks and long values of a CONTENT, a METADATA or a KEY with the words around
  * their changes. Returns the number of values and of changed runs that it then has. */
-size_t diff_excerpt(json_t *part);
+size_t diff_excerpt(struct json_t *part);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
+#include "diff/diff_print.h"
 
 /* Appends a text to a list. Without memory the list becomes NULL, so that no warning is lost
  * unnoticed. */
@@ -25,8 +26,8 @@ static void add_unseen(json_t **list, json_t **unseen, const json_t *diff, const
     if (out_is(files, "state", "unknown"))
         add(list, json_sprintf("this review cannot show which files%s change", whose));
     JSON_EACH (json_object_get(files, "changes"), file) {
-        count += json_object_get(file, "metadata") == NULL &&
-                 out_is(json_object_get(file, "content"), "state", "unknown");
+        count += json_object_get(file, "metadata") == NULL && out_is(file, "renamed_to", "") &&
+                 out_is(diff_shown_content(file), "state", "unknown");
     }
     if (count > 0)
         add(unseen, json_sprintf("this review cannot show what changes in %zu file%s%s", count,
@@ -67,9 +68,8 @@ static bool may_hold_prompts(const json_t *file)
     if (metadata == NULL && strcmp(path, "adapter_config.json") != 0)
         return strcmp(path, "README.md") != 0;
     if (out_is(metadata, "state", "unknown")) return true;
-    JSON_EACH (
-        json_object_get(metadata != NULL ? metadata : json_object_get(file, "content"), "keys"),
-        key) {
+    JSON_EACH (json_object_get(metadata != NULL ? metadata : diff_shown_content(file), "keys"),
+               key) {
         if (strstr(out_text_in(key, "key"), "template") != NULL ||
             strstr(out_text_in(key, "key"), "prompt") != NULL)
             return true;
