@@ -3,7 +3,8 @@ import { inSteps, linesView, sizeOf } from './diff-lines.js';
 import { coarseLines } from '../diff/lines.js';
 import { sizeText } from '../ui/progress.js';
 import { badge, capitalised, dataTable, h, icon } from '../ui/ui.js';
-import { hasInvisible, visible, visibleText } from '../ui/visible.js';
+import { hasInvisible } from '../ui/hidden.js';
+import { visible, visibleText } from '../ui/visible.js';
 import { counted } from '../ui/words.js';
 
 /** @typedef {import('../diff/check.js').File} File */

@@ -9,7 +9,6 @@ import { later } from '../ui/dom.js';
 import { compareInputs, findInputs } from '../diff/inputs.js';
 import { subjectName } from '../ui/names.js';
 import { trustNow } from '../receipts.js';
-import { rowMark } from '../ui/records.js';
 import { numberOf } from './registry.js';
 import { allowedRecords, checkRows, recordsOf } from './review-data.js';
 import { reportFailure } from '../ui/trust.js';
@@ -136,7 +135,7 @@ export function diffConcerns({ checked }) {
   return place;
 }
 
-/** @param {Comparison} comparison @param {Checked} diff */
+/** It is empty if the browser has verified the diff. @param {Comparison} comparison @param {Checked} diff */
 function status(comparison, diff) {
   const line = h.p({ class: 'note', id: 'diff-status', role: 'status' });
   /** @param {string} kind @param {string} mark @param {string} text */
@@ -148,18 +147,10 @@ function status(comparison, diff) {
     reportFailure(`A diff contradicted the signed records: ${visibleText(error.message)}.`);
   }
   function passed() {
-    if (diff.unknown) return tell('said', 'unverified', 'Your browser cannot verify which files differ.');
-    const unseen = unseenFiles(diff).length;
-    const rest = unseen > 0 ? ` It cannot show the content of ${counted(unseen, 'file')}.` : '';
-    if (diff.sources && !diff.sources.unknown)
-      return tell('proven', 'verified', `Your browser verified their files and those of what they run on.${rest}`);
-    if (diff.otherSource)
-      return tell('proven', 'verified', `Your browser verified only the versions' own files.${rest}`);
-    const text =
-      diff.files.length === 0
-        ? 'Your browser verified that no file differs.'
-        : 'Your browser verified these files and lines against the signed records, and that no other file differs.';
-    tell('proven', 'verified', text + rest);
+    if (diff.unknown) tell('said', 'unverified', 'Your browser cannot verify which files differ.');
+    else if (diff.sources?.unknown)
+      tell('said', 'unverified', 'Your browser cannot verify which files differ in what the versions run on.');
+    else line.replaceChildren();
   }
   tell('checking', 'verifying', '');
   if (trustNow() || diff.faults.length > 0) verifyComparison(comparison).then(passed, failed);
@@ -176,7 +167,7 @@ function hostedView({ from, to }, labels) {
     : `${capitalised(labels.from ?? '')} is not hosted.`;
   if (!after) return before && ['None. ', earlier];
   return [
-    h.div(h.b(name(after)), ' ', rowMark(to)),
+    h.div(h.b(name(after))),
     from &&
       h.div(
         before === after
