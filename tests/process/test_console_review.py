@@ -447,15 +447,16 @@ def prompts_only(browser, story):
     story.tally("author", "register --model=scorer --version=21 --prompts-for=scorer/1 prompts")
     story.publish()
     for pair, *texts in (
-        ("1/8", "1 added, 3 inherited from version 1", "Be brief.", "that no other file differs"),
+        ("1/8", "1 added, 3 inherited from version 1", "Be brief."),
         ("8/2", "Different weights", "Be brief.", "run on different artifacts"),
-        ("8/21", "Be kind.", "that no other file differs"),
-        ("8/20", "scorer 2 replaces scorer 1", "The prompts themselves do not differ", "those of what they run on"),
-        ("2/8", "scorer 1 replaces scorer 2", "Be brief.", "those of what they run on"),
-        ("8/1", "1 removed", "that no other file differs"),
+        ("8/21", "Be kind."),
+        ("8/20", "scorer 2 replaces scorer 1", "The prompts themselves do not differ", "Changes in what it runs on"),
+        ("2/8", "scorer 1 replaces scorer 2", "Be brief.", "Changes in what it runs on"),
+        ("8/1", "1 removed"),
     ):
         browser.ask(f"location.hash = '#/compare/scorer/{pair}'")
         shows(browser, "#diff", *texts)
+        browser.wait(console_diff.VERIFIED)
 
 
 def hosted(browser, story):
@@ -463,7 +464,8 @@ def hosted(browser, story):
     story.publish()
     for pair, text in ("1/10", "the provider's word"), ("10/1", "New weights"):
         browser.ask(f"location.hash = '#/compare/scorer/{pair}'")
-        shows(browser, "#diff", text, "openai:ft:m:a_b::c", "that no other file differs")
+        shows(browser, "#diff", text, "openai:ft:m:a_b::c")
+        browser.wait(console_diff.VERIFIED)
 
 
 def arithmetic(browser):

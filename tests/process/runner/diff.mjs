@@ -32,11 +32,23 @@ assert.deepEqual(truth.faults, []);
 
 // What a reader learns, whichever way the lines are aligned.
 const texts = (lines) => ['+', '-'].map((op) => lines?.flatMap((line) => (line.op === op ? [] : line.text)).join(''));
-const essence = ({ files, unchanged }) => [unchanged, files.map((one) => [one.path, one.change, texts(one.lines)])];
+// A renamed file counts as a removed and an added one.
+function parts({ path, fromPath, change, lines }) {
+  const [old, now] = texts(lines);
+  if (change !== 'renamed') return [[path, change, old, now]];
+  return [
+    [fromPath, 'removed', old, ''],
+    [path, 'added', '', now],
+  ];
+}
+const essence = ({ files, unchanged }) => [unchanged, files.flatMap(parts).sort()];
 const fileOf = (diff, path) => diff.files.changes.find((one) => one.path === path);
 const prompt = (diff) => fileOf(diff, 'system_prompt.txt').content;
 const settings = (diff) => fileOf(diff, 'tokenizer_config.json').content;
 const added = (hunks) => hunks[0].runs.find(({ op }) => op === '+');
+const view = (diff, path) => fileOf(diff, path).view;
+const list = (diff) => view(diff, 'messages.json').lists[0];
+const replaced = (old, now) => [{ from_line: 1, to_line: 1, runs: [{ op: '-', text: old }, { op: '+', text: now }] }];
 const LIES = {
   'omits a file': (diff) => diff.files.changes.pop(),
   'repeats a file': (diff) => diff.files.changes.push(diff.files.changes[0]),
@@ -61,6 +73,44 @@ const LIES = {
   'alters a template': (diff) => (added(settings(diff).keys.find(({ hunks }) => hunks).hunks).text = 'x\n'),
   'blames the formatting': (diff) => Object.assign(settings(diff), { json: 'formatting', keys: [] }),
   'hides a duplicate key': (diff) => Object.assign(fileOf(diff, 'twice.json').content, { json: 'keys', keys: [] }),
+  'hides a rule among line ends': (diff) => (view(diff, 'ends.txt').hunks = []),
+  'hides other line ends': (diff) => (view(diff, 'ends.txt').to = view(diff, 'ends.txt').from),
+  'miscounts line ends': (diff) => view(diff, 'ends.txt').to.line_ends[0].lines++,
+  'omits the form of a file': (diff) => delete view(diff, 'ends.txt').from,
+  'withholds a view': (diff) => (fileOf(diff, 'ends.txt').view = { state: 'unknown', reason: 'binary' }),
+  'alters the lines beside a view': (diff) => (fileOf(diff, 'ends.txt').content.hunks = []),
+  'names another encoding': (diff) => (view(diff, 'wide.txt').to.encoding = 'UTF-16BE'),
+  'hides a byte order mark': (diff) => (view(diff, 'wide.txt').to.bom = false),
+  'hides a rule in UTF-16': (diff) => (view(diff, 'wide.txt').hunks = []),
+  'calls UTF-16 binary': (diff) => delete fileOf(diff, 'wide.txt').view,
+  'decodes wrongly': (diff) => (added(view(diff, 'western.txt').hunks).text = 'Refund 5 $.\n'),
+  'hides a rule in a renamed file': (diff) => (view(diff, 'moved.txt').hunks = []),
+  'renames a file that stays': (diff) => (view(diff, 'moved.txt').from_path = 'ends.txt'),
+  'renames a file that never existed': (diff) => (view(diff, 'moved.txt').from_path = 'invented'),
+  'hides a removal as a renaming': (diff) => (fileOf(diff, 'gone.txt').renamed_to = 'moved.txt'),
+  'renames one file twice': (diff) => (fileOf(diff, 'fresh.txt').view = view(diff, 'moved.txt')),
+  'pairs unrelated files': (diff) => {
+    const form = { encoding: 'UTF-8', bom: false, line_ends: [{ end: 'LF', lines: 1 }] };
+    const hunks = replaced('gone\n', 'fresh\n');
+    fileOf(diff, 'fresh.txt').view = { state: 'shown', from_path: 'gone.txt', from: form, to: form, hunks };
+    fileOf(diff, 'gone.txt').renamed_to = 'fresh.txt';
+  },
+  'hides an inserted element': (diff) => (view(diff, 'messages.json').keys = []),
+  'calls it a copy of an old one': (diff) => {
+    Object.assign(list(diff), { from: [1, ...list(diff).from.slice(1)], moved: [0] });
+    view(diff, 'messages.json').keys = [{ key: '[0]', change: 'moved', from_index: 1 }];
+  },
+  'leaves it out of the alignment': (diff) => list(diff).from.shift(),
+  'shifts the alignment': (diff) => list(diff).from.push(list(diff).from.shift()),
+  'invents a move': (diff) => {
+    list(diff).moved.push(3);
+    view(diff, 'messages.json').keys.push({ key: '[3]', change: 'moved', from_index: 2 });
+  },
+  'aligns a list that is not there': (diff) => view(diff, 'messages.json').lists.push({ key: 'x', from: [], moved: [] }),
+  'hides a move': (diff) => {
+    view(diff, 'order.json').lists[0].moved = [];
+    Object.assign(view(diff, 'order.json'), { json: 'formatting', keys: [] });
+  },
   'claims the same weights': (diff) => (diff.weights = { state: 'same', text: 'same weights' }),
   'claims them in words': (diff) => (diff.weights.text = 'same weights'),
   'invents a tensor': (diff) => diff.weights.tensors.changes.push({ name: 'w', to: { dtype: 'F32', shape: [1] } }),
@@ -79,6 +129,16 @@ for (const [name, lie] of Object.entries(LIES)) {
 const alone = await checkDiff(...sides, undefined);
 assert.deepEqual([alone.faults, essence(alone)], [[], essence(truth)]);
 
+// Each accident leaves one changed rule. A server that aligns nothing cannot bury it.
+const shown = (diff, path) => diff.files.find((one) => one.path === path);
+const unaligned = structuredClone(honest);
+for (const path of ['ends.txt', 'messages.json']) delete fileOf(unaligned, path).view;
+for (const diff of [truth, await checkDiff(...sides, unaligned)]) {
+  for (const path of ['ends.txt', 'wide.txt', 'western.txt', 'moved.txt'])
+    assert.equal(shown(diff, path).lines.filter(({ op }) => op !== ' ').length, 2, path);
+  assert.deepEqual(shown(diff, 'messages.json').keys.map(({ key, change }) => [key, change]), [['[0]', 'added']]);
+}
+
 // Without a valid document, the server's text is never shown.
 const forge = (value, old, now) => ({ value: Buffer.from(value.toString().replace(old, now)) });
 for (const [kind, reason, spoil] of [
@@ -94,6 +154,8 @@ for (const [kind, reason, spoil] of [
   const part = kind === 'texts' ? found.files.find(({ path }) => path === 'system_prompt.txt') : found;
   assert.deepEqual([part.unknown, part.lines, part.unchanged], [{ reason, side: 'to' }, undefined, undefined]);
 }
+const recoded = await contents(rows[1], (kind, value) => (kind === 'texts' ? forge(value, '"//4', '"/v8') : { value }));
+assert.equal(shown(await checkDiff(sides[0], recoded, honest), 'wide.txt').unknown.reason, 'damaged');
 
 // An author cannot pass a withheld prompt off as weights, about which the page does not warn.
 const disguised = await contents(rows[1], (kind, value) => {
@@ -118,4 +180,4 @@ for (const [items, faults] of [
 const hidden = await findInputs(rows[1], { byHash: async () => {}, bySubject: async () => {} });
 assert.equal(old(compareInputs(inputs[0], hidden, subjects[1], dropped)).change, 'unknown');
 
-console.log(JSON.stringify(Object.fromEntries(truth.files.map(({ path, change }) => [path, change]))));
+console.log(JSON.stringify(Object.fromEntries(truth.files.flatMap(parts))));

@@ -1,25 +1,31 @@
 // Checks a server's diff (tools/tally/diff/diff.h) against the contents of two registrations.
 //
-// Every path, line and value in the result comes from those contents. The server only chooses how lines are aligned, so
-// the result is complete even if the server lies or does not answer. The caller verifies the two records.
+// Every path, line and value in the result comes from those contents. The server only chooses which files, lines and
+// elements of lists are paired, so the result is complete even if the server lies or does not answer. The caller
+// verifies the two records.
 import { hex, tagged, unhex } from '../verify/bytes.js';
 import { filesRoot } from './contents.js';
-import { differences, hasLines, parse, shortest, written } from './json.js';
-import { applyHunks, coarseLines } from './lines.js';
+import { plainOf, sameForm } from './form.js';
+import { differences, shortest } from './json.js';
+import { changeOf, checkKeys, checkTexts, listOf } from './text.js';
 import { checkWeights } from './weights.js';
 
 /** @typedef {import('./contents.js').Contents} Contents */
 /** @typedef {import('./contents.js').Entry} Entry */
 /** @typedef {import('./lines.js').Line} Line */
 /** @typedef {{reason: string, side?: string}} Unknown Why something cannot be shown, and of which version. */
-/** @typedef {{key: string, change: string, from?: string, to?: string, lines?: Line[]}} Key */
+/** @typedef {import('./text.js').Key} Key */
+/** @typedef {import('./text.js').Fault} Fault */
+/** @typedef {import('./form.js').Form} Form */
 /**
  * @typedef {object} File
  * @property {string} path
- * @property {string} change "added", "changed" or "removed".
+ * @property {string} change "added", "changed", "renamed" or "removed".
+ * @property {string} [fromPath] The old path of a renamed file.
  * @property {Entry} [from]
  * @property {Entry} [to]
- * @property {Line[]} [lines] Absent if `unknown` is set.
+ * @property {Line[]} [lines] Those of the plain texts (form.js). Absent if `unknown` is set.
+ * @property {{from?: Form, to?: Form}} [forms]
  * @property {Unknown} [unknown]
  * @property {string} [newText] If only the old text is unknown.
  * @property {string} [json] "keys", "order", "formatting" or "duplicate_keys".
@@ -36,90 +42,92 @@ import { checkWeights } from './weights.js';
  * @property {string[]} faults What the server has omitted, added or altered. They contain untrusted text.
  */
 
-/** @param {unknown} from @param {unknown} to */
-const changeOf = (from, to) => (from === undefined ? 'added' : to === undefined ? 'removed' : 'changed');
-
-/** @param {any} list @returns {any[]} */
-const listOf = (list) => (Array.isArray(list) ? list : []);
-
 /** @param {any} a @param {any} b */
 const sameEntry = (a, b) => a?.sha256 === b?.sha256 && Number(a?.size ?? -1) === Number(b?.size ?? -1);
 
-/** @param {any} text @param {((word: string) => string) | undefined} spell */
-function respelt(text, spell) {
-  try {
-    return text === undefined ? undefined : written(parse(text, spell));
-  } catch {
-    return null;
-  }
+/** The texts of a file. Its side without a text has an empty one. @param {Contents | undefined} from @param {Contents} to @param {File} file */
+function textsOf(from, to, file) {
+  const absent = { value: { text: '', encoding: 'UTF-8' }, reason: undefined };
+  return Promise.all([
+    from && file.from ? from.text(file.fromPath ?? file.path) : absent,
+    file.to ? to.text(file.path) : absent,
+  ]);
 }
 
 /**
- * Returns the keys to show, and whether the server listed exactly those.
- * @param {import('./json.js').Difference[]} found @param {any} told @param {(word: string) => string} [spell]
+ * Returns what to show of a file, which always compares the plain texts.
+ * @param {Contents | undefined} from @param {Contents} to @param {File} file @param {any} told The server's FILE.
+ * @param {Fault} fault
  */
-function checkKeys(found, told, spell) {
-  /** @param {any} one */
-  const nameOf = (one) => `${one?.change} ${String(one?.key).replace(/\\u00[01][A-F]/g, (code) => code.toLowerCase())}`;
-  const said = new Map(listOf(told).map((one) => [nameOf(one), one]));
-  let agrees = listOf(told).length === found.length;
-  /** @type {Key[]} */
-  const keys = found.map(({ key, from, to }) => {
-    const change = changeOf(from, to);
-    const one = said.get(nameOf({ key, change }));
-    const [before = '', after = ''] = [from, to];
-    if (typeof before === 'string' && typeof after === 'string' && [from, to].some(hasLines)) {
-      const lines = applyHunks(before, after, one?.hunks);
-      agrees &&= lines !== null;
-      return { key, change, lines: lines ?? coarseLines(before, after) };
-    }
-    const [old, now] = [from, to].map((value) => (value === undefined ? undefined : written(value)));
-    agrees &&= Boolean(one) && respelt(one.from, spell) === old && respelt(one.to, spell) === now;
-    return { key, change, from: old, to: now };
-  });
-  return { keys, agrees };
-}
-
-/** A diff by key is optional, because the lines show everything. @param {string} before @param {string} after @param {any} told @param {(what: string) => void} fault */
-function checkJson(before, after, told, fault) {
-  const byKey = ['keys', 'order', 'formatting'].includes(told?.json);
-  try {
-    const found = differences(parse(before), parse(after));
-    if (!byKey) return {};
-    const json = found.reordered ? 'order' : found.keys.length > 0 ? 'keys' : 'formatting';
-    const { keys, agrees } = checkKeys(found.keys, told.keys);
-    if (!agrees || json !== told.json) fault('reported wrong keys or values of');
-    return { json, keys };
-  } catch (/** @type {any} */ error) {
-    if (error.cause !== 'duplicate_keys') return {};
-    if (byKey) fault('did not report the duplicate keys of');
-    return { json: 'duplicate_keys' };
-  }
-}
-
-/** @param {Contents | undefined} from @param {Contents} to @param {File} file @param {any} told @param {(what: string) => void} fault */
 async function checkContent(from, to, file, told, fault) {
-  const absent = { value: '', reason: undefined };
-  const [before, after] = await Promise.all([
-    from && file.from ? from.text(file.path) : absent,
-    file.to ? to.text(file.path) : absent,
-  ]);
-  if (after.value === undefined) return { unknown: { reason: after.reason, side: 'to' } };
-  if (before.value === undefined)
-    return { unknown: { reason: before.reason, side: 'from' }, newText: file.to && after.value };
-  const lines = applyHunks(before.value, after.value, told?.hunks);
-  if (told?.state === 'shown' && !lines) fault('reported wrong lines of');
-  if (told?.state !== 'shown' && told?.reason !== 'unreadable') fault('did not report the lines of');
-  const isJson = file.change === 'changed' && /\.json$/i.test(file.path);
-  return {
-    lines: lines ?? coarseLines(before.value, after.value),
-    ...(isJson && checkJson(before.value, after.value, told, fault)),
-  };
+  const [before, after] = await textsOf(from, to, file);
+  if (!after.value) return { unknown: { reason: after.reason, side: 'to' } };
+  const now = plainOf(after.value);
+  if (!before.value)
+    return { unknown: { reason: before.reason, side: 'from' }, newText: file.to && now.text, forms: { to: now.form } };
+  const old = plainOf(before.value);
+  const forms = { from: file.from && old.form, to: file.to && now.form };
+  const isJson = Boolean(file.from && file.to) && /\.json$/i.test(file.path);
+  const { content, view } = told ?? {};
+  const isUtf8 = [before, after].every(({ value }) => value?.encoding === 'UTF-8');
+  // The content of a renamed file describes an added one, and was checked as that.
+  const exact = isUtf8 && !file.fromPath && checkTexts(before.value.text, after.value.text, isJson, content, fault);
+  if (!isUtf8 && !file.fromPath && content?.state === 'shown') fault('reported a wrong encoding of');
+  if (view) {
+    if (view.state === 'shown' && !(sameForm(forms.from, view.from) && sameForm(forms.to, view.to)))
+      fault('reported a wrong encoding or wrong line ends of');
+    return { forms, ...checkTexts(old.text, now.text, isJson, view, fault) };
+  }
+  if (exact && old.text === before.value.text && now.text === after.value.text) return { forms, ...exact };
+  return { forms, ...checkTexts(old.text, now.text, isJson, { json: isJson && 'keys' }, () => {}) };
+}
+
+/** Do two texts have enough in common to be versions of one file? @param {string} old @param {string} now */
+function resemble(old, now) {
+  const [a, b] = [old, now].map((text) => text.match(/\S{1,8}/g) ?? []);
+  const unused = new Map();
+  for (const word of a) unused.set(word, (unused.get(word) ?? 0) + 1);
+  const common = b.filter((word) => unused.get(word) > 0 && unused.set(word, unused.get(word) - 1));
+  return common.length >= Math.min(a.length, b.length) / 4;
+}
+
+/**
+ * Replaces each removed and added file that the server has rightly paired with one renamed file.
+ * @param {Contents | undefined} from @param {Contents} to @param {File[]} files @param {Map<string, any>} said
+ * @param {string[]} faults
+ */
+async function checkRenames(from, to, files, said, faults) {
+  const removed = new Map(files.filter((file) => !file.to).map((file) => [file.path, file]));
+  const paired = new Set();
+  for (const file of files) {
+    const told = said.get(file.path);
+    const fromPath = told?.view?.from_path;
+    if (fromPath === undefined) continue;
+    const old = removed.get(fromPath);
+    const fault = (/** @type {string} */ what) => void faults.push(`the server ${what} ${file.path}`);
+    const renamed = { path: file.path, change: 'renamed', fromPath, from: old?.from, to: file.to };
+    if (!old || file.from || !file.to || said.get(fromPath)?.renamed_to !== file.path) {
+      fault('invented a renaming to');
+      continue;
+    }
+    const [before, after] = (await textsOf(from, to, renamed)).map(({ value }) => value && plainOf(value).text);
+    if (before !== undefined && after !== undefined && !resemble(before, after)) fault('invented a renaming to');
+    else if (before !== undefined && after !== undefined) {
+      Object.assign(file, renamed, await checkContent(from, to, renamed, told, fault));
+      paired.add(old);
+    }
+  }
+  for (const { path } of files) {
+    const target = said.get(path)?.renamed_to;
+    if (target !== undefined && said.get(target)?.view?.from_path !== path)
+      faults.push(`the server invented a renaming of ${path}`);
+  }
+  return files.filter((file) => !paired.has(file));
 }
 
 /**
  * @param {Contents | undefined} from @param {Contents} to @param {File} file @param {string | undefined} other
- * @param {any} told @param {(what: string) => void} fault
+ * @param {any} told @param {Fault} fault
  */
 async function checkMetadata(from, to, file, other, told, fault) {
   const absent = { value: new Map(), reason: undefined };
@@ -197,7 +205,9 @@ async function checkFiles(from, to, told, faults, skipped) {
   for (const file of files) {
     const one = said.get(file.path);
     const fault = (/** @type {string} */ what) => void (one && faults.push(`the server ${what} ${file.path}`));
-    Object.assign(file, await checkContent(from, to, file, one?.content, fault));
+    // A view with another path is checked with the renaming.
+    const own = one?.view?.from_path === undefined ? one : { content: one.content };
+    Object.assign(file, await checkContent(from, to, file, own, fault));
     // The list of tensors is the author's word, so it must not make a withheld prompt pass for weights.
     if (!/\.(gguf|safetensors)$/i.test(file.path)) continue;
     if (file.unknown) file.unknown = { reason: 'binary' };
@@ -212,7 +222,8 @@ async function checkFiles(from, to, told, faults, skipped) {
       fault,
     );
   }
-  return { files, unchanged, inherited: all.length - files.length };
+  const inherited = all.length - files.length;
+  return { files: await checkRenames(from, to, files, said, faults), unchanged, inherited };
 }
 
 /** @param {any} registered */

@@ -1,6 +1,7 @@
 // Reads what a registration has stored about its artifact (docs/reference/formats.md, "Contents of an artifact").
 // Each part is either verified against the registration, or has a `reason` why it is not known.
-import { decode, encode, hex, sha256 } from '../verify/bytes.js';
+import { decode, encode, fromBase64, hex, sha256 } from '../verify/bytes.js';
+import { decodeFile } from './form.js';
 import { parse, shortest } from './json.js';
 import { listedFiles } from '../verify/manifest.js';
 
@@ -9,6 +10,7 @@ import { listedFiles } from '../verify/manifest.js';
  * @template T
  * @typedef {{value: T, reason?: undefined} | {value?: undefined, reason: string}} Part
  */
+/** @typedef {{text: string, encoding: string}} Text A decoded file. */
 /** @typedef {(kind: string) => Promise<Part<Uint8Array>>} Load Returns a document that matches its commitment. */
 /** @typedef {Awaited<ReturnType<typeof readContents>>} Contents */
 
@@ -44,11 +46,17 @@ function membersOf({ value: bytes, reason }) {
   }
 }
 
-/** @param {Uint8Array} bytes @param {Entry} entry @returns {Promise<Part<string>>} */
+/** @param {Uint8Array | null} bytes @param {Entry} entry @returns {Promise<Part<Text>>} */
 async function verifiedText(bytes, entry) {
-  if (bytes.length !== entry.size || hex(await sha256(bytes)) !== entry.sha256) return { reason: 'damaged' };
-  const text = decode(bytes);
-  return text === null || text.includes('\0') ? { reason: 'binary' } : { value: text };
+  if (!bytes || bytes.length !== entry.size || hex(await sha256(bytes)) !== entry.sha256) return { reason: 'damaged' };
+  const value = decodeFile(bytes);
+  return value ? { value } : { reason: 'binary' };
+}
+
+/** @param {Uint8Array} bytes @param {Entry} entry @returns {Promise<Part<Text>>} */
+async function verifiedUtf8(bytes, entry) {
+  const text = await verifiedText(bytes, entry);
+  return text.value && text.value.encoding !== 'UTF-8' ? { reason: 'binary' } : text;
 }
 
 /** The registrant's reason for leaving something out. @param {Map<string, any> | undefined} member */
@@ -66,15 +74,17 @@ export async function readContents(registered, load) {
   const read = {};
   const members = (/** @type {string} */ kind) => (read[kind] ??= load(kind).then(membersOf));
 
-  /** @param {string} path Of a listed file. @returns {Promise<Part<string>>} */
+  /** @param {string} path Of a listed file. @returns {Promise<Part<Text>>} */
   async function text(path) {
     const entry = /** @type {Entry} */ (files.value?.get(path));
     const texts = await members('texts');
     const member = texts.value?.get(path);
-    if (typeof member?.get('text') === 'string') return verifiedText(encode(member.get('text')), entry);
+    if (typeof member?.get('text') === 'string') return verifiedUtf8(encode(member.get('text')), entry);
+    if (member?.get('state') === 'binary' && typeof member.get('base64') === 'string')
+      return verifiedText(fromBase64(member.get('base64')), entry);
     if (!member && path.toLowerCase() === 'readme.md') {
       const card = await load('model_card');
-      if (card.value) return verifiedText(card.value, entry);
+      if (card.value) return verifiedUtf8(card.value, entry);
       if (card.reason !== 'not_stored') return card;
     }
     return texts.value ? absence(member) : texts;

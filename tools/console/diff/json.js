@@ -2,7 +2,8 @@
 // numbers, refuse those that Python writes, and hide a duplicate key.
 
 /** @typedef {string | {word: string} | any[] | Map<string, any>} Value A `word` is a number, a boolean or null. */
-/** @typedef {{key: string, from?: Value, to?: Value}} Difference */
+/** @typedef {{key: string, from?: Value, to?: Value, fromIndex?: number}} Difference A move has only `fromIndex`. */
+/** @typedef {(key: string, from: Value[], to: Value[]) => import('./lists.js').List | undefined} Aligner */
 
 const TOKEN =
   /[ \t\r\n]*(?:("[^"\\]*(?:\\.[^"\\]*)*")|(-?(?:\d+(?:\.\d+)?(?:[eE][-+]?\d+)?|Infinity)|NaN|true|false|null)|([^]|$))/y;
@@ -65,7 +66,7 @@ export function written(value) {
 export const hasLines = (value) => typeof value === 'string' && value.includes('\n');
 
 /** A list of plain values is compared as one value. @param {Value | undefined} value */
-const hasParts = (value) =>
+export const hasParts = (value) =>
   Array.isArray(value)
     ? value.some((one) => one instanceof Map || Array.isArray(one) || hasLines(one))
     : value instanceof Map && value.size > 0;
@@ -74,8 +75,9 @@ const hasParts = (value) =>
  * Lists every difference. An absent value is undefined.
  * @param {Value | undefined} before @param {Value | undefined} after
  * @param {boolean} [dotted] A key at the top may contain dots without being quoted.
+ * @param {Aligner} [aligner] Two lists that it does not align are compared by position.
  */
-export function differences(before, after, dotted = false) {
+export function differences(before, after, dotted = false, aligner = () => undefined) {
   const found = { keys: /** @type {Difference[]} */ ([]), reordered: false };
   /** @param {string} key @param {Map<string, Value>} from @param {Map<string, Value>} to */
   function members(key, from = new Map(), to = new Map()) {
@@ -86,10 +88,23 @@ export function differences(before, after, dotted = false) {
       compare(key + (plain ? (key && '.') + name : `[${written(name)}]`), from.get(name), to.get(name));
     }
   }
+  /** @param {string} key @param {Value[]} from @param {Value[]} to @param {import('./lists.js').List} list */
+  function elements(key, from, to, list) {
+    const [moved, kept] = [new Set(list.moved), new Set(list.from)];
+    list.from.forEach((index, i) => {
+      if (moved.has(i)) found.keys.push({ key: `${key}[${i}]`, fromIndex: index });
+      if (index < 0) found.keys.push({ key: `${key}[${i}]`, to: to[i] });
+      else compare(`${key}[${i}]`, from[index], to[i]);
+    });
+    from.forEach((value, index) => kept.has(index) || found.keys.push({ key: `${key}[${index}]`, from: value }));
+  }
   /** @param {string} key @param {any} from @param {any} to */
   function compare(key, from, to) {
     const both = from !== undefined && to !== undefined;
-    if (!hasParts(from) && !hasParts(to)) {
+    const list = Array.isArray(from) && Array.isArray(to) && aligner(key, from, to);
+    if (list) {
+      elements(key, from, to, list);
+    } else if (!hasParts(from) && !hasParts(to)) {
       if (!both || written(from) !== written(to)) found.keys.push({ key, from, to });
     } else if (both && from.constructor !== to.constructor) {
       compare(key, from, undefined);

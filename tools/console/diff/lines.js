@@ -1,4 +1,5 @@
-// Verifies a server's hunks by applying them, so that the browser needs no diff algorithm of its own.
+// Verifies a server's hunks by applying them. The browser aligns only the lines that the server has left unaligned.
+import { align } from './align.js';
 
 /**
  * @typedef {object} Line
@@ -41,20 +42,35 @@ export function applyHunks(before, after, hunks) {
   return Array.isArray(hunks) && hunks.every(fits) && skipTo(old.length) && to === now.length ? lines : null;
 }
 
-/**
- * The difference without a server's help: everything from the first to the last differing line is replaced.
- * @param {string} before @param {string} after
- */
-export function coarseLines(before, after) {
-  const [old, now] = [split(before), split(after)];
-  const most = Math.min(old.length, now.length);
-  let [head, tail] = [0, 0];
-  while (head < most && old[head] === now[head]) head++;
-  while (head + tail < most && old.at(-1 - tail) === now.at(-1 - tail)) tail++;
-  const middle = (/** @type {string[]} */ all) => all.slice(head, all.length - tail).join('');
-  const runs = [
-    { op: '-', text: middle(old) },
-    { op: '+', text: middle(now) },
-  ];
-  return /** @type {Line[]} */ (applyHunks(before, after, [{ from_line: head + 1, to_line: head + 1, runs }]));
+/** @param {Line[]} old Removed lines. @param {Line[]} now The added lines that replace them. @param {Line[]} lines Receives both. */
+function appendAligned(old, now, lines) {
+  const edits = align(
+    old.map(({ text }) => text),
+    now.map(({ text }) => text),
+  );
+  let [from, to] = [0, 0];
+  for (const edit of [...edits, { from: old.length, fromEnd: 0, toEnd: 0 }]) {
+    while (from < edit.from) lines.push({ ...old[from++], op: ' ', to: now[to++].to });
+    while (from < edit.fromEnd) lines.push(old[from++]);
+    while (to < edit.toEnd) lines.push(now[to++]);
+  }
 }
+
+/** Finds the unchanged lines within replacements, so that a coarse hunk cannot bury a change. @param {Line[]} lines */
+export function refined(lines) {
+  const result = /** @type {Line[]} */ ([]);
+  for (let start = 0, end; start < lines.length; start = end + 1) {
+    for (end = start; end < lines.length && lines[end].op !== ' ';) end++;
+    const only = (/** @type {string} */ op) => lines.slice(start, end).filter((line) => line.op === op);
+    if (start < end) appendAligned(only('-'), only('+'), result);
+    if (end < lines.length) result.push(lines[end]);
+  }
+  return result;
+}
+
+/** The difference without a server's help. @param {string} before @param {string} after */
+export const ownLines = (before, after) =>
+  refined([
+    ...split(before).map((text, i) => ({ op: '-', text, from: i + 1 })),
+    ...split(after).map((text, i) => ({ op: '+', text, to: i + 1 })),
+  ]);

@@ -1,6 +1,7 @@
 // Shows the files and the weights of a checked diff (diff/check.js).
 import { inSteps, linesView, sizeOf } from './diff-lines.js';
-import { coarseLines } from '../diff/lines.js';
+import { formNotes } from '../diff/form.js';
+import { ownLines } from '../diff/lines.js';
 import { sizeText } from '../ui/progress.js';
 import { badge, capitalised, dataTable, h, icon } from '../ui/ui.js';
 import { hasInvisible } from '../ui/hidden.js';
@@ -8,11 +9,12 @@ import { visible, visibleText } from '../ui/visible.js';
 import { counted } from '../ui/words.js';
 
 /** @typedef {import('../diff/check.js').File} File */
-/** @typedef {import('../diff/check.js').Key} Key */
+/** @typedef {import('../diff/text.js').Key} Key */
 /** @typedef {import('../diff/check.js').Unknown} Unknown */
 /** @typedef {Record<string, string>} Labels The names of the sides "from" and "to", such as "version 2". */
 
 const OPEN_MAX = 400; // rows that are unfolded at first, of all files together
+const CHANGES = ['changed', 'renamed', 'added', 'removed']; // in the order of the page
 const STEP = 50; // files, keys or tensors
 /** @type {Record<string, string>} */
 const REASONS = {
@@ -47,8 +49,8 @@ export const cannotShow = (what, { reason, side = '' }, labels) =>
     ),
   );
 
-/** @param {string} change */
-export const changeLabel = (change) => h.span({ class: `diff-change ${change}` }, capitalised(change));
+/** @param {string} change @param {unknown} [detail] */
+export const changeLabel = (change, detail) => h.span({ class: `diff-change ${change}` }, capitalised(change), detail);
 
 /** Content that is built when the reader first opens it. @param {HTMLDetailsElement} details @param {() => unknown} build */
 function onOpen(details, build) {
@@ -71,7 +73,11 @@ function keysView(keys) {
   const show = (key) =>
     h.div(
       { class: key.lines ? 'diff-key' : 'diff-key single' },
-      h.div({ class: 'diff-name' }, h.code(visible(key.key || '(the whole file)')), changeLabel(key.change)),
+      h.div(
+        { class: 'diff-name' },
+        h.code(visible(key.key || '(the whole file)')),
+        changeLabel(key.change, key.change === 'moved' && ` from [${key.fromIndex}]`),
+      ),
       linesView(linesOf(key), Boolean(key.lines) && key.change === 'changed' && endsDiffer(key)),
     );
   const place = h.div();
@@ -111,23 +117,32 @@ function headerView({ metadata }, labels) {
   );
 }
 
+/** One line about everything that the lines do not show. @param {File} file */
+function formView({ forms = {}, lines = [], from, to }) {
+  const notes = formNotes(forms, lines);
+  if (from && to && lines.length > 0 && lines.every(({ op }) => op === ' ')) notes.push('The text is the same.');
+  return notes.length > 0 && h.p({ class: 'note diff-form' }, notes.join(' '));
+}
+
 /** @param {File} file @param {Labels} labels */
 function bodyOf(file, labels) {
   const { lines, keys = [], json = '', unknown, newText, metadata } = file;
   if (metadata && !lines)
     return [h.p({ class: 'note' }, 'This file holds weights, so it has no lines to show.'), headerView(file, labels)];
   if (!lines) {
-    const whole = newText !== undefined && coarseLines('', newText);
+    const whole = newText !== undefined && ownLines('', newText);
     return [
       cannotShow('this file', /** @type {Unknown} */ (unknown), labels),
-      whole && [h.p({ class: 'note' }, `This is the whole file of ${labels.to}:`), linesView(whole)],
+      whole && [h.p({ class: 'note' }, `This is the whole file of ${labels.to}:`), formView(file), linesView(whole)],
     ];
   }
-  if (lines.length === 0) return h.p({ class: 'note' }, 'The file is empty.');
+  if (lines.length === 0) return [formView(file), h.p({ class: 'note' }, 'The file is empty.')];
+  if (lines.every(({ op }) => op === ' ') && json !== 'duplicate_keys') return [formView(file), linesView(lines)];
   const text = json === 'order' && keys.length === 0 ? 'Only the order of the keys differs.' : JSON_NOTES[json];
   const note = text && h.p({ class: json === 'duplicate_keys' ? 'no' : 'note' }, text);
-  if (keys.length === 0) return [note, linesView(lines)];
+  if (keys.length === 0) return [formView(file), note, linesView(lines)];
   return [
+    formView(file),
     note,
     keysView(keys),
     onOpen(h.details({ class: 'diff-raw' }, h.summary('Show the lines of the file')), () => linesView(lines)),
@@ -152,30 +167,46 @@ const keysOf = ({ keys = [], metadata }) => [...keys, ...(metadata?.keys ?? [])]
 /** Files that affect behaviour come first, then those without text, then the model card. @param {File} file */
 const rankOf = ({ path, lines, metadata }) => (path.toLowerCase() === 'readme.md' ? 2 : metadata && !lines ? 1 : 0);
 
+/** The rows that a file's body shows at first. @param {File} file */
+function rowsOf(file) {
+  const keys = keysOf(file).slice(0, STEP).flatMap(linesOf);
+  return sizeOf(keys.length > 0 ? keys : (file.lines ?? ownLines('', file.newText ?? '')));
+}
+
+/** The files that are unfolded at first. Small changes come first, so that a long file cannot displace them. @param {File[]} files */
+function openFiles(files) {
+  let budget = OPEN_MAX;
+  const sized = files.map((file) => ({ file, size: rowsOf(file) })).sort((a, b) => a.size - b.size);
+  const open = sized.filter(({ file, size }) => {
+    if (file.metadata?.unknown || (file.unknown && !file.metadata && size === 0)) return true;
+    const wanted = rankOf(file) === 0 || (size > 0 && ((file.from && file.to) || file.metadata?.other));
+    if (!wanted || size > budget) return false;
+    budget -= size;
+    return true;
+  });
+  return new Set(open.map(({ file }) => file));
+}
+
 /** @param {File[]} files @param {Labels} labels */
 export function filesView(files, labels) {
-  let budget = OPEN_MAX;
+  const sorted = [...files].sort(
+    (a, b) => rankOf(a) - rankOf(b) || CHANGES.indexOf(a.change) - CHANGES.indexOf(b.change),
+  );
+  const opened = openFiles(sorted.slice(0, STEP));
   /** @param {File} file */
   function show(file) {
     const keys = keysOf(file).flatMap(linesOf);
-    const size = sizeOf(keys.length > 0 ? keys : (file.lines ?? coarseLines('', file.newText ?? '')));
-    const wanted = rankOf(file) === 0 || (file.change === 'changed' && size > 0) || (file.metadata?.other && size > 0);
-    const open = Boolean(
-      file.metadata?.unknown || (file.unknown && !file.metadata && size === 0) || (wanted && size <= budget),
-    );
-    if (open) budget -= Math.min(size, budget);
     const hides = [...keys, ...(file.lines ?? [])].some(({ op, text }) => op === '+' && hasInvisible(text));
     const summary = h.summary(
       h.code({ class: 'diff-path' }, visible(file.path)),
-      changeLabel(file.change),
+      changeLabel(file.change, file.fromPath !== undefined && [' from ', h.code(visible(file.fromPath))]),
       hides && badge('warning', 'Invisible characters'),
       file.unknown && !file.metadata && badge('warning', 'Not shown'),
       h.span({ class: 'diff-amount' }, amountOf(file)),
     );
-    return onOpen(h.details({ class: 'diff-file', open }, summary), () => bodyOf(file, labels));
+    return onOpen(h.details({ class: 'diff-file', open: opened.has(file) }, summary), () => bodyOf(file, labels));
   }
   const place = h.div();
-  const sorted = [...files].sort((a, b) => rankOf(a) - rankOf(b));
   return [
     place,
     inSteps(place, sorted, show, { size: STEP, rest: (left) => `Show more (${counted(left.length, 'file')} left)` }),

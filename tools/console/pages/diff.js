@@ -183,7 +183,7 @@ function filesSummary({ from, to }, { files, unchanged = 0, inherited, unknown, 
   if (unknown) return [from && h.b('The artifacts differ.'), cannotShow('the list of files', unknown, labels)];
   if (from && artifactOf(from).manifest_root === artifactOf(to).manifest_root)
     return `This is the same artifact as ${subjectName(from.subject)}.`;
-  const counts = ['changed', 'added', 'removed']
+  const counts = ['changed', 'renamed', 'added', 'removed']
     .map((change) => [files.filter((file) => file.change === change).length, change])
     .filter(([count]) => count)
     .map((pair) => pair.join(' '));
