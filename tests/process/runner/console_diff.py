@@ -128,7 +128,8 @@ def accidents(browser):
     ):
         text = browser.ask(f"{file_of(path)}.innerText")
         check(all(one in text for one in texts) and len(text) < 900 and "Invisible" not in text, f"{path}: {text}")
-    check(browser.ask(f"{file_of('scripts.txt')}.querySelectorAll('code:dir(rtl)').length") == 1, "no line from the right")
+    from_right = browser.ask(f"{file_of('scripts.txt')}.querySelectorAll('code:dir(rtl)').length")
+    check(from_right == 1, f"{from_right} lines run from right to left")
     browser.ask(f"{file_of('line.txt')}.querySelectorAll('.diff-cut button').forEach((one) => one.click())")
     check(NEW["line.txt"].strip() in browser.ask(f"{file_of('line.txt')}.innerText"), "the line does not unfold")
     check("verified" not in browser.ask("document.getElementById('diff').innerText"), "the card repeats 'verified'")

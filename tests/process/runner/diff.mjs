@@ -48,7 +48,16 @@ const settings = (diff) => fileOf(diff, 'tokenizer_config.json').content;
 const added = (hunks) => hunks[0].runs.find(({ op }) => op === '+');
 const view = (diff, path) => fileOf(diff, path).view;
 const list = (diff) => view(diff, 'messages.json').lists[0];
-const replaced = (old, now) => [{ from_line: 1, to_line: 1, runs: [{ op: '-', text: old }, { op: '+', text: now }] }];
+const replaced = (old, now) => [
+  {
+    from_line: 1,
+    to_line: 1,
+    runs: [
+      { op: '-', text: old },
+      { op: '+', text: now },
+    ],
+  },
+];
 const LIES = {
   'omits a file': (diff) => diff.files.changes.pop(),
   'repeats a file': (diff) => diff.files.changes.push(diff.files.changes[0]),
@@ -82,7 +91,6 @@ const LIES = {
   'names another encoding': (diff) => (view(diff, 'wide.txt').to.encoding = 'UTF-16BE'),
   'hides a byte order mark': (diff) => (view(diff, 'wide.txt').to.bom = false),
   'hides a rule in UTF-16': (diff) => (view(diff, 'wide.txt').hunks = []),
-  'calls UTF-16 binary': (diff) => delete fileOf(diff, 'wide.txt').view,
   'decodes wrongly': (diff) => (added(view(diff, 'western.txt').hunks).text = 'Refund 5 $.\n'),
   'hides a rule in a renamed file': (diff) => (view(diff, 'moved.txt').hunks = []),
   'renames a file that stays': (diff) => (view(diff, 'moved.txt').from_path = 'ends.txt'),
@@ -106,7 +114,8 @@ const LIES = {
     list(diff).moved.push(3);
     view(diff, 'messages.json').keys.push({ key: '[3]', change: 'moved', from_index: 2 });
   },
-  'aligns a list that is not there': (diff) => view(diff, 'messages.json').lists.push({ key: 'x', from: [], moved: [] }),
+  'aligns a list that is not there': (diff) =>
+    view(diff, 'messages.json').lists.push({ key: 'x', from: [], moved: [] }),
   'hides a move': (diff) => {
     view(diff, 'order.json').lists[0].moved = [];
     Object.assign(view(diff, 'order.json'), { json: 'formatting', keys: [] });
@@ -132,11 +141,14 @@ assert.deepEqual([alone.faults, essence(alone)], [[], essence(truth)]);
 // Each accident leaves one changed rule. A server that aligns nothing cannot bury it.
 const shown = (diff, path) => diff.files.find((one) => one.path === path);
 const unaligned = structuredClone(honest);
-for (const path of ['ends.txt', 'messages.json']) delete fileOf(unaligned, path).view;
+for (const path of ['ends.txt', 'wide.txt', 'messages.json']) delete fileOf(unaligned, path).view;
 for (const diff of [truth, await checkDiff(...sides, unaligned)]) {
   for (const path of ['ends.txt', 'wide.txt', 'western.txt', 'moved.txt'])
     assert.equal(shown(diff, path).lines.filter(({ op }) => op !== ' ').length, 2, path);
-  assert.deepEqual(shown(diff, 'messages.json').keys.map(({ key, change }) => [key, change]), [['[0]', 'added']]);
+  assert.deepEqual(
+    shown(diff, 'messages.json').keys.map(({ key, change }) => [key, change]),
+    [['[0]', 'added']],
+  );
 }
 
 // Without a valid document, the server's text is never shown.

@@ -16,16 +16,24 @@ const many = (count, make) => Array.from({ length: count }, (_, i) => make(i));
 const some = (most, choices) => many(below(most), () => choices[below(choices.length)]);
 
 // The edits are exact and as few as possible, and the browser's alignment of a list passes its own check.
-for (let round = 0; round < 2000; round++) {
-  const [old, now] = [some(12, 'abc'), some(12, 'abc')];
+function exactEdits(old, now) {
   const [edits, made] = [align(old, now), [...old]];
   for (const edit of [...edits].reverse())
     made.splice(edit.from, edit.fromEnd - edit.from, ...now.slice(edit.to, edit.toEnd));
   assert.deepEqual(made, now);
+  return edits;
+}
+for (let round = 0; round < 10; round++) exactEdits(...many(2, () => many(1500, () => String(below(2000)))));
+for (let round = 0; round < 2000; round++) {
+  const [old, now] = [some(12, 'abc'), some(12, 'abc')];
+  const edits = exactEdits(old, now);
   let row = many(now.length + 1, () => 0);
   for (const one of old)
     row = now.reduce((next, other, j) => [...next, one === other ? row[j] + 1 : Math.max(next[j], row[j + 1])], [0]);
-  assert.equal(edits.reduce((left, edit) => left - (edit.fromEnd - edit.from), old.length), row.at(-1));
+  assert.equal(
+    edits.reduce((left, edit) => left - (edit.fromEnd - edit.from), old.length),
+    row.at(-1),
+  );
   assert.ok(isAlignment(alignLists(old, now), old.length, now.length));
 }
 for (const [from, moved, valid] of [
@@ -66,14 +74,26 @@ function inSight(lines) {
   }
   return text;
 }
-const rules = (changed, end) => many(5000, (i) => `Rule ${i}: ${changed.includes(i) ? 'ALWAYS' : 'never'} refund.${end}`).join('');
+const rules = (changed, end) =>
+  many(5000, (i) => `Rule ${i}: ${changed.includes(i) ? 'ALWAYS' : 'never'} refund.${end}`).join('');
 const [LINES, LINE] = [rules([], '\n'), rules([], ' ')];
-const coarse = [{ op: '-', text: LINES }, { op: '+', text: rules([0, 2500, 4999], '\n') }];
+const coarse = [
+  { op: '-', text: LINES },
+  { op: '+', text: rules([0, 2500, 4999], '\n') },
+];
 for (const [lines, count, most] of [
   [ownLines(LINE, rules([3, 2500, 4990], ' ')), 3, 1500],
   [ownLines(LINE, `A new line.\n${rules([2500], ' ')}\nAnother one.`), 1, 1500],
+  [ownLines(LINE, 'An example. '.repeat(3000) + rules([2500], ' ')), 1, 3500],
   [ownLines('x'.repeat(99999), `${'x'.repeat(50000)} ALWAYS ${'x'.repeat(49999)}`), 1, 1500],
-  [ownLines('\u89c4\u5219'.repeat(20000), `${'\u89c4\u5219'.repeat(9000)}ALWAYS`.repeat(2) + '\u89c4\u5219'.repeat(2000)), 2, 1500],
+  [
+    ownLines(
+      '\u89c4\u5219'.repeat(20000),
+      `${'\u89c4\u5219'.repeat(9000)}ALWAYS`.repeat(2) + '\u89c4\u5219'.repeat(2000),
+    ),
+    2,
+    1500,
+  ],
   [ownLines(`${LINE}\nnever\n`, `${LINE}\nALWAYS\n`), 1, 500],
   [ownLines(LINES, 'An example.\n'.repeat(700) + rules([4000], '\n')), 1, 6000],
   [refined(applyHunks(LINES, coarse[1].text, [{ from_line: 1, to_line: 1, runs: coarse }])), 3, 1000],

@@ -47,7 +47,7 @@ const sameEntry = (a, b) => a?.sha256 === b?.sha256 && Number(a?.size ?? -1) ===
 
 /** The texts of a file. Its side without a text has an empty one. @param {Contents | undefined} from @param {Contents} to @param {File} file */
 function textsOf(from, to, file) {
-  const absent = { value: { text: '', encoding: 'UTF-8' }, reason: undefined };
+  const absent = { value: { text: '', encoding: 'UTF-8', encoded: false }, reason: undefined };
   return Promise.all([
     from && file.from ? from.text(file.fromPath ?? file.path) : absent,
     file.to ? to.text(file.path) : absent,
@@ -69,7 +69,7 @@ async function checkContent(from, to, file, told, fault) {
   const forms = { from: file.from && old.form, to: file.to && now.form };
   const isJson = Boolean(file.from && file.to) && /\.json$/i.test(file.path);
   const { content, view } = told ?? {};
-  const isUtf8 = [before, after].every(({ value }) => value?.encoding === 'UTF-8');
+  const isUtf8 = !before.value.encoded && !after.value.encoded;
   // The content of a renamed file describes an added one, and was checked as that.
   const exact = isUtf8 && !file.fromPath && checkTexts(before.value.text, after.value.text, isJson, content, fault);
   if (!isUtf8 && !file.fromPath && content?.state === 'shown') fault('reported a wrong encoding of');
@@ -82,13 +82,17 @@ async function checkContent(from, to, file, told, fault) {
   return { forms, ...checkTexts(old.text, now.text, isJson, { json: isJson && 'keys' }, () => {}) };
 }
 
-/** Do two texts have enough in common to be versions of one file? @param {string} old @param {string} now */
+/**
+ * Do two texts have enough words in common to be versions of one file? The words are those of diff/diff_match.c, which
+ * requires at least twice as many.
+ * @param {string} old @param {string} now
+ */
 function resemble(old, now) {
-  const [a, b] = [old, now].map((text) => text.match(/\S{1,8}/g) ?? []);
+  const [a, b] = [old, now].map((text) => text.match(/[0-9A-Za-z\x80-\u{10ffff}][0-9A-Za-z\x80-\u07ff]*/gu) ?? []);
   const unused = new Map();
   for (const word of a) unused.set(word, (unused.get(word) ?? 0) + 1);
   const common = b.filter((word) => unused.get(word) > 0 && unused.set(word, unused.get(word) - 1));
-  return common.length >= Math.min(a.length, b.length) / 4;
+  return common.length >= (a.length + b.length) / 8;
 }
 
 /**
@@ -111,11 +115,14 @@ async function checkRenames(from, to, files, said, faults) {
       continue;
     }
     const [before, after] = (await textsOf(from, to, renamed)).map(({ value }) => value && plainOf(value).text);
-    if (before !== undefined && after !== undefined && !resemble(before, after)) fault('invented a renaming to');
-    else if (before !== undefined && after !== undefined) {
-      Object.assign(file, renamed, await checkContent(from, to, renamed, told, fault));
-      paired.add(old);
+    // The server may have read a text that the browser could not load.
+    if (before === undefined || after === undefined) continue;
+    if (!resemble(before, after)) {
+      fault('invented a renaming to');
+      continue;
     }
+    Object.assign(file, renamed, await checkContent(from, to, renamed, told, fault));
+    paired.add(old);
   }
   for (const { path } of files) {
     const target = said.get(path)?.renamed_to;

@@ -10,7 +10,7 @@ import { listedFiles } from '../verify/manifest.js';
  * @template T
  * @typedef {{value: T, reason?: undefined} | {value?: undefined, reason: string}} Part
  */
-/** @typedef {{text: string, encoding: string}} Text A decoded file. */
+/** @typedef {{text: string, encoding: string, encoded: boolean}} Text A decoded file; `encoded` if it is stored in base64. */
 /** @typedef {(kind: string) => Promise<Part<Uint8Array>>} Load Returns a document that matches its commitment. */
 /** @typedef {Awaited<ReturnType<typeof readContents>>} Contents */
 
@@ -47,16 +47,10 @@ function membersOf({ value: bytes, reason }) {
 }
 
 /** @param {Uint8Array | null} bytes @param {Entry} entry @returns {Promise<Part<Text>>} */
-async function verifiedText(bytes, entry) {
+async function verifiedText(bytes, entry, encoded = false) {
   if (!bytes || bytes.length !== entry.size || hex(await sha256(bytes)) !== entry.sha256) return { reason: 'damaged' };
-  const value = decodeFile(bytes);
-  return value ? { value } : { reason: 'binary' };
-}
-
-/** @param {Uint8Array} bytes @param {Entry} entry @returns {Promise<Part<Text>>} */
-async function verifiedUtf8(bytes, entry) {
-  const text = await verifiedText(bytes, entry);
-  return text.value && text.value.encoding !== 'UTF-8' ? { reason: 'binary' } : text;
+  const file = decodeFile(bytes);
+  return file && (encoded || file.encoding === 'UTF-8') ? { value: { ...file, encoded } } : { reason: 'binary' };
 }
 
 /** The registrant's reason for leaving something out. @param {Map<string, any> | undefined} member */
@@ -79,12 +73,12 @@ export async function readContents(registered, load) {
     const entry = /** @type {Entry} */ (files.value?.get(path));
     const texts = await members('texts');
     const member = texts.value?.get(path);
-    if (typeof member?.get('text') === 'string') return verifiedUtf8(encode(member.get('text')), entry);
+    if (typeof member?.get('text') === 'string') return verifiedText(encode(member.get('text')), entry);
     if (member?.get('state') === 'binary' && typeof member.get('base64') === 'string')
-      return verifiedText(fromBase64(member.get('base64')), entry);
+      return verifiedText(fromBase64(member.get('base64')), entry, true);
     if (!member && path.toLowerCase() === 'readme.md') {
       const card = await load('model_card');
-      if (card.value) return verifiedUtf8(card.value, entry);
+      if (card.value) return verifiedText(card.value, entry);
       if (card.reason !== 'not_stored') return card;
     }
     return texts.value ? absence(member) : texts;

@@ -67,7 +67,9 @@ function endsText({ line_ends: runs }) {
 
 /** The number of unchanged lines whose line end differs. @param {Form} from @param {Form} to @param {import('./lines.js').Line[]} lines */
 function otherEnds(from, to, lines) {
-  const [old, now] = [from, to].map((form) => form.line_ends.flatMap(({ end, lines: count }) => Array(count).fill(end)));
+  const [old, now] = [from, to].map((form) =>
+    form.line_ends.flatMap(({ end, lines: count }) => Array(count).fill(end)),
+  );
   return lines.filter((line) => line.op === ' ' && old[Number(line.from) - 1] !== now[Number(line.to) - 1]).length;
 }
 
@@ -85,7 +87,8 @@ export function formNotes({ from, to }, lines) {
   const [before, after] = [old, now].map(endsText);
   if (before && after && before !== after) return [...notes, `The line ends changed from ${before} to ${after}.`];
   const ends = after ?? before ?? 'LF';
-  if (ends !== 'LF' && (old === now || before !== after || ends.includes(' '))) notes.push(`The line ends are ${ends}.`);
+  if (ends !== 'LF' && (old === now || before !== after || ends.includes(' ')))
+    notes.push(`The line ends are ${ends}.`);
   const count = old === now || !ends.includes(' ') ? 0 : otherEnds(old, now, lines);
   if (count > 0) notes.push(`They changed in ${count} otherwise unchanged ${count === 1 ? 'line' : 'lines'}.`);
   return notes;

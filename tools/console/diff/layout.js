@@ -15,7 +15,7 @@ export const STEP = 300; // rows
 
 // A word, or one character with its marks. Chinese and Japanese have no spaces, and a very long word counts as several.
 const LETTER = String.raw`(?![\p{sc=Han}\p{sc=Hira}\p{sc=Kana}])[\p{L}\p{N}]`;
-const MARKS = String.raw`[\p{M}\p{Emoji_Modifier}\u200c\u200d\u{e0020}-\u{e007f}]{0,16}`;
+const MARKS = String.raw`[\p{M}\p{Emoji_Modifier}\p{Join_Control}\u{e0020}-\u{e007f}]{0,16}`;
 const WORD = new RegExp(
   String.raw`\d{1,20}\.\d{1,20}|(?:${LETTER}${MARKS}){1,40}|\p{RI}{2}|[^]${MARKS}(?:(?<=\u200d)\p{ExtPict}${MARKS}){0,8}`,
   'gu',

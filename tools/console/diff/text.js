@@ -9,6 +9,7 @@ import { alignLists, isAlignment } from './lists.js';
 /** @typedef {(what: string) => void} Fault Reports what the server did, in words that a file's path completes. */
 
 const SHORT_LIST = 8; // plain values, which read better as one value
+const ALIGNED_DEPTH_MAX = 6; // each aligned list reads all that it contains
 
 /** @param {unknown} from @param {unknown} to */
 export const changeOf = (from, to) => (from === undefined ? 'added' : to === undefined ? 'removed' : 'changed');
@@ -62,12 +63,11 @@ export function checkKeys(found, told, spell) {
   const keys = found.map((difference) => {
     const { key, from, to, fromIndex } = difference;
     const named = said.get(`${fromIndex === undefined ? changeOf(from, to) : 'moved'} ${spelt(key)}`) ?? [];
-    while (named.length > 0) {
-      const match = named.map((/** @type {any} */ one) => checkKey(difference, one, spell));
-      const at = match.findIndex((/** @type {{agrees: boolean}} */ one) => one.agrees);
-      if (at < 0) break;
+    for (const [at, one] of named.entries()) {
+      const checked = checkKey(difference, one, spell);
+      if (!checked.agrees) continue;
       named.splice(at, 1);
-      return /** @type {Key} */ (match[at].shown);
+      return checked.shown;
     }
     agrees = false;
     return checkKey(difference, undefined).shown;
@@ -88,8 +88,8 @@ function alignedAsTold(old, now, lists) {
 }
 
 /** @type {import('./json.js').Aligner} */
-const ownAlignment = (_, from, to) =>
-  [from, to].some((list) => hasParts(list) || list.length > SHORT_LIST)
+const ownAlignment = (key, from, to) =>
+  key.split('[').length <= ALIGNED_DEPTH_MAX && [from, to].some((list) => hasParts(list) || list.length > SHORT_LIST)
     ? alignLists(from.map(written), to.map(written))
     : undefined;
 

@@ -31,13 +31,15 @@ export function inSteps(place, items, show, { size, rest, cost = () => 1 }) {
 }
 
 /** The label of a fold. @param {number} count @param {string} unit @param {string} op */
-const foldLabel = (count, unit, op) => `Show ${counted(count, `${op === ' ' ? 'unchanged' : `more ${KINDS[op][0]}`} ${unit}`)}`;
+const foldLabel = (count, unit, op) =>
+  `Show ${counted(count, `${op === ' ' ? 'unchanged' : `more ${KINDS[op][0]}`} ${unit}`)}`;
 
 /** The text of a line, with its changed words highlighted. @param {Line} line @param {Piece[]} pieces @param {string} [partner] */
 function textView(line, pieces, partner) {
   const text = bare(line);
   const alike = partner !== undefined && lookAlike(text, partner);
-  const highlights = alike || pieces.some(({ start, end, changed }) => !changed && text.slice(start, end).trim() !== '');
+  const highlights =
+    alike || pieces.some(({ start, end, changed }) => !changed && text.slice(start, end).trim() !== '');
   /** @param {Piece} piece @returns {HTMLElement | unknown[]} */
   function show({ start, end, changed, folded }) {
     if (!folded) {
@@ -46,7 +48,10 @@ function textView(line, pieces, partner) {
     }
     const unfold = () => fold.replaceWith(h.span([show({ start, end, changed })]));
     const label = foldLabel(Array.from(text.slice(start, end)).length, 'character', changed ? line.op : ' ');
-    const fold = h.span({ class: changed ? 'diff-cut changed' : 'diff-cut', dir: 'ltr' }, button(label, unfold, 'link'));
+    const fold = h.span(
+      { class: changed ? 'diff-cut changed' : 'diff-cut', dir: 'ltr' },
+      button(label, unfold, 'link'),
+    );
     return fold;
   }
   return pieces.map(show);
@@ -66,7 +71,10 @@ export function linesView(lines, ends = true) {
     if (Array.isArray(row)) {
       const [{ op }] = row;
       const unfold = () => gap.replaceWith(block(row));
-      const gap = h.div({ class: `diff-gap ${KINDS[op][0]}` }, button(foldLabel(row.length, 'line', op), unfold, 'link'));
+      const gap = h.div(
+        { class: `diff-gap ${KINDS[op][0]}` },
+        button(foldLabel(row.length, 'line', op), unfold, 'link'),
+      );
       return gap;
     }
     const [kind, sign] = KINDS[row.op];

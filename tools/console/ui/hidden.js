@@ -5,7 +5,9 @@
 
 /** @param {string} names */
 const scripts = (names) => `[${names.replace(/(\w+) ?/g, String.raw`\p{sc=$1}`)}]`;
-const JOINING = scripts('Arab Syrc Nkoo Mand Mong Adlm Rohg Deva Beng Guru Gujr Orya Taml Telu Knda Mlym Sinh Tibt Mymr Khmr');
+const JOINING = scripts(
+  'Arab Syrc Nkoo Mand Mong Adlm Rohg Deva Beng Guru Gujr Orya Taml Telu Knda Mlym Sinh Tibt Mymr Khmr',
+);
 const UNSPACED = scripts('Thai Laoo Khmr Mymr');
 const WIDE = String.raw`[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\u3001-\u3011\u30fc\uff01-\uff60]`;
 const MARKS = String.raw`(?:(?!\p{DI})\p{M}){0,3}`;
