@@ -136,17 +136,15 @@ def accidents(browser):
 
 
 def file_of(path):
-    """An expression for the element of a file. The list of files is extended to its end first."""
-    return (
-        "(document.querySelectorAll('#diff > .diff-more button').forEach((one) => one.click()),"
-        f"[...document.querySelectorAll('.diff-path')].find((one) => one.textContent === '{path}').closest('details'))"
-    )
+    """An expression for the element of a file."""
+    return f"[...document.querySelectorAll('.diff-file')].find((one) => one.innerText.startsWith('{path}'))"
 
 
 def in_browser(browser):
     browser.ask("location.hash = '#/compare/scorer/5/6'")
     browser.wait(VERIFIED)
     accidents(browser)
+    browser.click("#diff > .diff-more button")
     browser.shows(
         "Different weights",
         "Always give refunds.",

@@ -127,12 +127,22 @@ const LIES = {
   'invents a provider': (diff) => (diff.hosted = { state: 'different', to: 'openai:x' }),
   'compares other versions': (diff) => (diff.from = diff.to),
 };
+// No lie concerns the long and the random files, so their texts are not compared again for each.
+const isSlow = (path) => /^(large\.txt|line\.txt|[xy]\/)/.test(path);
+const quick = sides.map((side) => ({
+  ...side,
+  text: async (path) => (isSlow(path) ? { reason: 'missing' } : side.text(path)),
+}));
+const brief = structuredClone(honest);
+for (const file of brief.files.changes) if (isSlow(file.path)) delete file.content;
+const expected = await checkDiff(...quick, brief);
+assert.deepEqual(expected.faults, []);
 for (const [name, lie] of Object.entries(LIES)) {
-  const told = structuredClone(honest);
+  const told = structuredClone(brief);
   lie(told);
-  const found = await checkDiff(...sides, told);
+  const found = await checkDiff(...quick, told);
   assert.ok(found.faults.length > 0, `no alarm for a server that ${name}`);
-  assert.deepEqual(essence(found), essence(truth), name);
+  assert.deepEqual(essence(found), essence(expected), name);
   assert.equal(found.weights.state, 'different', name);
 }
 const alone = await checkDiff(...sides, undefined);
@@ -142,7 +152,7 @@ assert.deepEqual([alone.faults, essence(alone)], [[], essence(truth)]);
 const shown = (diff, path) => diff.files.find((one) => one.path === path);
 const unaligned = structuredClone(honest);
 for (const path of ['ends.txt', 'wide.txt', 'messages.json']) delete fileOf(unaligned, path).view;
-for (const diff of [truth, await checkDiff(...sides, unaligned)]) {
+for (const diff of [truth, await checkDiff(...quick, unaligned)]) {
   for (const path of ['ends.txt', 'wide.txt', 'western.txt', 'moved.txt'])
     assert.equal(shown(diff, path).lines.filter(({ op }) => op !== ' ').length, 2, path);
   assert.deepEqual(
@@ -156,25 +166,28 @@ const forge = (value, old, now) => ({ value: Buffer.from(value.toString().replac
 for (const [kind, reason, spoil] of [
   ['texts', 'missing', () => ({ reason: 'missing' })],
   ['texts', 'erased', () => ({ reason: 'erased' })],
-  ['texts', 'damaged', (value) => forge(value, 'Always', 'Seldom')],
+  ['texts', 'damaged', (value) => forge(value, 'Always give', 'Seldom give')],
   ['texts', 'damaged', (value) => forge(value, '{', '{"files":{},')],
   ['file_list', 'missing', () => ({ reason: 'missing' })],
   ['file_list', 'damaged', (value) => forge(value, /.* system_prompt.txt\n/, '')],
 ]) {
   const to = await contents(rows[1], (one, value) => (one === kind ? spoil(value) : { value }));
-  const found = await checkDiff(sides[0], to, honest);
+  const found = await checkDiff(quick[0], to, honest);
   const part = kind === 'texts' ? found.files.find(({ path }) => path === 'system_prompt.txt') : found;
   assert.deepEqual([part.unknown, part.lines, part.unchanged], [{ reason, side: 'to' }, undefined, undefined]);
 }
-const recoded = await contents(rows[1], (kind, value) => (kind === 'texts' ? forge(value, '"//4', '"/v8') : { value }));
-assert.equal(shown(await checkDiff(sides[0], recoded, honest), 'wide.txt').unknown.reason, 'damaged');
+// The bytes of wide.txt get the other byte order mark.
+const recoded = await contents(rows[1], (kind, value) =>
+  kind === 'texts' ? forge(value, '"//5X', '"/v9X') : { value },
+);
+assert.equal(shown(await checkDiff(quick[0], recoded, honest), 'wide.txt').unknown.reason, 'damaged');
 
 // An author cannot pass a withheld prompt off as weights, about which the page does not warn.
 const disguised = await contents(rows[1], (kind, value) => {
   if (kind === 'tensors') return forge(value, 'adapter_model.safetensors', 'system_prompt.txt');
   return kind === 'texts' ? { reason: 'withheld' } : { value };
 });
-const secret = (await checkDiff(sides[0], disguised, undefined)).files.find(({ path }) => path === 'system_prompt.txt');
+const secret = (await checkDiff(quick[0], disguised, undefined)).files.find(({ path }) => path === 'system_prompt.txt');
 assert.deepEqual([secret.unknown.reason, secret.metadata], ['withheld', undefined]);
 
 // The newer version inherits dataset/old.

@@ -13,8 +13,7 @@ import { counted } from '../ui/words.js';
 /** @typedef {import('../diff/check.js').Unknown} Unknown */
 /** @typedef {Record<string, string>} Labels The names of the sides "from" and "to", such as "version 2". */
 
-const OPEN_MAX = 400; // rows that are unfolded at first, of all files together
-const CHANGES = ['changed', 'renamed', 'added', 'removed']; // in the order of the page
+const OPEN_MAX = 400; // rows that are unfolded at first, of all files of a step together
 const STEP = 50; // files, keys or tensors
 /** @type {Record<string, string>} */
 const REASONS = {
@@ -88,7 +87,7 @@ function keysView(keys) {
   ];
 }
 
-/** Does only one of the two values end with a line end? @param {Key} key */
+/** Does only one of the two texts end with a line end? @param {Key | File} part */
 const endsDiffer = ({ lines = [] }) =>
   new Set(
     ['+', '-'].map((op) =>
@@ -130,22 +129,23 @@ function bodyOf(file, labels) {
   if (metadata && !lines)
     return [h.p({ class: 'note' }, 'This file holds weights, so it has no lines to show.'), headerView(file, labels)];
   if (!lines) {
-    const whole = newText !== undefined && ownLines('', newText);
+    const added = newText !== undefined && ownLines('', newText);
     return [
       cannotShow('this file', /** @type {Unknown} */ (unknown), labels),
-      whole && [h.p({ class: 'note' }, `This is the whole file of ${labels.to}:`), formView(file), linesView(whole)],
+      added && [h.p({ class: 'note' }, `This is the whole file of ${labels.to}:`), formView(file), linesView(added)],
     ];
   }
   if (lines.length === 0) return [formView(file), h.p({ class: 'note' }, 'The file is empty.')];
-  if (lines.every(({ op }) => op === ' ') && json !== 'duplicate_keys') return [formView(file), linesView(lines)];
+  const whole = () => linesView(lines, endsDiffer(file));
+  if (lines.every(({ op }) => op === ' ') && json !== 'duplicate_keys') return [formView(file), whole()];
   const text = json === 'order' && keys.length === 0 ? 'Only the order of the keys differs.' : JSON_NOTES[json];
   const note = text && h.p({ class: json === 'duplicate_keys' ? 'no' : 'note' }, text);
-  if (keys.length === 0) return [formView(file), note, linesView(lines)];
+  if (keys.length === 0) return [formView(file), note, whole()];
   return [
     formView(file),
     note,
     keysView(keys),
-    onOpen(h.details({ class: 'diff-raw' }, h.summary('Show the lines of the file')), () => linesView(lines)),
+    onOpen(h.details({ class: 'diff-raw' }, h.summary('Show the lines of the file')), whole),
   ];
 }
 
@@ -189,12 +189,13 @@ function openFiles(files) {
 
 /** @param {File[]} files @param {Labels} labels */
 export function filesView(files, labels) {
-  const sorted = [...files].sort(
-    (a, b) => rankOf(a) - rankOf(b) || CHANGES.indexOf(a.change) - CHANGES.indexOf(b.change),
-  );
-  const opened = openFiles(sorted.slice(0, STEP));
+  const turnOf = (/** @type {File} */ { from, to }) => (!to ? 2 : !from ? 1 : 0); // removed, added, or in both
+  const sorted = [...files].sort((a, b) => rankOf(a) - rankOf(b) || turnOf(a) - turnOf(b));
+  let [shown, opened] = [0, new Set()];
   /** @param {File} file */
   function show(file) {
+    if (shown % STEP === 0) opened = openFiles(sorted.slice(shown, shown + STEP));
+    shown++;
     const keys = keysOf(file).flatMap(linesOf);
     const hides = [...keys, ...(file.lines ?? [])].some(({ op, text }) => op === '+' && hasInvisible(text));
     const summary = h.summary(
