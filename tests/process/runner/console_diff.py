@@ -142,6 +142,7 @@ def file_of(path):
 
 def in_browser(browser):
     browser.ask("location.hash = '#/compare/scorer/5/6'")
+    browser.shows("Changes from version 5", within="#diff")
     browser.wait(VERIFIED)
     accidents(browser)
     browser.click("#diff > .diff-more button")
