@@ -463,6 +463,16 @@ enum tally_err dossier_diff(struct tally_client *client, const char *from, const
 
 /* ---- the version that is in use ---------------------------------------------------------- */
 
+struct usage {
+    uint64_t size; /* the number of records in the ledger */
+    bool itself, others_serve;
+};
+
+size_t dossier_model_size(const char *version)
+{
+    return strlen("model/") + strcspn(version + strlen("model/"), "/");
+}
+
 /* Is `subject` another version of the same model? */
 static bool is_sibling(const char *subject, const char *version)
 {
@@ -471,10 +481,9 @@ static bool is_sibling(const char *subject, const char *version)
     return strncmp(subject, version, model) == 0 && strcmp(subject, version) != 0;
 }
 
-/* Finds the version that most recently became live in the environment. *ret_size is the number
- * of records in the ledger. */
+/* Finds the version that most recently became live in the environment. */
 static enum tally_err find_live(struct tally_client *client, const char *version,
-                                const char *environment, uint64_t *ret_size,
+                                const char *environment, struct usage *usage,
                                 json_t **ret_active, struct tally_diag *diag)
 {
     char after[2 * LIMIT_SUBJECT_SIZE] = "";
@@ -490,6 +499,10 @@ static enum tally_err find_live(struct tally_client *client, const char *version
         for (size_t i = 0; i < result->items_count; i++) {
             const struct tally_serving *item = &result->items[i];
 
+            usage->others_serve |= is_sibling(item->version, version);
+            usage->itself |=
+                strcmp(item->version, version) == 0 &&
+                (item->how == TALLY_SERVING_LIVE || item->how == TALLY_SERVING_ALIAS);
             if (item->how != TALLY_SERVING_LIVE || !is_sibling(item->version, version) ||
                 (*ret_active != NULL && item->index <= newest))
                 continue;
@@ -499,7 +512,7 @@ static enum tally_err find_live(struct tally_client *client, const char *version
                 json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
         }
         (void)snprintf(after, sizeof after, "%s", result->next);
-        *ret_size = result->size;
+        usage->size = result->size;
         cluster_calls->free_result(result);
     } while (after[0] != '\0');
     return TALLY_OK;
@@ -526,16 +539,16 @@ static enum tally_err take_approved(struct tally_client *client, const struct ev
 /* Finds the most recently approved version that may run in the environment, by searching ever
  * larger suffixes of the log. */
 static enum tally_err find_approved(struct tally_client *client, const char *version,
-                                    const char *environment, uint64_t size, struct arena *arena,
-                                    json_t **ret_active, struct tally_diag *diag)
+                                    const char *environment, struct usage *usage,
+                                    struct arena *arena, json_t **ret_active,
+                                    struct tally_diag *diag)
 {
     enum { FIRST_PART = 256, GROWTH = 8 };
     char model[LIMIT_SUBJECT_SIZE + 1];
     struct tally_log_query query = {
-        .from = size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
+        .from = usage->size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
 
-    (void)snprintf(model, sizeof model, "%.*s", (int)(strstr(version, "/version/") - version),
-                   version);
+    (void)snprintf(model, sizeof model, "%.*s", (int)dossier_model_size(version), version);
     for (uint64_t part = FIRST_PART; query.from > 0 && *ret_active == NULL; part *= GROWTH) {
         struct history history;
 
@@ -546,8 +559,9 @@ static enum tally_err find_approved(struct tally_client *client, const char *ver
         for (uint32_t i = history.count; i > 0 && *ret_active == NULL; i--) {
             const struct event *event = &history.events[i - 1].event;
 
-            if (is_sibling(event->subject, version) &&
-                strcmp(event->environment, environment) == 0)
+            if (strcmp(event->environment, environment) != 0) continue;
+            usage->itself |= !usage->others_serve && strcmp(event->subject, version) == 0;
+            if (is_sibling(event->subject, version))
                 err = take_approved(client, event, ret_active, diag);
             if (err != TALLY_OK) return err;
         }
@@ -557,13 +571,16 @@ static enum tally_err find_approved(struct tally_client *client, const char *ver
 
 enum tally_err dossier_active(struct tally_client *client, const char *version,
                               const char *environment, struct arena *arena,
-                              struct json_t **ret_active, struct tally_diag *diag)
+                              struct json_t **ret_active, bool *ret_itself,
+                              struct tally_diag *diag)
 {
-    uint64_t size = 0;
+    struct usage usage = {0};
 
     *ret_active = NULL;
-    const enum tally_err err = find_live(client, version, environment, &size, ret_active, diag);
-    return err == TALLY_OK && *ret_active == NULL
-               ? find_approved(client, version, environment, size, arena, ret_active, diag)
-               : err;
+    enum tally_err err = find_live(client, version, environment, &usage, ret_active, diag);
+
+    if (err == TALLY_OK && *ret_active == NULL)
+        err = find_approved(client, version, environment, &usage, arena, ret_active, diag);
+    *ret_itself = usage.itself;
+    return err;
 }

@@ -73,6 +73,8 @@ TALLY_NODISCARD enum tally_err dossier_diff(struct tally_client *client, const c
 void dossier_add_state(struct tally_client *client, struct arena *arena, struct json_t *object);
 /* Append {type, text} to `warnings` for each suite that was passed after misses. */
 void dossier_warn(const struct json_t *dossier, struct json_t *warnings);
+/* The length of "model/<name>" at the start of a version's subject. */
+size_t dossier_model_size(const char *version);
 /* Is this model card a template of Hugging Face's libraries to which nobody has added text? */
 bool dossier_card_is_template(const char *text);
 /* Return the differences from another version as a list of texts, such as "rank: 8 -> 16".
@@ -81,10 +83,12 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
                                const struct json_t *inputs);
 /* Find the other version of the same model that is in use in an environment: the one that is
  * live at an endpoint there, or else the last approved one that may run. *ret_active is
- * {version, endpoint}, or NULL if there is none. Errors: as history_read. */
+ * {version, endpoint}, or NULL if there is none. *ret_itself tells whether the version itself
+ * is in use: it is live or has an alias there, or no other version serves or was approved
+ * later. Errors: as history_read. */
 TALLY_NODISCARD enum tally_err dossier_active(struct tally_client *client, const char *version,
                                               const char *environment, struct arena *arena,
-                                              struct json_t **ret_active,
+                                              struct json_t **ret_active, bool *ret_itself,
                                               struct tally_diag *diag);
 
 #endif

@@ -602,8 +602,7 @@ static enum tally_err find_names(struct dossier_work *work, struct search *searc
                                       take_same, search, &cut);
 
     if (err != TALLY_OK || !cut) return err;
-    (void)snprintf(model, sizeof model, "%.*s",
-                   (int)(strchr(version + strlen("model/"), '/') - version), version);
+    (void)snprintf(model, sizeof model, "%.*s", (int)dossier_model_size(version), version);
     err = records_scan(dossier_records(work), model, EVENT_VERSION_REGISTERED, take_same,
                        search, &model_cut);
     take_judged(search, json_object_get(work->dossier, "results"));

@@ -10,18 +10,22 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "artifact/adapter.h"
 #include "base/limits.h"
 #include "base/text/text.h"
 #include "client/build/discussion.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
+#include "review/renewal.h"
 #include "review/review_documents.h"
+#include "review/stopped_prompts.h"
 
 /* ---- questions and answers --------------------------------------------------------------- */
 
@@ -216,6 +220,33 @@ static void add_demands(const struct tally_approval *request, json_t *row)
     (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
 }
 
+static struct records records_of(const struct inbox *inbox)
+{
+    return (struct records){cluster_of(inbox->client), inbox->arena, inbox->diag};
+}
+
+/* Repeats the registration's warning. A base can also be known by its recorded hub id. */
+static enum tally_err warn_of_base(struct inbox *inbox, const json_t *dossier, json_t *row)
+{
+    const char *base = out_text_in(json_object_get(dossier, "base"), "subject"),
+               *named = out_text_in(json_object_get(dossier, "config"), "base_name");
+    const struct event *registered = NULL;
+    struct history history;
+
+    if (!adapter_base_differs(base, named)) return TALLY_OK;
+    const enum tally_err err =
+        records_of_subject(records_of(inbox), base, &history, &registered);
+    const char *id =
+        registered == NULL ? NULL : event_value_text(registered->bytes, "name", inbox->arena);
+
+    if (id == NULL || adapter_base_differs(id, named))
+        add_warning(row, json_string("other_base"),
+                    json_sprintf("the configuration calls the base '%s', but %s looks like a "
+                                 "different model",
+                                 named, base));
+    return err;
+}
+
 /* Approving prompts also lets the files of their source run. */
 static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, json_t *row)
 {
@@ -248,7 +279,8 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
     return TALLY_OK;
 }
 
-/* Adds the diff from `other`, which may be NULL, and starts `changes` with its summary. */
+/* Adds the diff from `other`, which may be NULL. If that is another version, it starts
+ * `changes` with its summary. */
 static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const json_t *other,
                                json_t *row)
 {
@@ -260,7 +292,7 @@ static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const
 
     if (err != TALLY_OK) return err;
     (void)json_object_set_new(row, "diff", diff);
-    if (other == NULL) return TALLY_OK;
+    if (other == NULL || other == dossier) return TALLY_OK;
     json_t *changes = diff_summary(diff),
            *more = dossier_compare(dossier, other, json_object_get(diff, "inputs"));
 
@@ -269,15 +301,24 @@ static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const
     return json_object_set_new(active, "changes", changes) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-/* Adds the version that is in use in the environment, and the differences from it. */
+/* Adds the version that is in use in the environment, and the differences from it. The diff of
+ * an unchanged renewal compares the version with itself. */
 static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, json_t *row)
 {
     const char *in_use = out_text_in(row, "version_in_use");
     json_t *active = NULL, *other = NULL;
-    enum tally_err err =
-        dossier_active(inbox->client, out_text_in(row, "version"),
-                       out_text_in(row, "environment"), inbox->arena, &active, inbox->diag);
+    bool itself = false;
+    enum tally_err err = dossier_active(inbox->client, out_text_in(row, "version"),
+                                        out_text_in(row, "environment"), inbox->arena, &active,
+                                        &itself, inbox->diag);
 
+    if (err == TALLY_OK) err = renewal_add(records_of(inbox), itself, row);
+    const bool unchanged = out_true_in(json_object_get(row, "last_approval"), "unchanged");
+
+    if (unchanged && out_is(active, "endpoint", "")) { /* that one is merely approved */
+        json_decref(active);
+        active = NULL;
+    }
     /* The node knows which version thresholds are compared with; an older node does not say. */
     if (err == TALLY_OK && in_use[0] != '\0' &&
         strcmp(in_use, out_text_in(active, "version")) != 0) {
@@ -294,7 +335,9 @@ static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, jso
         }
         (void)json_object_set(row, "active", active);
     }
-    if (err == TALLY_OK) err = add_diff(inbox, dossier, other, row);
+    if (err == TALLY_OK && (other != NULL || !unchanged))
+        err = add_diff(inbox, dossier, other, row);
+    if (err == TALLY_OK && unchanged) err = add_diff(inbox, dossier, dossier, row);
     if (err == TALLY_OK) err = warn_of_source(inbox, json_object_get(row, "diff"), row);
     json_decref(other);
     json_decref(active);
@@ -433,9 +476,14 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
         dossier_read(inbox->client, out_text_in(row, "version"),
                      out_text_in(row, "environment"), inbox->arena, &dossier, inbox->diag);
 
-    if (err == TALLY_OK) err = add_active(inbox, dossier, row);
+    if (err != TALLY_OK) return err;
+    if (json_object_set_new(row, "facts", dossier) != 0) return TALLY_E_NO_MEMORY;
+    err = add_active(inbox, dossier, row);
+    if (err == TALLY_OK) err = warn_of_base(inbox, dossier, row);
+    if (err == TALLY_OK)
+        err = stopped_prompts_warn(records_of(inbox),
+                                   inbox->query->with_documents ? inbox->store : NULL, row);
     dossier_warn(dossier, json_object_get(row, "warnings"));
-    (void)json_object_set_new(row, "facts", dossier);
     return err;
 }
 

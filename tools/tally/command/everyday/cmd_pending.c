@@ -172,6 +172,40 @@ static void print_active(struct output *output, const json_t *row)
     diff_print_origins(output, diff);
 }
 
+static void print_last_approval(struct output *output, const json_t *row)
+{
+    const json_t *last = json_object_get(row, "last_approval"),
+                 *since = json_object_get(last, "since"),
+                 *active = json_object_get(row, "active");
+    const bool renews = out_true_in(row, "renewal"), unchanged = out_true_in(last, "unchanged");
+    const char *recipe = out_text_in(last, "recipe");
+
+    if (last == NULL) return;
+    out_line(output, renews ? "  renewal" : "  earlier", "%s approved there at %s%s%s; %s",
+             unchanged ? "nothing has changed in its files since it was" : "the version was",
+             out_text_in(last, "time"), recipe[0] == '\0' ? "" : ", by the recipe ", recipe,
+             renews ? "this replaces that approval" : "that approval was withdrawn");
+    if (unchanged && !out_is(json_object_get(row, "facts"), "hosted", ""))
+        out_line(output, "", "Tally cannot see whether the provider has changed the model");
+    if (!out_is(last, "stopped", ""))
+        out_line(output, "", "it may not run there now: %s", out_text_in(last, "stopped"));
+    if (!out_is(active, "endpoint", "") || (!unchanged && active != NULL))
+        out_line(output, "", "%s is in use there%s", out_text_in(active, "version"),
+                 unchanged ? " too" : ", and the changes below are those from it");
+    if (json_array_size(since) == 0)
+        out_line(output, "  since",
+                 "no evaluation, monitoring report, incident or finding was found");
+    JSON_EACH (since, entry) {
+        out_line(output, "  since", "%s, by %s at %s", out_text_in(entry, "text"),
+                 out_actor(out_text_in(entry, "by")), out_text_in(entry, "time"));
+        if (out_number_in(entry, "count") > 1)
+            out_line(output, "", "the newest of %lld such records",
+                     out_number_in(entry, "count"));
+    }
+    JSON_EACH (json_object_get(last, "limits"), limit)
+        out_line(output, "  note", "%s", json_string_value(limit));
+}
+
 /* Prints the facts of the request that need no look-up of the version. */
 static void print_asked(struct output *output, const json_t *row)
 {
@@ -280,15 +314,14 @@ static void print_page(struct output *output, const json_t *row)
     size_t i = 0;
 
     print_asked(output, row);
-    if (out_true_in(row, "renewal"))
-        out_line(output, "  renewal",
-                 "the version is already approved there; this replaces that approval");
     print_warnings(output, row);
+    print_last_approval(output, row);
     print_purpose(output, row);
     print_facts(output, json_object_get(row, "facts"),
                 json_array_size(json_object_get(row, "metrics")) > 0);
     print_metrics(output, row);
-    print_active(output, row);
+    if (!out_true_in(json_object_get(row, "last_approval"), "unchanged"))
+        print_active(output, row);
     print_opinions(output, row);
     print_discussion(output, row, false);
     if (out_text_in(row, "tier")[0] != '\0')

@@ -191,6 +191,18 @@ SCHEMA(metric, "RequestMetric", "A metric, with the policy's threshold for it.",
        TEXT("threshold", "The threshold, for people.", MAYBE),
        TEXT("limit", "The number that the value is compared with.", MAYBE),
        TEXT("outcome", "The result of that comparison.", MAYBE));
+SCHEMA(later, "LaterRecord", "The newest of the records that say the same about a subject.",
+       ACT_FIELDS, NUMBER("index", "The number of its record."),
+       TEXT("type", "The type of its event."), TEXT("subject", "The subject of its event."),
+       TEXT("text", "What it says, for people."),
+       NUMBER("count", "The number of such records."));
+SCHEMA(last_approval, "LastApproval", "The last promotion of a version in an environment.",
+       ACT_FIELDS, TEXT("recipe", "The recipe that approved it.", MAYBE),
+       FLAG("unchanged",
+            "The request renews the version in use, so `diff` compares it with itself."),
+       TEXT("stopped", "Why the version may not run there now.", MAYBE),
+       LIST("since", &later, "What was recorded since, oldest first."),
+       TEXT("limits", "Why that list may be incomplete.", .list = true, MAYBE));
 
 static const struct api_field request_fields[] = {
     HASH("request", "The hash of the request's event."),
@@ -210,6 +222,7 @@ static const struct api_field request_fields[] = {
     TEXT("tier", "The risk tier that selects the policy's requirements.", MAYBE),
     FLAG("ready", "No approval is missing.", MAYBE),
     FLAG("renewal", "The version was approved there before.", MAYBE),
+    PART("last_approval", &last_approval, "That approval, or one that was withdrawn.", MAYBE),
     TEXT("not_for_you", "Why the request does not wait for the principal.", MAYBE),
     LIST("discussion", &comment, "The questions and answers, oldest first.", MAYBE),
     NUMBER("unanswered", "The number of questions without an answer.", MAYBE),

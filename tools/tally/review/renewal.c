@@ -1,0 +1,223 @@
+/* A renewal is `unchanged` only if the approval was not withdrawn, does not depend on a
+ * compromised key, and no other version has taken the version's place. An expired approval is
+ * still about the same files.
+ *
+ * Monitoring and nightly evaluations repeat, so records that say the same about one subject
+ * share an entry. A single breach therefore stays visible among a year of ordinary reports. */
+#include "review/renewal.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "formats/event/event_values.h"
+#include "review/dossier_work.h"
+
+enum { SCAN_MAX = 20000, ENTRIES_MAX = 64, TEXT_SIZE = 1024 };
+
+struct search {
+    struct records records;
+    const json_t *facts;
+    json_t *approval;
+    json_t *subjects; /* the set of those whose incidents concern the version */
+    json_t *entries;  /* by what they say, oldest first within one query */
+    uint64_t from;    /* the index that follows the approval */
+    uint32_t count;   /* of the records of the current query */
+};
+
+static enum tally_err add_entry(struct search *search, const struct history_event *item)
+{
+    static const char *const fields[] = {"category", "suite",     "kind",    "result",
+                                         "outcome",  "severity",  "status",  "cause",
+                                         "tier",     "risk_tier", "field",   "resolution",
+                                         "about",    "owner",     "verdict", "environment"};
+    const char *type = event_type_info(item->event.type)->name;
+    struct event_value values[32];
+    uint32_t count = 0;
+    char line[TEXT_SIZE];
+    struct text text = text_begin(line, sizeof line);
+    const enum tally_err err =
+        event_values(item->event.bytes, search->records.arena, values, COUNT(values), &count);
+
+    if (err != TALLY_OK || item->index < search->from) return err;
+    text_put(&text, "%s of %s", type, item->event.subject);
+    for (uint32_t i = 0; i < count; i++)
+        if (values[i].text != NULL && text_among(values[i].name, fields, COUNT(fields)))
+            text_put(&text, ", %s %s", values[i].name, values[i].text);
+    const json_int_t earlier = out_number_in(json_object_get(search->entries, line), "count");
+    json_t *entry = dossier_act(item);
+    const int status = json_object_update_new(
+        entry,
+        json_pack("{s:s, s:s, s:s, s:I, s:I}", "type", type, "subject", item->event.subject,
+                  "text", line, "index", (json_int_t)item->index, "count", earlier + 1));
+
+    return (status | json_object_set_new(search->entries, line, entry)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static bool is_own_root(const struct search *search, const struct tally_hash *root)
+{
+    const char *hex = OUT_HEX(root->bytes);
+
+    return out_is(search->facts, "manifest_root", hex) ||
+           out_find(json_object_get(search->facts, "same_weights"), "manifest_root", hex);
+}
+
+static enum tally_err take(void *context, const struct history_event *item)
+{
+    struct search *search = context;
+    const struct event *event = &item->event;
+    bool concerns = json_object_get(search->subjects, event->subject) != NULL;
+
+    if (++search->count > SCAN_MAX) return TALLY_E_TOO_LARGE;
+    if (event->type == EVENT_DEPLOYMENT_STARTED)
+        concerns = out_is(search->facts, "version", event->deployment.version);
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        concerns = is_own_root(search, &event->deployment.manifest_root);
+    if (event->type == EVENT_MONITORING_REPORTED)
+        concerns = is_own_root(search, &event->monitoring.manifest_root);
+    if (event->type == EVENT_INCIDENT_OPENED)
+        concerns = json_object_get(search->subjects, event->incident.about) != NULL;
+    if (!concerns) return TALLY_OK;
+    if (json_object_set_new(search->subjects, event->subject, json_true()) != 0)
+        return TALLY_E_NO_MEMORY;
+    /* The review has sections of their own for the steps of a request. */
+    if (event->type == EVENT_DEPLOYMENT_STARTED || event->type == EVENT_APPROVAL_REQUESTED ||
+        event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_APPROVAL_COMMENTED)
+        return TALLY_OK;
+    return add_entry(search, item);
+}
+
+static enum tally_err scan(struct search *search, struct tally_log_query query)
+{
+    search->count = 0;
+    const enum tally_err err =
+        history_scan_query(search->records.cluster, &query, take, search, search->records.diag);
+
+    if (search->count <= SCAN_MAX) return err;
+    out_append(search->approval, "limits",
+               json_sprintf(
+                   "only the oldest %d records of %s were searched; see 'tally log'", SCAN_MAX,
+                   query.type == 0 ? query.subject : event_type_info(query.type)->name));
+    return TALLY_OK;
+}
+
+static enum tally_err scan_subject(struct search *search, const char *subject)
+{
+    if (subject[0] == '\0' || json_object_get(search->subjects, subject)) return TALLY_OK;
+    if (json_object_set_new(search->subjects, subject, json_true()) != 0)
+        return TALLY_E_NO_MEMORY;
+    return scan(search, (struct tally_log_query){.from = search->from, .subject = subject});
+}
+
+/* The order of the types matters, because a deployment adds its endpoint to the subjects, and
+ * the opening of an incident adds that incident. Both can precede the approval. */
+static enum tally_err scan_all(struct search *search, const char *environment)
+{
+    static const char *const lists[][2] = {
+        {"same_weights", "version"}, {"sources", "subject"}, {"data", "subject"}};
+    static const enum event_type types[] = {
+        EVENT_DEPLOYMENT_STARTED, EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_ROLLED_BACK,
+        EVENT_INCIDENT_OPENED,    EVENT_INCIDENT_UPDATED,    EVENT_INCIDENT_CLOSED,
+        EVENT_MODEL_UPDATED,      EVENT_MODEL_ARCHIVED};
+    const char *version = out_text_in(search->facts, "version");
+    enum tally_err err = scan_subject(search, version);
+
+    if (err == TALLY_OK)
+        err = scan_subject(search,
+                           out_text_in(json_object_get(search->facts, "base"), "subject"));
+    for (size_t i = 0; i < COUNT(lists); i++)
+        JSON_EACH (json_object_get(search->facts, lists[i][0]), item)
+            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, lists[i][1]));
+    (void)json_object_setn_new(search->subjects, version, dossier_model_size(version),
+                               json_true());
+    (void)json_object_set_new(
+        search->subjects, arena_printf(search->records.arena, "environment/%s", environment),
+        json_true());
+    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++) {
+        const bool whole =
+            types[i] == EVENT_DEPLOYMENT_STARTED || types[i] == EVENT_INCIDENT_OPENED;
+
+        err = scan(search, (struct tally_log_query){.from = whole ? 0 : search->from,
+                                                    .type = types[i]});
+    }
+    return err;
+}
+
+/* Sets `since` to the newest entries, oldest first. */
+static void add_since(struct search *search)
+{
+    json_t *since = json_array(), *entries = search->entries;
+
+    while (json_object_size(entries) > 0 && json_array_size(since) < ENTRIES_MAX) {
+        json_t *newest = NULL, *entry = NULL;
+        const char *key = NULL;
+
+        json_object_foreach(entries, key, entry)
+        {
+            if (out_number_in(entry, "index") > out_number_in(newest, "index")) newest = entry;
+        }
+        if (json_array_insert(since, 0, newest) != 0) break;
+        (void)json_object_del(entries, out_text_in(newest, "text"));
+    }
+    if (json_object_size(entries) > 0)
+        out_append(search->approval, "limits",
+                   json_sprintf("%zu older entries are not listed; see 'tally log'",
+                                json_object_size(entries)));
+    (void)json_object_set_new(search->approval, "since", since);
+}
+
+static enum tally_err add_state(struct records records, const struct event *approved,
+                                bool may_be_unchanged, json_t *approval)
+{
+    const struct tally_question question = {
+        .check = {.manifest_root = approved->transition.manifest_root.bytes,
+                  .environment = approved->environment,
+                  .version = approved->subject}};
+    const struct tally_answer *answer = NULL;
+    const enum tally_err err =
+        records.cluster.calls->answer(records.cluster.client, &question, &answer, records.diag);
+
+    if (err != TALLY_OK) return err;
+    out_set_text(approval, "recipe", approved->transition.recipe);
+    if (answer->check.answer != TALLY_OK) out_set_text(approval, "stopped", answer->check.why);
+    (void)json_object_set_new(
+        approval, "unchanged",
+        json_boolean(may_be_unchanged && answer->check.answer != TALLY_E_IN_DOUBT));
+    records.cluster.calls->free_result(answer);
+    return TALLY_OK;
+}
+
+enum tally_err renewal_add(struct records records, bool in_use, struct json_t *request)
+{
+    const char *environment = out_text_in(request, "environment");
+    const struct history_event *last = NULL;
+    struct history history;
+    enum tally_err err =
+        history_read(records.cluster, out_text_in(request, "version"), EVENT_STAGE_TRANSITIONED,
+                     records.arena, &history, records.diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        if (strcmp(history.events[i].event.environment, environment) == 0)
+            last = &history.events[i];
+    if (last == NULL) return err;
+    struct search search = {.records = records,
+                            .facts = json_object_get(request, "facts"),
+                            .approval = dossier_act(last),
+                            .from = last->index + 1};
+
+    if (json_object_set_new(request, "last_approval", search.approval) != 0)
+        return TALLY_E_NO_MEMORY;
+    search.subjects = json_object();
+    search.entries = json_object();
+    err = add_state(records, &last->event, in_use && out_true_in(request, "renewal"),
+                    search.approval);
+    if (err == TALLY_OK) err = scan_all(&search, environment);
+    add_since(&search);
+    json_decref(search.subjects);
+    json_decref(search.entries);
+    return err;
+}

@@ -1,0 +1,301 @@
+/* The ledger attaches a finding to prompts only together with what they run on, so the same
+ * prompts in another package are not stopped. This search compares single files by content,
+ * whatever their names are, so that the approver at least learns of the finding. */
+#include "review/stopped_prompts.h"
+
+#include <fnmatch.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "artifact/texts.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "compare/versions.h"
+#include "crypto/hash.h"
+#include "formats/event/event_values.h"
+#include "review/dossier.h"
+
+enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
+
+/* The files of a version or a base. A FILE is {path, sha256, key, prompt}, where `key` is the
+ * hash of its text without white space, or its SHA-256 if the text is unavailable. */
+struct files {
+    struct history history;
+    const struct event *registered;
+    json_t *list;    /* [FILE]; NULL if the file list is unavailable */
+    json_t *by_hash; /* each FILE under its `sha256` and its `key` */
+};
+
+static bool is_letter(uint8_t byte)
+{
+    return (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
+}
+
+/* Hashes a text without its byte order mark and its white space. Returns whether it has two
+ * consecutive words or any character beyond ASCII, which plain settings lack. */
+static bool hash_text(struct bytes text, struct tally_hash *ret_hash)
+{
+    size_t start = bytes_begin_with(text, text_bytes("\xef\xbb\xbf")) ? 3 : 0;
+    struct hash_state state;
+    bool has_words = false;
+
+    hash_begin(&state);
+    for (size_t i = start; i <= text.size; i++) {
+        const uint8_t byte = i < text.size ? text.data[i] : '\n';
+
+        has_words |=
+            byte >= 0x80 || (byte == ' ' && i > 0 && i + 1 < text.size &&
+                             is_letter(text.data[i - 1]) && is_letter(text.data[i + 1]));
+        if (byte > ' ') continue;
+        hash_update(&state, text.data + start, i - start);
+        start = i + 1;
+    }
+    hash_finish(&state, ret_hash);
+    return has_words;
+}
+
+static json_t *file_of(const struct version_side *side, const struct tally_manifest_file *file)
+{
+    const enum text_rank rank = texts_rank(file->path);
+    const bool is_application = side->is_prompts || side->hosted != NULL;
+    struct tally_hash key = file->digest;
+    struct bytes text = {0};
+    bool has_words = is_application || rank == TEXT_OTHER; /* if the text is unavailable */
+
+    if (contents_text(side->contents, file->path, &text) == CONTENT_PRESENT)
+        has_words = hash_text(text, &key) || (is_application && rank == TEXT_OTHER);
+    return json_pack("{s:s, s:s, s:s, s:b}", "path", file->path, "sha256",
+                     OUT_HEX(file->digest.bytes), "key", OUT_HEX(key.bytes), "prompt",
+                     rank == TEXT_PROMPT || (rank <= TEXT_OTHER && has_words));
+}
+
+/* `subject` may be "". The caller closes the files even after an error. */
+static enum tally_err open_files(struct records records, const struct documents *store,
+                                 const char *subject, struct files *files)
+{
+    struct erasure_index erasures = {0};
+    struct version_side side = {0};
+    enum tally_err err =
+        subject[0] == '\0'
+            ? TALLY_OK
+            : records_of_subject(records, subject, &files->history, &files->registered);
+
+    if (err != TALLY_OK || files->registered == NULL) return err;
+    for (uint32_t i = 0; err == TALLY_OK && i < files->history.count; i++)
+        err = erasure_index_add(&erasures, files->history.events[i].index,
+                                &files->history.events[i].event);
+    if (err == TALLY_OK) err = versions_open_side(files->registered, store, &erasures, &side);
+    files->list = side.files_state == CONTENT_PRESENT ? json_array() : NULL;
+    files->by_hash = json_object();
+    for (size_t i = 0; err == TALLY_OK && i < side.manifest.files_count; i++) {
+        if (side.manifest.files[i].size == 0) continue;
+        json_t *file = file_of(&side, &side.manifest.files[i]);
+
+        if (json_array_append_new(files->list, file) != 0 ||
+            json_object_set(files->by_hash, out_text_in(file, "sha256"), file) != 0 ||
+            json_object_set(files->by_hash, out_text_in(file, "key"), file) != 0)
+            err = TALLY_E_NO_MEMORY;
+    }
+    contents_close(side.contents);
+    erasure_index_free(&erasures);
+    return err;
+}
+
+static void close_files(struct files *files)
+{
+    json_decref(files->list);
+    json_decref(files->by_hash);
+}
+
+static const json_t *find_file(const struct files *files, const json_t *file)
+{
+    const json_t *same = json_object_get(files->by_hash, out_text_in(file, "sha256"));
+
+    return same != NULL ? same : json_object_get(files->by_hash, out_text_in(file, "key"));
+}
+
+/* Is it a file that fine-tunes usually copy from their base? */
+static bool is_stock(const json_t *file)
+{
+    const char *name = text_last_segment(out_text_in(file, "path"));
+
+    return fnmatch("chat_template*", name, 0) == 0 || fnmatch("*config*.json", name, 0) == 0 ||
+           fnmatch("*.py", name, 0) == 0 || strcmp(name, "template.txt") == 0 ||
+           strcmp(name, "special_tokens_map.json") == 0 ||
+           strcmp(name, "added_tokens.json") == 0;
+}
+
+enum { OWN, BASE, IN_USE, STOPPED, SIDES };
+
+/* Returns the paths of the version's files that are prompts of the stopped one. A file that the
+ * version in use has too is listed only if the version has all of those prompts. */
+static json_t *shared_paths(const struct files sides[SIDES])
+{
+    const bool serves =
+        sides[IN_USE].registered != NULL &&
+        text_same(sides[IN_USE].registered->subject, sides[STOPPED].registered->subject);
+    json_t *paths = json_array(), *in_use = json_array();
+    bool has_all = true;
+
+    JSON_EACH (sides[STOPPED].list, file) {
+        const json_t *own = find_file(&sides[OWN], file);
+
+        if ((!out_true_in(file, "prompt") && !out_true_in(own, "prompt")) ||
+            find_file(&sides[BASE], file) != NULL)
+            continue;
+        if (own == NULL)
+            has_all &= is_stock(file);
+        else if (serves || find_file(&sides[IN_USE], file) == NULL)
+            (void)out_insert_sorted(paths, out_text_in(own, "path"));
+        else if (!is_stock(file))
+            (void)out_insert_sorted(in_use, out_text_in(own, "path"));
+    }
+    if (has_all) (void)json_array_extend(paths, in_use);
+    json_decref(in_use);
+    return paths;
+}
+
+/* Returns the revocation, or else the newest quarantine that was not released, or NULL. */
+static const struct history_event *stop_of(const struct history *history)
+{
+    const struct history_event *stop = history_newest(history, EVENT_VERSION_REVOKED);
+
+    for (uint32_t i = history->count; i > 0 && stop == NULL; i--) {
+        const struct event *event = &history->events[i - 1].event;
+
+        if (event->type == EVENT_VERSION_QUARANTINED &&
+            !history_is_answered(history, &event->hash, EVENT_VERSION_RELEASED))
+            stop = &history->events[i - 1];
+    }
+    return stop;
+}
+
+/* Returns a warning, or NULL. Without file lists, the registrations of two versions that have
+ * no weights still show whether all their files are equal. */
+static json_t *warning_of(const struct files sides[SIDES], const struct history_event *stop,
+                          struct arena *arena)
+{
+    const struct tally_hash *root = &sides[OWN].registered->files_root;
+    const bool same_files =
+        !hash_is_zero(root) && hash_equal(root, &sides[STOPPED].registered->files_root);
+    json_t *paths = shared_paths(sides), *warning = NULL;
+    const size_t count = json_array_size(paths);
+    const char *cause = event_value_text(stop->event.bytes, "cause", arena);
+    char line[1024];
+    struct text text = text_begin(line, sizeof line);
+
+    text_put(&text, "this version has prompts of %s, which was %s at %s with the cause %s",
+             stop->event.subject,
+             stop->event.type == EVENT_VERSION_REVOKED ? "revoked" : "quarantined",
+             OUT_TIME_MS(stop->time_ms), cause == NULL ? "other" : cause);
+    if (count > 1) text_put(&text, "; they are in %zu files, such as", count);
+    if (count == 1) text_put(&text, "; they are in");
+    if (count > 0 || same_files)
+        warning = json_pack("{s:s, s:s++, s:I}", "type", "stopped_prompts", "text", line,
+                            count > 0 ? " " : "",
+                            count > 0 ? json_string_value(json_array_get(paths, 0)) : "",
+                            "index", (json_int_t)stop->index);
+    json_decref(paths);
+    return warning;
+}
+
+static enum tally_err take_subject(void *subjects, const struct history_event *item)
+{
+    return json_object_set_new(subjects, item->event.subject, json_true()) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* The versions of the same model come first, so that a limit affects them last. */
+static enum tally_err find_stopped(struct records records, const char *version,
+                                   json_t *subjects, bool *ret_cut)
+{
+    const char *model =
+        arena_printf(records.arena, "%.*s", (int)dossier_model_size(version), version);
+    enum tally_err err = model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (int i = 0; i < 4 && err == TALLY_OK; i++) {
+        bool cut = false;
+
+        err = records_scan(records, i < 2 ? model : NULL,
+                           i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED,
+                           take_subject, subjects, &cut);
+        *ret_cut |= cut;
+    }
+    (void)json_object_del(subjects, version);
+    *ret_cut |= json_object_size(subjects) > VERSIONS_MAX;
+    return err;
+}
+
+static bool may_have_prompts(const struct files *files)
+{
+    JSON_EACH (files->list, file)
+        if (out_true_in(file, "prompt")) return true;
+    return files->list == NULL;
+}
+
+static enum tally_err compare_all(struct records records, const struct documents *store,
+                                  json_t *subjects, struct files sides[SIDES], json_t *request)
+{
+    json_t *facts = json_object_get(request, "facts");
+    size_t read = 0, found = 0, unknown = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (void *at = json_object_iter(subjects); at && err == TALLY_OK && read++ < VERSIONS_MAX;
+         at = json_object_iter_next(subjects, at)) {
+        sides[STOPPED] = (struct files){0};
+        err = open_files(records, store, json_object_iter_key(at), &sides[STOPPED]);
+        const struct history_event *stop = err == TALLY_OK && sides[STOPPED].registered != NULL
+                                               ? stop_of(&sides[STOPPED].history)
+                                               : NULL;
+        json_t *warning = stop == NULL ? NULL : warning_of(sides, stop, records.arena);
+
+        unknown += stop != NULL && warning == NULL &&
+                   (sides[OWN].list == NULL || sides[STOPPED].list == NULL);
+        if (warning != NULL && ++found <= WARNINGS_MAX)
+            out_append(request, "warnings", json_incref(warning));
+        json_decref(warning);
+        close_files(&sides[STOPPED]);
+    }
+    if (found > WARNINGS_MAX)
+        out_append(facts, "limits",
+                   json_sprintf("only %d of the %zu revoked or quarantined versions with these "
+                                "prompts are named",
+                                WARNINGS_MAX, found));
+    if (unknown > 0 && may_have_prompts(&sides[OWN]))
+        out_append(
+            facts, "limits",
+            json_sprintf("the prompts could not be compared with those of %zu revoked or "
+                         "quarantined version%s, because a file list is unavailable",
+                         unknown, unknown == 1 ? "" : "s"));
+    return err;
+}
+
+enum tally_err stopped_prompts_warn(struct records records, const struct documents *store,
+                                    struct json_t *request)
+{
+    json_t *facts = json_object_get(request, "facts"), *subjects = json_object();
+    const char *version = out_text_in(request, "version");
+    const bool renews = out_true_in(json_object_get(request, "last_approval"), "unchanged");
+    const char *const names[] = {
+        [OWN] = version,
+        [BASE] = out_text_in(json_object_get(facts, "base"), "subject"),
+        [IN_USE] =
+            renews ? version : out_text_in(json_object_get(request, "active"), "version")};
+    struct files sides[SIDES] = {0};
+    bool cut = false;
+    enum tally_err err = find_stopped(records, version, subjects, &cut);
+
+    for (int i = OWN; i < STOPPED && err == TALLY_OK && json_object_size(subjects) > 0; i++)
+        err = open_files(records, store, names[i], &sides[i]);
+    if (err == TALLY_OK && sides[OWN].registered != NULL)
+        err = compare_all(records, store, subjects, sides, request);
+    if (cut)
+        out_append(facts, "limits",
+                   json_sprintf("the prompts were compared with at most %d revoked or "
+                                "quarantined versions, and the ledger may have more",
+                                VERSIONS_MAX));
+    for (int i = OWN; i < STOPPED; i++) close_files(&sides[i]);
+    json_decref(subjects);
+    return err;
+}
