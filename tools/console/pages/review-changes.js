@@ -131,7 +131,8 @@ function configuration(registered, earlier, [oldSource, source]) {
 }
 
 /** @param {import('./diff.js').Comparison} comparison @param {any} facts The dossier of the newer version. */
-export function inputsCard({ from, to, checked }, facts) {
+export function inputsCard({ from: earlier, to, checked }, facts) {
+  const from = earlier?.hash === to.hash ? undefined : earlier; // a renewal compares a version with itself
   const { manifest_root: root, file_count: files } = artifactOf(to);
   /** @param {import('./diff.js').Checked} diff */
   const content = async ({ inputs, told, runsOn }) => [

@@ -31,6 +31,8 @@ import { checkComplete, checkRow } from '../receipts.js';
  * @property {string} [why] The reason for which the request cannot be completed.
  * @property {any} [answer] The output of `tally check --json`, if the request is not open.
  * @property {Vote[]} votes
+ * @property {{approved: Row, since: Row[]}} [last] The last approval there, if the request is open.
+ * @property {boolean} unchanged The request renews the approval of the version in use.
  * @property {{version: string, rows: Row[], live: boolean}} [other] The version to compare with.
  */
 
@@ -154,6 +156,30 @@ async function otherOf({ model, version, environment, open, asked, ended }) {
 }
 
 /**
+ * A node lists only the newest of similar records. The version's own records are added if it has left out their kind.
+ * @param {Row[]} rows @param {{environment: string, open?: any}} request
+ */
+async function lastApproval(rows, { environment, open }) {
+  const approved = rows.find((row) => row.type === 'stage.transitioned' && row.payload.environment === environment);
+  if (!approved || !open?.last_approval) return undefined;
+  const told = await recordsOf(open.last_approval.since.map((/** @type {any} */ { event }) => event));
+  const since = told.filter(({ index }) => index > approved.index);
+  const isListed = (/** @type {Row} */ row) =>
+    since.some(
+      ({ subject, type, index, payload }) =>
+        subject === row.subject &&
+        type === row.type &&
+        index >= row.index &&
+        payload.suite === row.payload.suite &&
+        payload.result === row.payload.result,
+    );
+  for (const row of rows)
+    if (row.index > approved.index && !/^approval\.(requested|granted|commented)$/.test(row.type) && !isListed(row))
+      since.push(row);
+  return { approved, since: since.sort((a, b) => b.index - a.index) };
+}
+
+/**
  * Returns null if the version is not registered.
  * @param {string} name @param {string} number @param {string} environment @returns {Promise<Review | null>}
  */
@@ -176,11 +202,12 @@ export async function readReview(name, number, environment) {
   const rows = history.filter((row) => row.allowed);
   const request = { model, version, environment, ...stateOf(rows, environment, pending) };
   const facts = request.open?.facts ?? (await askJson('version', { version }).catch(() => undefined));
-  const [evidence, other, causes, answer] = await Promise.all([
+  const [evidence, other, causes, answer, last] = await Promise.all([
     withEvidence(rows, facts, request.asked),
     otherOf(request),
     referred(request.asked, 'REL_CAUSED_BY'),
     request.open ? undefined : askJson('check', { version, environment }).catch(() => undefined),
+    lastApproval(rows, request),
   ]);
   return /** @type {Review} */ ({
     ...request,
@@ -200,13 +227,15 @@ export async function readReview(name, number, environment) {
     votes: votesOf(rows, request),
     other,
     answer,
+    last,
+    unchanged: Boolean(last && request.open.last_approval.unchanged),
   });
 }
 
 // ---- verification ----
 
 /** Returns how a node's summary of an open request contradicts the records. @param {Review} review @returns {string[]} */
-export function contradictions({ open, asked, votes }) {
+export function contradictions({ open, asked, votes, rows, last }) {
   if (!open) return [];
   const isRecorded = (/** @type {any} */ { event, by }) =>
     votes.some(({ row }) => row.hash === event && row.actor === by);
@@ -214,6 +243,10 @@ export function contradictions({ open, asked, votes }) {
     open.facts.manifest_root !== asked.payload.manifest_root &&
       'the node reported another artifact than the request names',
     !open.approvals.every(isRecorded) && 'the node reported an approval that no record has',
+    open.last_approval?.event !== last?.approved.hash && 'the node reported another last approval than the records',
+    Boolean(open.last_approval?.unchanged) &&
+      rows.some(({ payload }) => payload.withdrawn === open.last_approval.event) &&
+      'the node reported the renewal of an approval that was withdrawn',
   ].filter((text) => text !== false);
 }
 
@@ -253,7 +286,8 @@ export async function checkRows(rows) {
  * @param {Review} review @param {Promise<void>} diff The verification of the diff, whose failure counts too.
  * @returns {Promise<{records: number, outdated: boolean, unwitnessed?: boolean, recoveries?: number[]}>}
  */
-export async function verifyReview({ version, history, evidence, related, modelRows, purpose, other, change }, diff) {
+export async function verifyReview(review, diff) {
+  const { version, history, evidence, related, modelRows, purpose, other, change, last } = review;
   /** @type {any[]} */
   const errors = [];
   const note = (/** @type {unknown} */ error) => void errors.push(error);
@@ -261,6 +295,7 @@ export async function verifyReview({ version, history, evidence, related, modelR
   const { stated } = await purpose;
   const rows = [
     ...new Set([...history, ...evidence, ...related]),
+    ...(last?.since ?? []).filter(({ subject }) => subject !== version),
     ...modelRows,
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
     ...[stated, change].filter(Boolean),

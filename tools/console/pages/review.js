@@ -18,6 +18,7 @@ import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
 import { missesCallout, runsView, setbacksCallout } from './review-history.js';
+import { renewalCard } from './review-renewal.js';
 import { timeline } from './review-timeline.js';
 import { recoveryWarnings } from './subject.js';
 import { reportFailure } from '../ui/trust.js';
@@ -340,7 +341,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
   const modelCard = named && loadDocument(named);
   const status = h.p({ class: 'note', id: 'review-status', role: 'status' });
   const earlier = review.other?.rows.find((row) => row.type === 'version.registered');
-  const comparison = compare(earlier, review.registered);
+  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered);
   const verifyPage = async () => {
     if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
     return verifyReview(review, verifyComparison(comparison));
@@ -361,7 +362,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
       { class: 'review-evidence' },
       summary(review),
       contents(),
-      diffCard(comparison, true),
+      [renewalCard(review), !review.unchanged && diffCard(comparison, true)],
       results(review, evaluations),
       inputsCard(comparison, review.facts),
       assessments(review),

@@ -89,8 +89,9 @@ export const shortfalls = ({ policy_asks: asks = [], policy_lacks: lacks = [] })
 
 // Typed warnings as a list; false if there is none.
 export function warningList(warnings) {
-  // The identifier of a hosted model keeps its underscores.
-  const words = (type, text) => (type === 'hosted' || type === 'movable_identifier' ? text : said(text));
+  // The identifier of a hosted model keeps its underscores, as do the names of files and bases.
+  const verbatim = ['hosted', 'movable_identifier', 'stopped_prompts', 'other_base'];
+  const words = (type, text) => (verbatim.includes(type) ? h.bdi(text) : said(text));
   const line = ({ type, text, index }) =>
     h.li(h.b(word(type)), ': ', words(type, text), index > 0 && [' ', h.a({ href: `#/record/${index}` }, 'Show record')]);
   return warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(line));
