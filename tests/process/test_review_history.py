@@ -160,7 +160,7 @@ def packages():
     register("w/1", {})
     kinds = ["--base=llama --kind=full", "--prompts-for=base/llama", "--prompts-for=w/1",
              f"--base=gpt --hosted={GPT}", "--base=alias --hosted=openai:gpt-4o"]  # fmt: skip
-    spellings = [lambda text: text, lambda text: text.replace("\n", "\r\n"), lambda text: "\ufeff" + text.strip()]
+    encodings = ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"]
     draw = random.Random(70)
     prompts = [f"Always promise refund {i}.\nNever ask why.\n" for i in range(len(kinds))]
     for i, kind in enumerate(kinds):
@@ -168,7 +168,8 @@ def packages():
         by(*(("bo+cem", "revoke") if i % 2 else ("bo", "quarantine")), f"--version=old/{i}", "--cause=safety")
     for i, kind in enumerate(kinds):
         names = draw.sample(["rules.md", "my_prompt.txt", "a.txt", "agent.yaml", "b.j2"], len(kinds))
-        files = {name: draw.choice(spellings)(text) for name, text in zip(names, prompts, strict=True)}
+        texts = [text.replace("\n", draw.choice(["\n", "\r\n"])).encode(draw.choice(encodings)) for text in prompts]
+        files = dict(zip(names, texts, strict=True))
         register(f"new/{i}", files, kind)
         ask(f"new/{i}")
         check(warned(f"new/{i}") == {f"old/{k}" for k in range(len(kinds))}, kind)

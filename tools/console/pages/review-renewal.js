@@ -4,11 +4,25 @@ import { historyItem } from './history.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
+import { valueWord } from './sentences.js';
 import { callout, capitalised, card, h } from '../ui/ui.js';
-import { moment, said } from '../ui/words.js';
+import { moment, said, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {import('./review-data.js').Review} Review */
+
+/** @type {Record<string, string[]>} */
+const DEEDS = {
+  'monitoring.reported': ['monitored', 'the endpoint'],
+  'deployment.rolled_back': ['rolled back', 'the endpoint'],
+  'evaluation.recorded': ['evaluated', 'the related version'],
+  'version.quarantined': ['quarantined', 'the related version'],
+  'version.released': ['released', 'the related version'],
+  'dataset.quarantined': ['quarantined', 'the data set'],
+  'dataset.released': ['released', 'the data set'],
+  'dataset.consent_withdrawn': ['withdrew', 'the data set'],
+  'base_model.status': ['changed', 'the status of the base'],
+};
 
 /** @param {Review} review @param {Row} approved */
 function statement({ open, version, environment, registered }, approved) {
@@ -33,6 +47,15 @@ function statement({ open, version, environment, registered }, approved) {
   ];
 }
 
+/** @param {Row} row */
+function sentenceAboutOther({ actor, type, subject, payload }) {
+  const values = [payload.kind, payload.outcome, payload.result, payload.status, payload.cause].filter(Boolean);
+  const details = [payload.suite, ...values.map((value) => valueWord(value.replace('MONITORING_OUTCOME_', 'VALUE_')))];
+  const rest = details.filter(Boolean).join(', ');
+  const [did, what] = DEEDS[type] ?? ['recorded', `"${word(type)}" for`];
+  return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, '.');
+}
+
 /** It takes the place of the diff if nothing has changed. @param {Review} review */
 export function renewalCard(review) {
   if (!review.last) return false;
@@ -40,7 +63,12 @@ export function renewalCard(review) {
   const { unchanged, stopped, limits = [], since: told } = review.open.last_approval;
   /** @param {Row} row */
   function item(row) {
-    const line = historyItem(row);
+    const isOwn = row.subject === review.version;
+    const line = historyItem({ ...row, concerns: isOwn ? row.subject : review.model });
+    // The sentences of a model's history cannot name other models, inputs or endpoints.
+    if (!isOwn && row.subject !== review.model && !row.type.startsWith('incident.'))
+      line.querySelector(':scope > div > span')?.replaceWith(sentenceAboutOther(row));
+    if (/_BREACH$/.test(row.payload.outcome ?? '')) line.classList.add('danger');
     const count = told.find((/** @type {any} */ { event }) => event === row.hash)?.count;
     if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${count} such records.`));
     return line;

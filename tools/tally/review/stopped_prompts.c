@@ -5,9 +5,11 @@
 
 #include <fnmatch.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "artifact/texts.h"
+#include "base/text/encoding.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "compare/versions.h"
@@ -59,11 +61,16 @@ static json_t *file_of(const struct version_side *side, const struct tally_manif
     const enum text_rank rank = texts_rank(file->path);
     const bool is_application = side->is_prompts || side->hosted != NULL;
     struct tally_hash key = file->digest;
-    struct bytes text = {0};
+    struct bytes stored = {0};
+    const bool is_stored =
+        contents_bytes(side->contents, file->path, &stored) == CONTENT_PRESENT;
+    char *text = malloc(ENCODING_DECODED_SIZE(stored.size));
     bool has_words = is_application || rank == TEXT_OTHER; /* if the text is unavailable */
 
-    if (contents_text(side->contents, file->path, &text) == CONTENT_PRESENT)
-        has_words = hash_text(text, &key) || (is_application && rank == TEXT_OTHER);
+    if (text == NULL) return NULL;
+    if (is_stored && encoding_decode(stored, text) != NULL)
+        has_words = hash_text(text_bytes(text), &key) || (is_application && rank == TEXT_OTHER);
+    free(text);
     return json_pack("{s:s, s:s, s:s, s:b}", "path", file->path, "sha256",
                      OUT_HEX(file->digest.bytes), "key", OUT_HEX(key.bytes), "prompt",
                      rank == TEXT_PROMPT || (rank <= TEXT_OTHER && has_words));
