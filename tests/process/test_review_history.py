@@ -184,6 +184,15 @@ def packages():
     check("old/0" not in warned("new/1"), "a released quarantine")
 
 
+def hosted_renewal():
+    """Another application on the same hosted model is no part of the version's history."""
+    approve("new/other")
+    by("bo", "quarantine --version=new/3 --cause=safety")
+    ask("new/other")
+    unchanged("new/other", True, "whether the provider has changed", "no evaluation, monitoring report")
+    by("bo+cem", "release --version=new/3 --report=report.txt")
+
+
 def stock_files():
     shared = STOCK | {"style.txt": "Be brief and kind."}
     register("s/1", shared | {"system.txt": "A good prompt"})
@@ -246,7 +255,7 @@ def main():
             os.chdir(cluster.dir)
             Path("documents").mkdir()
             os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"))
-            for test in (set_up, since, renewals, packages, stock_files, bases):
+            for test in (set_up, since, renewals, packages, hosted_renewal, stock_files, bases):
                 test()
             if CHROMIUM:
                 page(cluster)

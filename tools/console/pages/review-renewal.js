@@ -5,7 +5,7 @@ import { inert } from '../ui/inert.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { valueWord } from './sentences.js';
-import { callout, capitalised, card, h } from '../ui/ui.js';
+import { callout, capitalised, card, h, icon } from '../ui/ui.js';
 import { moment, said, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
@@ -68,7 +68,10 @@ export function renewalCard(review) {
     // The sentences of a model's history cannot name other models, inputs or endpoints.
     if (!isOwn && row.subject !== review.model && !row.type.startsWith('incident.'))
       line.querySelector(':scope > div > span')?.replaceWith(sentenceAboutOther(row));
-    if (/_BREACH$/.test(row.payload.outcome ?? '')) line.classList.add('danger');
+    if (/_BREACH$/.test(row.payload.outcome ?? '')) {
+      line.className = 'danger';
+      line.firstElementChild?.replaceWith(icon('danger'));
+    }
     const count = told.find((/** @type {any} */ { event }) => event === row.hash)?.count;
     if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${count} such records.`));
     return line;

@@ -20,6 +20,8 @@ enum { SCAN_MAX = 20000, ENTRIES_MAX = 64, TEXT_SIZE = 1024 };
 struct search {
     struct records records;
     const json_t *facts;
+    /* Its `same_weights`. A hosted version has none, because those are other applications. */
+    const json_t *relatives;
     json_t *approval;
     json_t *subjects; /* the set of those whose incidents concern the version */
     json_t *entries;  /* by what they say, oldest first within one query */
@@ -63,7 +65,7 @@ static bool is_own_root(const struct search *search, const struct tally_hash *ro
     const char *hex = OUT_HEX(root->bytes);
 
     return out_is(search->facts, "manifest_root", hex) ||
-           out_find(json_object_get(search->facts, "same_weights"), "manifest_root", hex);
+           out_find(search->relatives, "manifest_root", hex) != NULL;
 }
 
 static enum tally_err take(void *context, const struct history_event *item)
@@ -117,8 +119,7 @@ static enum tally_err scan_subject(struct search *search, const char *subject)
  * the opening of an incident adds that incident. Both can precede the approval. */
 static enum tally_err scan_all(struct search *search, const char *environment)
 {
-    static const char *const lists[][2] = {
-        {"same_weights", "version"}, {"sources", "subject"}, {"data", "subject"}};
+    static const char *const lists[] = {"sources", "data"};
     static const enum event_type types[] = {
         EVENT_DEPLOYMENT_STARTED, EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_ROLLED_BACK,
         EVENT_INCIDENT_OPENED,    EVENT_INCIDENT_UPDATED,    EVENT_INCIDENT_CLOSED,
@@ -129,9 +130,11 @@ static enum tally_err scan_all(struct search *search, const char *environment)
     if (err == TALLY_OK)
         err = scan_subject(search,
                            out_text_in(json_object_get(search->facts, "base"), "subject"));
+    JSON_EACH (search->relatives, item)
+        if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, "version"));
     for (size_t i = 0; i < COUNT(lists); i++)
-        JSON_EACH (json_object_get(search->facts, lists[i][0]), item)
-            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, lists[i][1]));
+        JSON_EACH (json_object_get(search->facts, lists[i]), item)
+            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, "subject"));
     (void)json_object_setn_new(search->subjects, version, dossier_model_size(version),
                                json_true());
     (void)json_object_set_new(
@@ -211,6 +214,8 @@ enum tally_err renewal_add(struct records records, bool in_use, struct json_t *r
 
     if (json_object_set_new(request, "last_approval", search.approval) != 0)
         return TALLY_E_NO_MEMORY;
+    if (out_is(search.facts, "hosted", ""))
+        search.relatives = json_object_get(search.facts, "same_weights");
     search.subjects = json_object();
     search.entries = json_object();
     err = add_state(records, &last->event, in_use && out_true_in(request, "renewal"),
