@@ -175,7 +175,7 @@ set(further
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
   story
   # the console's other pages and its verifier,
-  console console_models console_review decide passkeys verifier witnessed_console
+  console console_models console_review decide passkeys review_history verifier witnessed_console
   # other ways to install, which download from PyPI,
   install_llhttp wheel
   # and more cases of a feature that another test has.
@@ -189,7 +189,7 @@ set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop)
 set(long alerts chaos console_changes console_demo console_https damage everything exec gate_files hostile log_key_change lost
-  notify officer_week python readers review routine_operations story watchers)
+  notify officer_week python readers review review_history routine_operations story watchers)
 set(arguments_routine_operations lost-node recovery) # all steps take minutes
 
 file(GLOB scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)

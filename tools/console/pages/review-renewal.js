@@ -1,0 +1,89 @@
+// The card about a version's last approval in the environment, and what was recorded since. A node selects the records
+// about other subjects, and says which version is in use. The browser verifies the approval and each listed record.
+import { historyItem } from './history.js';
+import { inert } from '../ui/inert.js';
+import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
+import { rowMark } from '../ui/records.js';
+import { valueWord } from './sentences.js';
+import { callout, capitalised, card, h, icon } from '../ui/ui.js';
+import { moment, said, word } from '../ui/words.js';
+
+/** @typedef {import('./evaluations.js').Row} Row */
+/** @typedef {import('./review-data.js').Review} Review */
+
+/** @type {Record<string, string[]>} */
+const DEEDS = {
+  'monitoring.reported': ['monitored', 'the endpoint'],
+  'deployment.rolled_back': ['rolled back', 'the endpoint'],
+  'evaluation.recorded': ['evaluated', 'the related version'],
+  'version.quarantined': ['quarantined', 'the related version'],
+  'version.released': ['released', 'the related version'],
+  'dataset.quarantined': ['quarantined', 'the data set'],
+  'dataset.released': ['released', 'the data set'],
+  'dataset.consent_withdrawn': ['withdrew', 'the data set'],
+  'base_model.status': ['changed', 'the status of the base'],
+};
+
+/** @param {Review} review @param {Row} approved */
+function statement({ open, version, environment, registered }, approved) {
+  const { unchanged } = open.last_approval;
+  const other = open.active && (open.active.endpoint || !unchanged) && subjectLink(open.active.version);
+  return [
+    h.p(
+      unchanged && [h.b('Nothing has changed in the files of this version.'), ' '],
+      [personLink(approved.actor), ` promoted it in ${environment} on `, moment(approved.time)],
+      approved.payload.recipe && [' under the recipe ', subjectLink(`recipe/${approved.payload.recipe}`)],
+      open.renewal ? '. This request replaces that approval. ' : ['. ', h.b('That approval was withdrawn.'), ' '],
+      rowMark(approved),
+    ),
+    other &&
+      h.p(
+        unchanged
+          ? ['The server reports that ', other, ' is in use there too.']
+          : [h.b(other, ' is in use there now.'), ' The changes below are those from it.'],
+      ),
+    unchanged && registered.payload.hosted && h.p('Tally cannot see whether the provider has changed the model.'),
+    unchanged && h.p(h.a({ href: subjectAddress(version) }, 'Show the version')),
+  ];
+}
+
+/** @param {Row} row */
+function sentenceAboutOther({ actor, type, subject, payload }) {
+  const values = [payload.kind, payload.outcome, payload.result, payload.status, payload.cause].filter(Boolean);
+  const details = [payload.suite, ...values.map((value) => valueWord(value.replace('MONITORING_OUTCOME_', 'VALUE_')))];
+  const rest = details.filter(Boolean).join(', ');
+  const [did, what] = DEEDS[type] ?? ['recorded', `"${word(type)}" for`];
+  return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, '.');
+}
+
+/** It takes the place of the diff if nothing has changed. @param {Review} review */
+export function renewalCard(review) {
+  if (!review.last) return false;
+  const { approved, since } = review.last;
+  const { unchanged, stopped, limits = [], since: told } = review.open.last_approval;
+  /** @param {Row} row */
+  function item(row) {
+    const isOwn = row.subject === review.version;
+    const line = historyItem({ ...row, concerns: isOwn ? row.subject : review.model });
+    // The sentences of a model's history cannot name other models, inputs or endpoints.
+    if (!isOwn && row.subject !== review.model && !row.type.startsWith('incident.'))
+      line.querySelector(':scope > div > span')?.replaceWith(sentenceAboutOther(row));
+    if (/_BREACH$/.test(row.payload.outcome ?? '')) {
+      line.className = 'danger';
+      line.firstElementChild?.replaceWith(icon('danger'));
+    }
+    const count = told.find((/** @type {any} */ { event }) => event === row.hash)?.count;
+    if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${count} such records.`));
+    return line;
+  }
+  return card(
+    { title: review.open.renewal ? 'Renewal' : 'Earlier approval', id: unchanged ? 'diff' : 'last-approval' },
+    statement(review, approved),
+    stopped && callout('warning', 'This version may not run there now', h.p(said(capitalised(inert(stopped))), '.')),
+    h.h3('Since that approval'),
+    since.length > 0
+      ? h.ol({ class: 'history' }, since.map(item))
+      : h.p({ class: 'quiet' }, 'The server found no evaluation, monitoring report, incident or finding.'),
+    limits.map((/** @type {string} */ text) => h.p({ class: 'note' }, `${capitalised(inert(text))}.`)),
+  );
+}
