@@ -255,7 +255,8 @@ export function whenSeen(element, run) {
   return element;
 }
 
-// A mark for a record, {index} or {event: HASH}. `said`: what the page shows of it, as difference() takes it.
+// A link to the proof of a record, {index} or {event: HASH}. `said`: what the page shows of it, as difference() takes
+// it. The line above the page (ui/trust.js) states the outcome once, so the link states only one that differs from it.
 export function mark(key, said = {}) {
   const link = h.a({ class: 'mark', href: key.event ? `#/event/${key.event}` : `#/record/${key.index}` });
   const set = (kind, text, title) => {
@@ -264,7 +265,7 @@ export function mark(key, said = {}) {
     link.title = title;
   };
   if (trust === null) {
-    set('said', 'unverified', 'Choose a trust file to verify this record.');
+    set('said', 'record', 'Choose a trust file to verify this record.');
     return link;
   }
   set('checking', 'verifying', 'Your browser is verifying the receipt.');
@@ -274,11 +275,7 @@ export function mark(key, said = {}) {
       const wrong = difference(result, said);
       if (wrong !== null) throw new Refused('MISMATCH', wrong);
       if (result.checkpoint.unwitnessed) return set('said', 'not yet witnessed', UNWITNESSED);
-      set(
-        'proven',
-        'verified',
-        `Your browser verified the signatures on record ${result.index} and on its checkpoint.`,
-      );
+      set('proven', 'proof', `Your browser verified the signatures on record ${result.index} and on its checkpoint.`);
       count('proven');
     } catch (error) {
       if (error instanceof Refused && error.kind !== 'STALE') {

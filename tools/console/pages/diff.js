@@ -152,13 +152,13 @@ function status(comparison, diff) {
     const unseen = unseenFiles(diff).length;
     const rest = unseen > 0 ? ` It cannot show the content of ${counted(unseen, 'file')}.` : '';
     if (diff.sources && !diff.sources.unknown)
-      return tell('proven', 'verified', `Your browser verified their files and those of what they run on.${rest}`);
+      return tell('proven', 'verified', `The signed records prove their files and those of what they run on.${rest}`);
     if (diff.otherSource)
       return tell('proven', 'verified', `Your browser verified only the versions' own files.${rest}`);
     const text =
       diff.files.length === 0
-        ? 'Your browser verified that no file differs.'
-        : 'Your browser verified these files and lines against the signed records, and that no other file differs.';
+        ? 'The signed records prove that no file differs.'
+        : 'The signed records prove these files and lines, and that no other file differs.';
     tell('proven', 'verified', text + rest);
   }
   tell('checking', 'verifying', '');

@@ -146,18 +146,16 @@ function verified(result) {
       : callout(
           denied ? 'warning' : 'info',
           denied ? 'Verified: this attempt was denied.' : 'Verified.',
-          h.p(
-            'Your browser verified the receipt. The details below come from the signed record, except for the names.',
-          ),
+          h.p('The receipt is valid. The details below come from the signed record, except for the names.'),
         ),
     withNames(card('Signed record', showProof(result, { person: personLink, subject: subjectLink }))),
     result.event && decision(result.index),
     card(
       'Receipt',
       h.p(
-        'A saved receipt can be ',
-        h.a({ href: 'verify.html' }, 'verified at any time'),
-        ', without access to the ledger.',
+        'You can ',
+        h.a({ href: 'verify.html' }, 'verify a saved receipt'),
+        ' at any time, without access to the ledger.',
       ),
       button('Save the receipt', () => save(`record-${result.index}.tlog-proof`, result.text)),
     ),

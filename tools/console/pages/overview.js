@@ -373,7 +373,7 @@ export async function overviewPage() {
     section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),
     h.p(
       { class: 'note' },
-      "Your browser has checked each record that is marked as verified. It cannot check the current state or whether a list is complete, which are shown as the ledger reports them.",
+      'Your browser cannot check the current state or whether a list is complete. Both are shown as the ledger reports them.',
     ),
   ];
 }

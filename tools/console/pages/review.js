@@ -291,7 +291,7 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     tell(
       'proven',
       'complete',
-      `Your browser verified ${records} records, and that none about this version is omitted.`,
+      'Your browser has proof that no record about this version is altered or omitted.',
       ...recoveryWarnings(recoveries),
     );
   } catch (/** @type {any} */ error) {

@@ -106,7 +106,7 @@ export function showProof(result, names = { person, subject: versionName }) {
       facts.map(([name, value]) => [h.dt(name), h.dd(value)]),
     ),
     [h.h3('Details'), table({ ...event[event.chosen], ...Object.fromEntries(more) })],
-    h.h3('How this record was verified'),
+    h.h3('What the receipt proves'),
     steps(result),
   ];
 }

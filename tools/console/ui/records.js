@@ -54,7 +54,7 @@ const PARTS = 20; // looked through before the reader is asked to go on
 // Records from the newest on, and a button for earlier ones. `source`: backwards(), or a list like what it yields.
 // `keep`: which ones to show. `wanted`: so many at once.
 export function recordList(source, { keep = () => true, wanted = 40, empty = 'There are no records.' } = {}) {
-  const body = tableOf(['Time (UTC)', 'Event', 'Details', 'Actor', 'Verification'], [], { class: 'records' });
+  const body = tableOf(['Time (UTC)', 'Event', 'Details', 'Actor', 'Proof'], [], { class: 'records' });
   const where = h.p({ class: 'quiet', role: 'status' }, 'Loading \u2026');
   const more = h.button({ type: 'button', onclick: go, hidden: true }, 'Show earlier records');
   const parts = source[Symbol.asyncIterator]?.() ?? source[Symbol.iterator]();

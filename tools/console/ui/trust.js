@@ -72,10 +72,10 @@ export function reportFailure(text, title = 'Verification failed in this browser
 watchMarks((/** @type {{proven: number, bad: number}} */ { proven, bad }) => {
   marks.className = bad > 0 ? 'no' : 'yes';
   if (bad > 0) {
-    marks.textContent = `${bad} of ${proven + bad} records failed verification.`;
+    marks.textContent = `${bad} of ${counted(proven + bad, 'record')} failed verification.`;
     reportFailure('A record had an invalid receipt, or differed from what the page showed.');
   } else {
-    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified.`;
+    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any exception is marked.`;
   }
 });
 
@@ -138,7 +138,7 @@ function inUse(take) {
     marks,
     ' Using the trust file of ',
     h.b(trustNow().origin.slice(0, -ORIGIN_SUFFIX_SIZE)),
-    trustNow().needsProofs && ', which requires verified answers',
+    trustNow().needsProofs && ', which requires status proofs',
     hasExpired() && h.b({ class: 'no' }, trustNow().needsProofs ? ' and has expired' : ', which has expired'),
     ' (',
     button('stop using it', () => take(null), 'link'),
@@ -157,7 +157,10 @@ async function offer(take) {
     null,
     h.div(
       { class: 'row' },
-      h.p(h.b('Not verified yet.'), " With the ledger's trust file, your browser verifies each record itself."),
+      h.p(
+        h.b('Not verified yet.'),
+        " The page shows what the server reports. With the ledger's trust file, your browser checks each record itself.",
+      ),
       local &&
         h.button(
           { type: 'button', id: 'use-local', class: 'primary', onclick: () => take(LOCAL) },
