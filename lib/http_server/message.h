@@ -31,13 +31,14 @@ struct http_request {
     const char *peer;         /* the client's IP address */
     const char *const *names; /* the DNS, URI and email names of a verified certificate */
     size_t names_count;
-    bool proxied;       /* the request had the proxy's secret */
-    const char *user;   /* X-Forwarded-User if `proxied`, otherwise NULL */
-    bool cross_site;    /* a link on another site led to "/", so strict cookies are absent */
-    bool expired;       /* in `handle`: the request was parked and must be answered now */
-    bool crowded;       /* `expired` is set because too many requests are parked */
-    const void *caller; /* for `screen` to set and `handle` to read; the server ignores it */
-    char *caller_name;  /* for the access log; "" until http_note_caller() */
+    uint64_t arrived_ms; /* when the head was complete, by the monotonic clock */
+    bool proxied;        /* the request had the proxy's secret */
+    const char *user;    /* X-Forwarded-User if `proxied`, otherwise NULL */
+    bool cross_site;     /* a link on another site led to "/", so strict cookies are absent */
+    bool expired;        /* in `handle`: the request was parked and must be answered now */
+    bool crowded;        /* `expired` is set because too many requests are parked */
+    const void *caller;  /* for `screen` to set and `handle` to read; the server ignores it */
+    char *caller_name;   /* for the access log; "" until http_note_caller() */
     const _Atomic bool *abandoned; /* see http_abandoned() */
 };
 

@@ -47,7 +47,6 @@ struct job {
     struct http_response response;
     char caller_name[HTTP_CALLER_SIZE];
     enum stage stage;
-    uint64_t begun_ms;
     uint64_t wakes;      /* the server's count when the job was last queued */
     struct event *timer; /* ends the wait; NULL until the job is first parked */
     bool late;           /* its wait has ended */
@@ -194,7 +193,7 @@ static void send_response(struct job *job)
     if (job->abandoned) job->response = (struct http_response){.status = STATUS_LEFT};
     if (options->access != NULL)
         options->access(options->context, &job->request, job->response.status,
-                        job->response.size, clock_monotonic_ms() - job->begun_ms);
+                        job->response.size, clock_monotonic_ms() - job->request.arrived_ms);
     http_connection_release(job->connection);
     if (job->timer != NULL) {
         event_free(job->timer);
@@ -351,10 +350,9 @@ static void on_head(void *context, struct http_connection *connection,
     const struct http_server_options *options = &server->options;
     struct job *job = allocated(malloc(sizeof *job));
 
-    *job = (struct job){.server = server,
-                        .connection = connection,
-                        .request = reading->request,
-                        .begun_ms = clock_monotonic_ms()};
+    *job =
+        (struct job){.server = server, .connection = connection, .request = reading->request};
+    job->request.arrived_ms = clock_monotonic_ms();
     job->request.caller_name = job->caller_name;
     job->request.abandoned = &job->abandoned;
     server->jobs++;

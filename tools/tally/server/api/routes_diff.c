@@ -1,5 +1,6 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
 #include "review/dossier.h"
+#include "server/api/diff_turns.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
@@ -88,7 +89,7 @@ static const struct api_field diff_fields[] = {
 const struct api_schema diff_schema = {"Diff", "The output of `tally diff --json`.",
                                        API_FIELDS(diff_fields)};
 
-enum tally_err reads_diff(struct call *call)
+static enum tally_err answer_diff(struct call *call)
 {
     const struct documents *store = call_documents(call);
     const char *from = NULL, *to = NULL;
@@ -99,6 +100,11 @@ enum tally_err reads_diff(struct call *call)
     if (err == TALLY_OK)
         err = dossier_diff(call->client, from, to, store, store == NULL, &diff, &call->diag);
     return err == TALLY_OK ? call_json(call, diff) : err;
+}
+
+enum tally_err reads_diff(struct call *call)
+{
+    return diff_turns_run(call, answer_diff);
 }
 
 static const struct api_field parameters[] = {

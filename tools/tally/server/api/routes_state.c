@@ -6,6 +6,7 @@
 #include "output/out.h"
 #include "review/dossier.h"
 #include "review/review.h"
+#include "server/api/diff_turns.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
@@ -113,13 +114,18 @@ enum tally_err reads_review(struct call *call, struct review_query query)
     return err == TALLY_OK ? call_json(call, review) : err;
 }
 
-enum tally_err reads_pending(struct call *call)
+static enum tally_err answer_pending(struct call *call)
 {
     const struct documents *store = call_documents(call);
 
     return reads_review(call, (struct review_query){.all = call_flag(call, "all"),
                                                     .with_documents = store != NULL,
                                                     .store = store});
+}
+
+enum tally_err reads_pending(struct call *call)
+{
+    return diff_turns_run(call, answer_pending);
 }
 
 static const struct api_field pending_parameters[] = {
