@@ -3,7 +3,7 @@ import { unverified } from './diff-files.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { capitalised, fields, h } from '../ui/ui.js';
 import { visibleText } from '../ui/visible.js';
-import { counted, hash, policyText, word } from '../ui/words.js';
+import { counted, hash, versionName, word } from '../ui/words.js';
 
 /** @param {unknown} value */
 const text = (value) =>
@@ -14,7 +14,7 @@ const text = (value) =>
       : h.bdi(visibleText(String(value)));
 
 /** @param {unknown} clause */
-const phrase = (clause) => policyText(visibleText(String(clause))).replace(/\.?$/, '.');
+const phrase = (clause) => versionName(visibleText(String(clause))).replace(/\.?$/, '.');
 
 /** @param {unknown} clause */
 const sentence = (clause) => (String(clause).startsWith('model/') ? phrase(clause) : capitalised(phrase(clause)));

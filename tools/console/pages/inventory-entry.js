@@ -165,7 +165,7 @@ const incidentLine = ({ incident, about, severity, opened }) =>
 /** @param {Json} item @param {number} now The time of the inventory, in milliseconds since 1970. */
 export function modelEntry(item, now) {
   const id = item.model.replace('model/', '');
-  const title = inert(item.name ?? '') || id;
+  const described = inert(item.name ?? '');
   /** @type {Json[]} */
   const uses = item.uses;
   const days = uses.map((use) => daysLeft(use, now)).filter(Boolean);
@@ -181,8 +181,8 @@ export function modelEntry(item, now) {
     h.header(
       h.div(
         { class: 'row' },
-        h.h2(h.a({ href: subjectAddress(item.model) }, h.bdi(title))),
-        title !== id && h.span({ class: 'note' }, id),
+        h.h2(h.a({ href: subjectAddress(item.model) }, id)),
+        described && described !== id && h.span({ class: 'note' }, h.bdi(described)),
         tier && riskBadge(tier),
         item.archived && badge('neutral', 'Archived'),
       ),

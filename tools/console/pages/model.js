@@ -32,9 +32,6 @@ const DRAWN = 5; // versions in the lineage graph
 /** @param {Row} row A record with a risk tier. */
 const tierText = (row) => capitalised(word(row.payload.risk_tier));
 
-/** The display name of a model, or else its id. @param {Row} created */
-const titleOf = (created) => inert(created.payload.name ?? '') || created.subject.replace('model/', '');
-
 /**
  * Where versions of a model are serving. The rows of `tally status` begin with those that may not run.
  * @param {string} model @param {any[]} serving @param {import('./registry.js').Setbacks} setbacks
@@ -132,12 +129,12 @@ export async function modelPage(name, tab = '', ...rest) {
     { key: 'history', text: 'History', view: () => card('', filteredHistory(subject, rest)) },
   ];
   const current = views.find(({ key }) => key === tab) ?? views[0];
-  const title = titleOf(model.created);
+  const described = inert(model.created.payload.name ?? '');
   return [
-    pageHeader(title, {
+    pageHeader(name, {
       breadcrumbs,
       badges: [riskBadge(word(model.tier.payload.risk_tier)), model.archived && badge('neutral', 'Archived')],
-      subtitle: title !== name && name,
+      subtitle: described !== name && described && h.bdi(described),
     }),
     tabs(
       'Views of the model',

@@ -95,7 +95,7 @@ function summary(review) {
     { id: 'summary' },
     h.h2({ class: 'visually-hidden' }, 'Summary'),
     fields([
-      ['Model', [name ? h.b(h.bdi(inert(name))) : subjectLink(model), owner && [', owned by ', personLink(owner)]]],
+      ['Model', [subjectLink(model), name && [' (', h.bdi(inert(name)), ')'], owner && [', owned by ', personLink(owner)]]],
       ['Purpose', later(purpose.then((found) => purposeView(found, registered)))],
       [
         'Reason',

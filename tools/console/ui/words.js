@@ -30,8 +30,8 @@ export const counted = (count, one, many = `${one}s`) => `${count} ${count === 1
 // "principal/ada" as "ada"; the root keys have no name.
 export const person = (subject) => (subject ? subject.replace('principal/', '') : 'the root keys');
 
-// "model/scorer/version/5" as "scorer 5".
-export const versionName = (subject) => subject.replace(/^model\/([^/]+)\/version\/([^/]+)$/, '$1 $2');
+// "model/scorer/version/5" as "scorer 5", also within a sentence.
+export const versionName = (text) => text.replace(/\bmodel\/([^/ ]+)\/version\/(?=[^/ ]+( |$))/g, '$1 ');
 
 // "VERSION_KIND_ADAPTER" as "adapter", "approval.granted" as "approval granted".
 export const word = (name) =>
@@ -61,22 +61,25 @@ export const metricsOf = (metrics = {}) =>
 
 const isDecimal = (value) => Object.keys(value).every((key) => key === 'value' || key === 'exponent');
 
+// An id keeps its underscores, and a model or a version is named as in a title: "scorer", "scorer 5".
+const inWords = (part) =>
+  part.includes('/') ? versionName(part.replace(/^Model\//, 'model/')).replace(/^model\//, '') : part.replaceAll('_', ' ');
+
 // What a node says. The hashes in it are cut short, and lead to what has them.
 export const said = (text) =>
   text
-    .replaceAll('_', ' ')
+    .replace(/[\w./-]+/g, inWords)
     .split(/([0-9a-f]{64})/)
     .map((part, i) => (i % 2 ? h.a({ class: 'plain', href: `#/search/${part}` }, hash(part)) : part));
 
 /**
- * A requirement of the policy or its shortfall, with versions by name and days spelled out. Nearly every policy asks
+ * A requirement of the policy or its shortfall, with days spelled out. Nearly every policy asks
  * for the meaning `approve`, so that detail is left out.
  * @param {string} text
  */
 export const policyText = (text) =>
   text
     .replace(' (signature meaning: approve)', '')
-    .replace(/\bmodel\/([^/ ]+)\/version\//g, '$1 ')
     .replace(/(?<= )(\d+)d(?=$|[ ,])/g, (_, days) => `${days} ${days === '1' ? 'day' : 'days'}`);
 
 /**
