@@ -411,7 +411,7 @@ def results_of_others(browser, story):
     visit(browser, "scorer/4/production")
     shows(browser, ".review-concerns", "This version failed s")
     shows(browser, "#other-results", "Inconclusive with auc 0.99", "Failed with auc 0.5")
-    shows(browser, "#discussion", "recorded a failed result of s")
+    shows(browser, "#discussion", "recorded a result of s that counts as failed")
 
 
 def diff(browser, story, url):

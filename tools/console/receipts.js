@@ -10,7 +10,7 @@ import { artifactRoot, typeOf } from './ui/proof.js';
 import { chainIn, checkReceipt, followChain } from './verify/receipt.js';
 import { readSchema } from './verify/schema.js';
 import { chainOf, checkStory } from './verify/story.js';
-import { decimal, metricsOf, word } from './ui/words.js';
+import { counted, decimal, metricsOf, word } from './ui/words.js';
 
 // Consoles under different paths of one host share the browser's storage.
 const PATH = location.pathname.replace(/\/[^/]*$/, '');
@@ -158,7 +158,7 @@ export async function checkComplete(subject, rows) {
   if (told.length < records || !equal(await chainOf(told.map((row) => unhex(row.leaf, 32))), chain))
     throw new Refused(
       'PROOF',
-      `the ledger has ${records} records about this subject, but some are missing from this list`,
+      `the ledger has ${counted(Number(records), 'record')} about this subject, but one or more are missing from this list`,
     );
   return { records, time, unwitnessed, recoveries: await recoveryTimes(found.trust) };
 }
@@ -174,7 +174,10 @@ export function watchMarks(listener) {
   counts.listeners.add(listener);
 }
 
+let provenHere = new Set(); // the indexes that the marks of the present page have verified
+
 export function forgetMarks() {
+  provenHere = new Set();
   counts.proven = counts.bad = 0;
   for (const listener of counts.listeners) listener(counts);
 }
@@ -268,6 +271,7 @@ export function mark(key, said = {}) {
     set('said', 'record', 'Choose a trust file to verify this record.');
     return link;
   }
+  const proven = provenHere;
   set('checking', 'verifying', 'Your browser is verifying the receipt.');
   return whenSeen(link, async () => {
     try {
@@ -276,7 +280,8 @@ export function mark(key, said = {}) {
       if (wrong !== null) throw new Refused('MISMATCH', wrong);
       if (result.checkpoint.unwitnessed) return set('said', 'not yet witnessed', UNWITNESSED);
       set('proven', 'proof', `Your browser verified the signatures on record ${result.index} and on its checkpoint.`);
-      count('proven');
+      if (proven === provenHere && !proven.has(result.index)) count('proven');
+      proven.add(result.index);
     } catch (error) {
       if (error instanceof Refused && error.kind !== 'STALE') {
         set('bad', 'verification failed', error.message);

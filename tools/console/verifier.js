@@ -3,6 +3,7 @@
 import { Refused, hex } from './verify/bytes.js';
 import { UNWITNESSED } from './verify/chain.js';
 import { h } from './ui/dom.js';
+import { counted } from './ui/words.js';
 import { startHashing } from './ui/hashing.js';
 import { readChosen, readDrop } from './verify/manifest.js';
 import { readTrust } from './verify/note.js';
@@ -126,7 +127,8 @@ async function compareFolder(event, show) {
     return ['bad', 'The folder does not match the record.', 'Its hash (manifest root) is ', h.code(found.root), '.'];
   const ignored = recorded.includes(found.root) ? found.ignored : found.olderIgnored;
   const skipped = ignored.filter((path) => files.receipt.length > 0 || path !== receiptsNow()[0]?.path);
-  const same = `All ${files.folder.length - ignored.length} files of the model are unchanged.`;
+  const count = files.folder.length - ignored.length;
+  const same = count === 1 ? "The model's only file is unchanged." : `All ${count} files of the model are unchanged.`;
   if (skipped.length === 0) return ['good', 'The folder matches the record.', same];
   const text = `${same} These files are not part of a model, and were not verified: ${names(skipped)}.`;
   // What other programs leave in a folder claims nothing, unlike a proof or a file that was chosen by itself.
@@ -215,7 +217,7 @@ async function check() {
   const chosen = Object.entries({ ...files, receipt: receipts }).filter(([, entries]) => entries.length > 0);
   at('chosen').replaceChildren(
     ...chosen.map(([kind, entries]) =>
-      h.li(h.b(`${kind}: `), kind === 'folder' ? `${entries.length} files` : names(pathsOf(entries))),
+      h.li(h.b(`${kind}: `), kind === 'folder' ? counted(entries.length, 'file') : names(pathsOf(entries))),
     ),
   );
   const [[receipt], [trust]] = [receipts, files.trust];

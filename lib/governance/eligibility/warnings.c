@@ -447,8 +447,9 @@ static const char *report_text(struct inquiry *inquiry, const struct finding *fi
         return inquiry_text(inquiry, "%s was rolled back from these weights, with the cause %s",
                             finding->subject, WORD_OF(faults, finding->detail));
     case FINDING_BREACH:
-        return inquiry_text(inquiry, "monitoring of %s reported a %s breach%s%s",
+        return inquiry_text(inquiry, "monitoring of %s reported %s %s breach%s%s",
                             finding->subject,
+                            finding->detail == POLICY_MONITORING_AVAILABILITY ? "an" : "a",
                             policy_word_text(POLICY_WORD_MONITORING, finding->detail),
                             finding->label[0] == '\0' ? "" : ": ", finding->label);
     case FINDING_RETIREMENT:

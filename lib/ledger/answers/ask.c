@@ -105,7 +105,8 @@ static const char *overruling_of(const struct event *event, const struct facts *
                      : " and does not count for a recipe");
     else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
              policy_monitor(governed->policy, governed->view, &miss) == POLICY_REPORT_BREACH)
-        text_put(&text, "the ledger counts this report as a %s breach: %s",
+        text_put(&text, "the ledger counts this report as %s %s breach: %s",
+                 event->monitoring.kind == POLICY_MONITORING_AVAILABILITY ? "an" : "a",
                  policy_word_text(POLICY_WORD_MONITORING, event->monitoring.kind),
                  threshold_miss_text(&miss, missed));
     else

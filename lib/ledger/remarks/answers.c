@@ -503,7 +503,8 @@ enum tally_err remarks_of_review(struct remarks *remarks)
     }
     arena_close(scratch);
     if (err == TALLY_OK && left > 0)
-        remarks_add(remarks, "the review does not undo %u further uses of the emergency", left);
+        remarks_add(remarks, "the review does not undo %u further use%s of the emergency", left,
+                    left == 1 ? "" : "s");
     return err;
 }
 

@@ -323,9 +323,11 @@ static enum tally_err scan_all(struct search *search)
         err = scan_stages(search, text_bytes("model/"), false);
     if (search->unlisted > 0)
         remarks_add(remarks,
-                    "%u more changes for approved or requested versions are not listed; %u of "
-                    "all %u end or shorten a yes",
-                    search->unlisted, search->stops, search->changes);
+                    "%u more change%s for approved or requested versions %s not listed; %u of "
+                    "all %u %s a yes",
+                    search->unlisted, search->unlisted == 1 ? "" : "s",
+                    search->unlisted == 1 ? "is" : "are", search->stops, search->changes,
+                    search->stops == 1 ? "ends or shortens" : "end or shorten");
     if (search->expired)
         remarks_add(remarks, "the event may change more, because the node had no time to "
                              "examine every approved or requested version");

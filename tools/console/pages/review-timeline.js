@@ -43,7 +43,7 @@ function entryOf(row, { version, rows }) {
       ];
     }
     case 'stage.transitioned':
-      return ['success', `promoted the version in ${payload.environment}`];
+      return ['success', `promoted the version to ${payload.environment}`];
     case 'version.quarantined':
     case 'version.revoked':
       return ['danger', h.b(word(type).split(' ')[1]), ' the version', cause];
@@ -57,7 +57,7 @@ function entryOf(row, { version, rows }) {
       return ['warning', h.b('retracted'), ` an ${word(type).split(' ')[0]}`, cause];
     case 'evaluation.recorded':
       if (outcomeOf(row) === 'failed')
-        return ['danger', 'recorded a ', h.b('failed'), ` result of ${payload.suite}`];
+        return ['danger', `recorded a result of ${payload.suite} that counts as `, h.b('failed')];
       break;
     case 'approval.commented': // see review-discussion.js
       return null;

@@ -103,6 +103,5 @@ export const sourceNote = ({ size, time }) =>
   h.p(
     { class: 'note source' },
     h.span({ class: 'mark said' }, 'unverified'),
-    [` The server derived this from the ledger up to record ${size - 1}, as of `, moment(time), ' UTC. '],
-    'Your browser has not verified it.',
+    [` The server derived this from the ledger up to record ${size - 1}, as of `, moment(time), ' UTC.'],
   );

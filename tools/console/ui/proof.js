@@ -2,7 +2,7 @@
 import { hex } from '../verify/bytes.js';
 import { h } from './dom.js';
 import { keyType, passkeyFlags, passkeyOrigin } from '../verify/pubkey.js';
-import { hash, moment, person, show, table, versionName, word } from './words.js';
+import { counted, hash, moment, person, show, table, versionName, word } from './words.js';
 
 // The type of a verified event: approval_granted is approval.granted.
 export const typeOf = (event) => (event.chosen ?? '').replace(/^(base_model|[a-z]+)_/, '$1.');
@@ -36,7 +36,7 @@ function steps({ record, event, checkpoint, index, leaf, extra }) {
     ),
     step(
       "The ledger's members signed that checkpoint.",
-      `It covers ${checkpoint.size} records`,
+      `It covers ${counted(Number(checkpoint.size), 'record')}`,
       members && ` and was cosigned by ${members}`,
       '.',
     ),

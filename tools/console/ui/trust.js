@@ -75,7 +75,7 @@ watchMarks((/** @type {{proven: number, bad: number}} */ { proven, bad }) => {
     marks.textContent = `${bad} of ${counted(proven + bad, 'record')} failed verification.`;
     reportFailure('A record had an invalid receipt, or differed from what the page showed.');
   } else {
-    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any exception is marked.`;
+    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any other is marked.`;
   }
 });
 

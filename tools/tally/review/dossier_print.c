@@ -164,8 +164,8 @@ void dossier_print_results(struct output *output, const json_t *facts, bool has_
             print_result(output, "  also", other, false);
     }
     if (omitted > 0)
-        out_line(output, "  also", "%lld older results are not shown here; see 'tally log'",
-                 (long long)omitted);
+        out_line(output, "  also", "%lld older %s not shown here; see 'tally log'",
+                 (long long)omitted, omitted == 1 ? "result is" : "results are");
 }
 
 /* ---- history ------------------------------------------------------------------------- */
@@ -205,7 +205,8 @@ static void print_suite(struct output *output, const json_t *facts, const json_t
              out_text_in(suite, "suite"), (long long)count + omitted, count == 1 ? "" : "s",
              misses, misses == 1 ? "" : "es");
     if (omitted > 0)
-        out_line(output, "", "the oldest %lld are not shown; see 'tally log'", omitted);
+        out_line(output, "", "%lld older %s not shown; see 'tally log'", omitted,
+                 omitted == 1 ? "run is" : "runs are");
     for (size_t i = 0; i < count; i++) print_attempt(output, json_array_get(runs, i), newest);
 }
 

@@ -363,9 +363,10 @@ static json_t *why_missed(const struct runs *runs, const struct event *event,
         return whole;
     }
     if (miss != NULL) return miss;
-    if (strcmp(recorded, "failed") == 0) return json_string("it was recorded as failed");
+    if (strcmp(recorded, "failed") == 0)
+        return json_string("the result was recorded as failed");
     return judged != NULL && strcmp(judged->outcome, "failed") == 0
-               ? json_string("the ledger counts it as failed")
+               ? json_string("the ledger counts the result as failed")
                : NULL;
 }
 
@@ -551,10 +552,11 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
         (void)json_array_append_new(
             warnings,
             json_pack("{s:s, s:o}", "type", "passed_after_misses", "text",
-                      json_sprintf("the %s suite %s was run again after a miss; these weights "
-                                   "have missed it %lld time%s, last because %s",
+                      json_sprintf("the %s suite %s was run again after a miss; %lld run%s of "
+                                   "these weights did not pass%s %s",
                                    out_text_in(suite, "kind"), out_text_in(suite, "suite"),
                                    misses, misses == 1 ? "" : "s",
+                                   misses == 1 ? ":" : "; in the latest of them,",
                                    out_text_in(suite, "last_miss"))));
     }
 }

@@ -253,7 +253,8 @@ static void note_differences(struct output *output, const char *receipt,
         for (size_t i = 0; i < differences && i < DIFFERENCES_MAX; i++)
             output_note(output, "%.400s %s", found[i].path, found[i].what);
         if (differences > DIFFERENCES_MAX)
-            output_note(output, "and %zu more files", differences - DIFFERENCES_MAX);
+            output_note(output, "and %zu more file%s", differences - DIFFERENCES_MAX,
+                        differences == DIFFERENCES_MAX + 1 ? "" : "s");
     } else {
         output_note(
             output,
