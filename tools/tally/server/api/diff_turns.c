@@ -35,7 +35,7 @@ static struct http_response copy_of(const struct http_response *response)
     return copy;
 }
 
-/* Returns a turn that the call now has. Otherwise the call has a kept response, or is parked. */
+/* Returns the call's turn, or NULL if the call now has a kept response or is parked. */
 static struct turn *begin_turn(struct call *call, const json_t *question)
 {
     struct turn *idle = NULL;
