@@ -54,6 +54,11 @@ def history(ledger):
     status = ledger.tally("status", allowed=tuple(range(64)))
     for fact in ("in quarantine", "drift breach", "may run only until", "model/credit-scorer/version/2"):
         check(fact in status, f"the status lacks '{fact}':\n{status}")
+    told = status + ledger.tally("pending", "--all", "--json")
+    for number in range(1, 6):
+        told += ledger.tally("check", "--json", version=f"credit-scorer/{number}", environment="production",
+                             allowed=tuple(range(64)))
+    check(told.count('"warnings"') > 5 and "reused_report" not in told, f"the demo reuses a report:\n{told}")
     ledger.record("risk-officer", "approve", version="credit-scorer/5")
     ledger.record("release-manager", "promote", version="credit-scorer/5", environment="production")
     ledger.publish()
@@ -172,6 +177,41 @@ def changes_without_weights(browser):
         browser.shows(*texts)
 
 
+def read_page(browser, page):
+    """The text of a page with all its parts unfolded, once every mark has its outcome."""
+    browser.ask(f"location.hash = '#/{page}'")
+    browser.wait(f"document.body.dataset.page === '#/{page}'")
+    browser.wait("""(document.querySelectorAll('main details').forEach((one) => { one.open = true; }),
+        !document.querySelector('[aria-busy], main .loading, main .mark.checking'))""")
+    return browser.ask("document.body.innerText")
+
+
+def verified_once(browser):
+    """A page says the word once, with or without a trust file, and each record keeps the link to its proof."""
+    review = "review/credit-scorer/5/production"
+    browser.look(1200, 12000)  # a record is verified when it comes into view
+    text = read_page(browser, review)
+    check("Not verified yet" in text and text.count("unverified") <= 3, f"without a trust file:\n{text}")
+    browser.click("#use-local")
+    browser.wait("document.querySelector('#review-status .proven')")
+    for page in (review, "review/dispute-assistant/2/production", "", "model/credit-scorer/version/2",
+                 "model/credit-scorer/history", "ledger"):
+        text = read_page(browser, page)
+        check(len(re.findall(r"(?i)\bverified\b", text)) == 1, f"#/{page} does not say 'verified' once:\n{text}")
+        links = browser.ask("[...document.querySelectorAll('main a.mark.proven')].map((one) => one.hash)")
+        check(links and all(re.match("#/(record|event)/", link) for link in links), f"#/{page} has the proofs {links}")
+        check(not re.search(r"\bmodel/[\w-]+/version/|\b1 (record|time|run|file|day|version)s\b", text), text)
+    browser.look(1200, 900)
+
+
+def one_name(browser):
+    for page, selector in (("model/credit-scorer", "h1"), ("inventory", "[data-model=credit-scorer] h2"),
+                           ("model/credit-scorer/version/2", "h1"), ("review/credit-scorer/5/production", "h1")):
+        browser.ask(f"location.hash = '#/{page}'")
+        browser.wait(f"document.body.dataset.page === '#/{page}'")
+        browser.shows("credit-scorer", within=selector)
+
+
 def offline_verifier(browser, ledger):
     ledger.tally("console", save_verifier="verifier.html")
     registered = ledger.tally("log", "--json", subject="model/credit-scorer/version/2", type="version.registered")
@@ -205,6 +245,8 @@ def pages(ledger, url, demo):
         search_page(browser, ledger, url)
         pack_button(browser, ledger)
         changes_without_weights(browser)
+        verified_once(browser)
+        one_name(browser)
         own_passkey(browser, ledger, url, demo)
         offline_verifier(browser, ledger)
         check(not browser.complaints, f"the pages complain: {browser.complaints}")
