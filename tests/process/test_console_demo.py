@@ -177,10 +177,10 @@ def changes_without_weights(browser):
         browser.shows(*texts)
 
 
-def read_page(browser, page):
+def read_page(browser, page, awaited):
     """The text of a page with all its parts unfolded, once every mark has its outcome."""
     browser.ask(f"location.hash = '#/{page}'")
-    browser.wait(f"document.body.dataset.page === '#/{page}'")
+    browser.wait(f"document.body.dataset.page === '#/{page}' && document.querySelector('main {awaited}')")
     browser.wait("""(document.querySelectorAll('main details').forEach((one) => { one.open = true; }),
         !document.querySelector('[aria-busy], main .loading, main .mark.checking'))""")
     return browser.ask("document.body.innerText")
@@ -190,13 +190,13 @@ def verified_once(browser):
     """A page says the word once, with or without a trust file, and each record keeps the link to its proof."""
     review = "review/credit-scorer/5/production"
     browser.look(1200, 12000)  # a record is verified when it comes into view
-    text = read_page(browser, review)
+    text = read_page(browser, review, "#diff-status .said")
     check("Not verified yet" in text and text.count("unverified") <= 3, f"without a trust file:\n{text}")
     browser.click("#use-local")
     browser.wait("document.querySelector('#review-status .proven')")
     for page in (review, "review/dispute-assistant/2/production", "", "model/credit-scorer/version/2",
                  "model/credit-scorer/history", "ledger"):
-        text = read_page(browser, page)
+        text = read_page(browser, page, "#diff-status .proven" if "review" in page else "a.mark.proven")
         check(len(re.findall(r"(?i)\bverified\b", text)) == 1, f"#/{page} does not say 'verified' once:\n{text}")
         links = browser.ask("[...document.querySelectorAll('main a.mark.proven')].map((one) => one.hash)")
         check(links and all(re.match("#/(record|event)/", link) for link in links), f"#/{page} has the proofs {links}")

@@ -223,7 +223,7 @@ def hostile_text(browser):
     shows(browser, ".chart table", "Männer 0.8 0.8 0", "x%E2%80%AEy")
     for place in (
         "#summary .document",
-        "#summary b",
+        "#summary dd:first-of-type > bdi",
         "#model-card",
         "#assessments .document",
         "#discussion .comment",
