@@ -96,7 +96,7 @@ function summary(review) {
     { id: 'summary' },
     h.h2({ class: 'visually-hidden' }, 'Summary'),
     fields([
-      ['Model', [name ? h.b(h.bdi(inert(name))) : subjectLink(model), owner && [', owned by ', personLink(owner)]]],
+      ['Model', [subjectLink(model), name && [' (', h.bdi(inert(name)), ')'], owner && [', owned by ', personLink(owner)]]],
       ['Purpose', later(purpose.then((found) => purposeView(found, registered)))],
       [
         'Reason',
@@ -292,7 +292,7 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     tell(
       'proven',
       'complete',
-      `Your browser verified ${records} records, and that none about this version is omitted.`,
+      'Your browser has proof that no record about this version is altered or omitted.',
       ...recoveryWarnings(recoveries),
     );
   } catch (/** @type {any} */ error) {
