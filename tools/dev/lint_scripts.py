@@ -66,6 +66,7 @@ def findings_of(command: Command, cwd: Path = ROOT) -> str:
 def lint_python(files: list[Path]) -> str:
     def install(folder: Path) -> list[Command]:
         pip = [str(folder / "bin/pip"), "--disable-pip-version-check", "install", "--quiet"]
+        pip.append("--force-reinstall")  # an interrupted run can leave a package without its programs
         return [[sys.executable, "-m", "venv", folder], [*pip, "--requirement", "requirements.txt"]]
 
     folder = installed(["requirements.txt"], install)
