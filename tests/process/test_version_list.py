@@ -197,6 +197,18 @@ def next_step():
     tally("show saved/1 --environment=production", says="tally help incident close")
 
 
+def waits():
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write("  - {id: 2903, require: slow, events: [stage.transitioned], clauses: [{delay: 24h}]}\n")
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+    add("slow/1")
+    write("slow/1")
+    for more in ["--dry-run"], [], []:
+        (row,) = listed("request", "alice", *more)["rows"]
+        check(str(row).count("a wait of") == 1 and "no approval request" not in str(row), row)
+        check(any("the wait ends in" in need for need in row["needs"]), row)
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -303,6 +315,7 @@ def main():
             unseen_metadata()
             receipts()
             next_step()
+            waits()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

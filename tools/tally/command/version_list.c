@@ -46,6 +46,7 @@ struct row {
     const char *version, *environment; /* as the table shows them */
     char subject[LIMIT_SUBJECT_SIZE + 1];
     bool included; /* --include names it */
+    bool is_new;   /* its event opens a request */
     enum state state;
     json_t *facts; /* the row of --json, without its state */
     struct tally_hash digest;
@@ -187,6 +188,7 @@ static void settle(struct row *row, enum state state, const char *why)
 /* Receives the messages of the code that builds a row's event. */
 static void hear(void *context, enum tally_err err, const char *text)
 {
+    static const char required[] = "the policy still requires ";
     struct row *row = context;
 
     if (err != TALLY_OK) {
@@ -195,7 +197,10 @@ static void hear(void *context, enum tally_err err, const char *text)
     }
     JSON_EACH (json_object_get(row->facts, "needs"), need)
         if (text_ends(text, json_string_value(need))) return;
-    out_append(row->facts, "notes", json_string(text));
+    if (row->is_new && text_begins(text, required))
+        out_append(row->facts, "needs", json_string(text + strlen(required)));
+    else
+        out_append(row->facts, "notes", json_string(text));
 }
 
 /* Reads what the policy needs, and settles a row that is done or has no request to vote on. */
@@ -218,6 +223,12 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
         !(type == EVENT_APPROVAL_REQUESTED && row->included))
         err = cluster_calls->check(list->submit.client, &check, &answer, diag);
     row->votes_then = demands.votes_missing_then;
+    row->is_new = type == EVENT_APPROVAL_REQUESTED && !demands.is_open;
+    /* The new request starts the wait, which its dry run reports to hear(). */
+    for (size_t i = json_array_size(demands.besides_votes); row->is_new && i-- > 0;)
+        if (text_ends(json_string_value(json_array_get(demands.besides_votes, i)),
+                      ": there is no approval request"))
+            (void)json_array_remove(demands.besides_votes, i);
     if (answer != NULL && answer->answer == TALLY_OK)
         settle(row, UNCHANGED, "it is already approved");
     else if (!demands.is_open && type == EVENT_APPROVAL_GRANTED)
