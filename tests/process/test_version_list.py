@@ -209,6 +209,14 @@ def waits():
         check(any("the wait ends in" in need for need in row["needs"]), row)
 
 
+def mistyped_key():
+    for line in "approve --version=a/1", "promote --list=list.csv", "pending":
+        result = run(TALLY, *line.split(), "--key=bobb")
+        check(result.status != 0 and "bobb: No such file" in result.err and "--key" in result.err, result.text)
+    result = run("env", "TALLY_KEY=bobb", TALLY, "approve", "--version=a/1")
+    check(result.status != 0 and "TALLY_KEY" in result.err, result.text)
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -316,6 +324,7 @@ def main():
             receipts()
             next_step()
             waits()
+            mistyped_key()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

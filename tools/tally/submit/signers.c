@@ -1,12 +1,27 @@
 #include "submit/signers.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/event.h"
+
+enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
+                                struct tally_diag *diag)
+{
+    const char *variable = getenv("TALLY_KEY");
+    const enum tally_err err = keyfile_user_load(path, ret_key, diag);
+
+    if (err != TALLY_E_NOT_FOUND && err != TALLY_E_IO) return err;
+    const struct tally_diag cause = *diag;
+
+    return fail(diag, err, "cannot read the secret key: %s; correct --key%s", cause.text,
+                variable != NULL && strstr(variable, path) != NULL ? " or TALLY_KEY" : "");
+}
 
 enum tally_err signers_load(struct output *output, const char *option, char *text,
                             struct signer *signer)

@@ -20,6 +20,10 @@ struct signer {
     struct pubkey_wrapped public_key;
     struct user_key key; /* secret; wiped by signers_close() */
 };
+/* Loads the key of --key like keyfile_user_load(). If the file cannot be read, `diag`, which
+ * must not be NULL, also says where its path came from. */
+TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
+                                                struct tally_diag *diag);
 /* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A
  * public key lists a signer; a secret key also signs. Errors: those of loading key files. */
 TALLY_NODISCARD enum tally_err signers_load(struct output *output, const char *option,

@@ -25,6 +25,7 @@
 #include "output/out.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "submit/signers.h"
 #include "submit/submit_receipt.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
@@ -355,7 +356,7 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
     if (err == TALLY_OK) err = sign_init();
     if (err != TALLY_OK) return output_fail(output, err, NULL);
     if (key != NULL) {
-        err = keyfile_user_load(key, &ret_submit->key, &diag);
+        err = signers_load_own(key, &ret_submit->key, &diag);
         if (err != TALLY_OK) return output_fail(output, err, &diag);
         ret_submit->has_key = true;
         if (!options->as_root) lend_key(ret_submit, &ret_submit->key.signer);

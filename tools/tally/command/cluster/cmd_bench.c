@@ -11,6 +11,7 @@
 #include "formats/event/draft.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "submit/signers.h"
 
 enum {
     ARENA_SIZE_MAX = 16 * 1024 * 1024,
@@ -305,7 +306,7 @@ static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
     struct user_key key;
-    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = bench(cli, &key);

@@ -3,10 +3,10 @@
 
 #include "base/os/clock.h"
 #include "command/options.h"
-#include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "submit/members.h"
+#include "submit/signers.h"
 
 enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
 
@@ -92,7 +92,7 @@ static enum tally_err run_transfer(struct cli *cli)
     struct members now;
     enum tally_err err = arena_open(TRANSFER_ARENA_SIZE, &submit.arena);
 
-    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &submit.key, &diag);
+    if (err == TALLY_OK) err = signers_load_own(cli_text(cli, "key"), &submit.key, &diag);
     if (err != TALLY_OK) {
         submit_close(&submit);
         return cli_fail(cli, err, &diag);

@@ -7,6 +7,7 @@
 #include "status/effects.h"
 #include "submit/pending.h"
 #include "submit/recovery_build.h"
+#include "submit/signers.h"
 #include "submit/submit.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };
@@ -115,7 +116,7 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *d
     struct pending pending;
     struct user_key key;
     bool added = false;
-    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = pending_read(path, cli->arena, &pending, &diag);

@@ -10,6 +10,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
+#include "submit/signers.h"
 
 static void print(struct cli *cli, const json_t *diff)
 {
@@ -58,7 +59,7 @@ static enum tally_err run(struct cli *cli)
     const char *path = cli_text(cli, "key");
     struct tally_diag diag = {""};
     struct user_key key = {0};
-    enum tally_err err = path == NULL ? TALLY_OK : keyfile_user_load(path, &key, &diag);
+    enum tally_err err = path == NULL ? TALLY_OK : signers_load_own(path, &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (path != NULL) cli->context.documents->signer = &key.signer;

@@ -18,6 +18,7 @@
 #include "review/document_view.h"
 #include "review/dossier_print.h"
 #include "review/review.h"
+#include "submit/signers.h"
 
 enum { TEXT_LINES_MAX = 40 };
 
@@ -404,7 +405,7 @@ static enum tally_err find_me(struct cli *cli, struct user_key *key,
     if (name != NULL)
         return workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL, name, ret_me);
     if (path == NULL) return TALLY_OK;
-    const enum tally_err err = keyfile_user_load(path, key, &diag);
+    const enum tally_err err = signers_load_own(path, key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     (void)snprintf(ret_me, LIMIT_SUBJECT_SIZE + 1, "principal/%s", key->name);
     cli->context.documents->signer = &key->signer;

@@ -16,6 +16,7 @@
 #include "status/delegations.h"
 #include "status/overview.h"
 #include "status/serving_list.h"
+#include "submit/signers.h"
 
 enum { FILES_MAX = 1024 };
 
@@ -80,7 +81,7 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
 
     ret_me[0] = '\0';
     if (cli_text(cli, "key") == NULL) return TALLY_OK;
-    const enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    const enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     (void)snprintf(ret_me, LIMIT_SUBJECT_SIZE + 1, "principal/%s", key.name);

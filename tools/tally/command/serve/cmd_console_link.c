@@ -3,6 +3,7 @@
 #include "cli/cli.h"
 #include "crypto/keys/keyfile.h"
 #include "server/console/readers.h"
+#include "submit/signers.h"
 #include "wire/http/url.h"
 
 static enum tally_err make(struct cli *cli, const struct http_url *url, const struct link *link)
@@ -11,7 +12,7 @@ static enum tally_err make(struct cli *cli, const struct http_url *url, const st
     struct tally_diag diag = {""};
     struct user_key key;
 
-    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = link_sign(link, url->host, &key.signer, text, &diag);
     keyfile_user_wipe(&key);

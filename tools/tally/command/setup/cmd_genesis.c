@@ -13,6 +13,7 @@
 #include "formats/record/genesis.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"
+#include "submit/signers.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -177,7 +178,7 @@ static enum tally_err add_signature(struct cli *cli, struct bytes *ret_file,
     struct tally_diag diag = {""};
     struct user_key key;
 
-    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = genesis_sign(genesis, &key.signer, cli->arena, ret_file, &diag);
     keyfile_user_wipe(&key);
