@@ -217,6 +217,16 @@ def mistyped_key():
     check(result.status != 0 and "TALLY_KEY" in result.err, result.text)
 
 
+def unknown_environment():
+    Path("list.csv").write_text("version,environment\na/1,prod\n")
+    before = size()
+    for command, who in ("request", "alice"), ("promote", "carol"), ("promote", "carol"):
+        (row,) = listed(command, who, status=DENIED)["rows"]
+        check("environment/prod" in row["why"] and size() == before, row)
+    listed("promote", "carol", "--record-denial", status=DENIED)
+    check(size() == before + 1, "--record-denial recorded nothing")
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -325,6 +335,7 @@ def main():
             next_step()
             waits()
             mistyped_key()
+            unknown_environment()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

@@ -30,6 +30,7 @@
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
+#include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "review/concerns.h"
 #include "review/review.h"
@@ -303,6 +304,15 @@ static void deny(struct list *list, struct row *row, const struct tally_outcome 
                            sizeof decision));
 }
 
+/* No rule of a policy permits an event in an unknown environment, but the cause is a mistake in
+ * the list. */
+static bool is_mistake(const struct tally_ask_result *result)
+{
+    for (size_t i = 0; i < result->outcome.failed_rules_count; i++)
+        if (result->outcome.failed_rules[i] == RULE_ENVIRONMENT_ABSENT) return true;
+    return result->slip;
+}
+
 /* As for one version, a denial is recorded unless only a precondition fails. */
 static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
 {
@@ -320,7 +330,8 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
     if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);
     if (!result->outcome.allowed &&
-        (list->submit.options.dry_run || (result->slip && !list->submit.options.record_denial)))
+        (list->submit.options.dry_run ||
+         (is_mistake(result) && !list->submit.options.record_denial)))
         deny(list, row, &result->outcome);
     cluster_calls->free_result(result);
     return err;
