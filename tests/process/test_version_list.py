@@ -206,7 +206,7 @@ def waits():
     for more in ["--dry-run"], [], []:
         (row,) = listed("request", "alice", *more)["rows"]
         check(str(row).count("a wait of") == 1 and "no approval request" not in str(row), row)
-        check(any("the wait ends in" in need for need in row["needs"]), row)
+        check(any(re.search(r"the wait ends in (1d|23h\d+m)$", need) for need in row["needs"]), row)
 
 
 def mistyped_key():

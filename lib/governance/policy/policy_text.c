@@ -14,6 +14,15 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/policy/policy_thresholds.h"
 
+/* Rounds a measured time up, so that a wait never seems shorter than it is, and an age that
+ * exceeds a limit never seems to meet it. */
+static uint64_t rounded(uint64_t ms)
+{
+    const uint64_t unit_ms = ms < 60 * 1000 ? 1000 : 60 * 1000;
+
+    return (ms + unit_ms - 1) / unit_ms * unit_ms;
+}
+
 /* ---- approvals ------------------------------------------------------------------------- */
 
 static const char *const lapses[] = {
@@ -78,7 +87,7 @@ const char *policy_text_approval(const struct policy_approvals *clause,
             text_put(&text, "the approval is dated in the future");
         else
             text_put(&text, "the approval is too old (%s)",
-                     DURATION_TEXT(view->now_ms - approval->time_ms));
+                     DURATION_TEXT(rounded(view->now_ms - approval->time_ms)));
         break;
     case POLICY_VOID_GROUP:
         text_put(&text, "the approver's unit or site is not recorded");
@@ -160,7 +169,7 @@ const char *policy_text_result(const struct policy_evidence_need *need,
              result->retracted ? ", retracted" : "");
     if (result->training_data != NULL) text_put(&text, ", measured on the training data");
     if (result->time_ms <= view->now_ms)
-        text_put(&text, ", %s old", DURATION_TEXT(view->now_ms - result->time_ms));
+        text_put(&text, ", %s old", DURATION_TEXT(rounded(view->now_ms - result->time_ms)));
     if (result->by != POLICY_NOBODY) text_put(&text, ", by %s", view->persons[result->by].id);
     if (result->of_copy) text_put(&text, ", of a copy");
     if (result->verdict == POLICY_VERDICT_FAILED || result->retracted) return to;
@@ -591,7 +600,7 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         text_put(&text, "there is no approval request");
         break;
     case POLICY_LACK_DELAY:
-        text_put(&text, "the wait ends in %s", DURATION_TEXT(miss->need - miss->have));
+        text_put(&text, "the wait ends in %s", DURATION_TEXT(rounded(miss->need - miss->have)));
         break;
     case POLICY_LACK_STATE:
         text_put(&text, "the subject is ");
