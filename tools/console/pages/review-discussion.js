@@ -6,6 +6,7 @@ import { me } from '../sign/identity.js';
 import { contribution } from '../sign/intents.js';
 import { listedFiles } from '../verify/manifest.js';
 import { personLink, subjectName } from '../ui/names.js';
+import { offer } from '../sign/offer.js';
 import { rowMark } from '../ui/records.js';
 import { badge, button, callout, h } from '../ui/ui.js';
 import { counted, moment } from '../ui/words.js';
@@ -107,7 +108,7 @@ function form({ open, registered, rows }, question) {
       }),
     );
   }
-  return h.form(
+  const control = h.form(
     { onsubmit: send },
     labelled(question ? 'Your reply' : 'Ask a question', box),
     files?.place,
@@ -117,6 +118,9 @@ function form({ open, registered, rows }, question) {
       !question && h.span({ class: 'note' }, 'A question is not a vote.'),
     ),
   );
+  // Whoever may ask may also reply.
+  const trial = { command: 'ask', options: { version: open.version, request: open.request, comment: '?' } };
+  return offer(control, question ? 'Reply' : 'Ask a question', trial);
 }
 
 /** @param {Row} row @param {string} verb @param {unknown} [state] */

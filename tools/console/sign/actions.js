@@ -6,6 +6,7 @@ import { hasDocuments } from '../ui/documents.js';
 import { me } from './identity.js';
 import { approval, causeWord, closing, finding, prepare, rejection, withdrawal } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
+import { offer } from './offer.js';
 import { proveKey, provenSigners } from './proven.js';
 import { schemaNow } from '../receipts.js';
 import { chooseSigner } from './signer.js';
@@ -135,12 +136,17 @@ export const incidentBox = (required = false) =>
   h.input({ id: 'incident', required, pattern: '[a-z0-9._\\-]{1,64}', title: 'Up to 64 of a-z, 0-9, ".", "_" and "-"' });
 
 /**
+ * Returns the button for a decision, or a note if the ledger would deny the decision to this person.
  * @param {string} action
  * @param {string} text
  * @param {() => unknown} onclick
+ * @param {string} kind The button's class, or "".
+ * @param {import('./offer.js').Trial} [trial] Without it, everybody gets the button.
  */
-export const actionButton = (action, text, onclick, kind = '') =>
-  h.button({ type: 'button', class: kind, 'data-action': action, onclick }, `${text}\u2026`);
+export function actionButton(action, text, onclick, kind = '', trial = undefined) {
+  const control = h.button({ type: 'button', class: kind, 'data-action': action, onclick }, `${text}\u2026`);
+  return trial ? offer(control, text, trial) : control;
+}
 
 /**
  * Shows controls until their values are valid.
@@ -250,7 +256,8 @@ export function withdrawButton(request, vote = request.approvals?.find(isMine)) 
       const notes = h.p(`It is the approval for ${request.environment} by ${person(vote.by)}.`);
       return { intent: await withdrawal(request, vote), comment: comment.value, notes };
     });
-  return h.button({ type: 'button', 'data-action': 'withdraw', onclick: withdraw }, 'Withdraw my approval\u2026');
+  const trial = { command: 'withdraw', options: { version: request.version, event: vote.event }, stop: true };
+  return actionButton('withdraw', 'Withdraw my approval', withdraw, '', trial);
 }
 
 /** @param {Message} request @param {string} comment */
@@ -278,6 +285,7 @@ const unsent = new Map();
  * @param {VerifyPage} verifyPage Runs before an approval is built.
  */
 export function voteButtons(request, verifyPage) {
+  const { version, environment, request: hash } = request;
   const withdraw = withdrawButton(request);
   const counts = request.approvals?.some((/** @type {Message} */ vote) => isMine(vote) && !vote.lost);
   if (counts) unsent.delete(request.request);
@@ -289,24 +297,21 @@ export function voteButtons(request, verifyPage) {
     h.div(
       { class: 'row' },
       !counts &&
-        h.button(
-          {
-            type: 'button',
-            class: 'primary',
-            'data-action': 'approve',
-            onclick: () => approve(request, comment.value, verifyPage),
-          },
-          'Approve\u2026',
-        ),
+        actionButton('approve', 'Approve', () => approve(request, comment.value, verifyPage), 'primary', {
+          command: 'approve',
+          options: { version, environment, request: hash },
+        }),
       withdraw,
-      h.button(
-        { type: 'button', class: 'danger', 'data-action': 'reject', onclick: () => reject(request, comment.value) },
-        'Reject\u2026',
-      ),
-      h.button(
-        { type: 'button', 'data-action': 'close-request', onclick: () => closeRequest(request, comment.value) },
-        'Close the request\u2026',
-      ),
+      actionButton('reject', 'Reject', () => reject(request, comment.value), 'danger', {
+        command: 'reject',
+        options: { version, request: hash, cause: 'safety' },
+        stop: true,
+      }),
+      actionButton('close-request', 'Close the request', () => closeRequest(request, comment.value), '', {
+        command: 'withdraw',
+        options: { version, event: hash },
+        stop: true,
+      }),
     ),
     h.details(
       h.summary('Use the command line'),
@@ -352,7 +357,12 @@ function report(command, subject) {
  */
 export function statusButtons(subject, { quarantined = false } = {}) {
   /** @type {(command: 'quarantine' | 'revoke', text: string) => Element} */
-  const action = (command, text) => actionButton(command, text, () => report(command, subject), 'danger');
+  const action = (command, text) =>
+    actionButton(command, text, () => report(command, subject), 'danger', {
+      command,
+      options: { version: subject, cause: 'safety' },
+      stop: true,
+    });
   return h.div(
     { class: 'row' },
     !quarantined && action('quarantine', 'Quarantine'),

@@ -65,7 +65,8 @@ async function promotion(request, verifyPage) {
 export function promoteButton(request, verifyPage) {
   const title = `Promote ${subjectName(request.version)} for ${request.environment}`;
   const promote = () => decide(title, commandOf('promote', request.options), () => promotion(request, verifyPage));
-  return actionButton('promote', 'Promote', promote, 'primary');
+  const options = { version: request.version, environment: request.environment, request: request.request };
+  return actionButton('promote', 'Promote', promote, 'primary', { command: 'promote', options });
 }
 
 /**
@@ -120,5 +121,6 @@ export function requestButton(subject, environment, renews) {
       return approvalRequest(subject, environment, reason.value);
     });
   }
-  return renews ? actionButton('renew', 'Start a renewal', request) : actionButton('request', 'Request approval', request);
+  const [action, text] = renews ? ['renew', 'Start a renewal'] : ['request', 'Request approval'];
+  return actionButton(action, text, request, '', { command: 'request', options: { version: subject, environment } });
 }

@@ -1,0 +1,114 @@
+// Leaves out a control whose event the ledger would deny to the person who uses this browser, and says who can act.
+//
+// The answer is a dry run on one node. It only shapes the page: the dialog makes its own dry run, and the ledger
+// decides. A control therefore stays unless the denial is certainly about the person. It stays if nobody is identified,
+// if no answer arrives, and if the denial is about the subject's state, a form's values or a missing second signature.
+import { hex } from '../verify/bytes.js';
+import { me } from './identity.js';
+import { inert } from '../ui/inert.js';
+import { ledgerKeys } from './proven.js';
+import { passkeyOrigin } from '../verify/pubkey.js';
+import { post } from './submit.js';
+import { h } from '../ui/ui.js';
+
+/** @typedef {import('./encoder.js').Message} Message */
+/**
+ * The command that a control would run. An option that its form asks for has any valid value.
+ * @typedef {object} Trial
+ * @property {string} command As POST /v1/drafts names it, such as "incident-close".
+ * @property {Record<string, string | undefined>} options They include the subject.
+ * @property {boolean} [stop] The event stops something, so only a denial with a known cause removes the control.
+ */
+
+/** The value of an option that names a file, in a Trial. */
+export const ANY_FILE = '1'.repeat(64);
+
+const PATIENCE_MS = 1500; // after which a control appears without an answer
+const ROLE = 'an actor with role ';
+
+/** Who can act, by the built-in rule that denies a person. */
+const OTHERS = new Map([
+  ['role_missing', 'only for people with the required role'],
+  ['role_expired', 'only for people whose role has not expired'],
+  ['suspended', 'only for people who are not suspended'],
+  ['unconfirmed', 'only for people whose keys do not depend on a compromised key'],
+  ['not_yours', 'only for the requester, approvers and promoters'],
+  ['vote_void', 'only for approvers whom the policy does not exclude, for example as authors'],
+  ['recipe_approver', "only for approvers who are not responsible for the recipe's service"],
+  ['comment_forbidden', 'only for the requester and people with a role for this version'],
+  ['passkey_forbidden', 'only with a key file'],
+]);
+
+/** @param {string[]} clauses Texts that begin with ROLE. */
+function forRoles(clauses) {
+  const roles = new Set(clauses.flatMap((text) => text.slice(ROLE.length).split(' or ')));
+  return `only for the role ${[...roles].join(' or ')} with a scope that covers this`;
+}
+
+/**
+ * A node lists the unmet clauses of the rules that could permit an event (lib/ledger/answers/ask.c).
+ * @param {string} why
+ * @param {boolean} stop
+ */
+function permitted(why, stop) {
+  const unmet = [...why.matchAll(/([^ ;]+) would permit it with ([^;]+)/g)];
+  if (unmet.length === 0) return stop ? null : 'only for people whom the policy permits to do this';
+  const roles = unmet.filter(([, , clause]) => clause.startsWith(ROLE));
+  const lacksRole = unmet.every(([, rule]) => roles.some((one) => one[1] === rule));
+  return lacksRole ? forRoles(roles.map((one) => one[2])) : null;
+}
+
+/**
+ * Returns who can act if a dry run denies the event because of its actor, and otherwise null.
+ * @param {Message} expected
+ * @param {boolean} stop
+ * @returns {string | null}
+ */
+function whoElse({ failed_rules: rules = [], why = '' }, stop) {
+  /** @param {Message} rule */
+  function others({ id, name, text }) {
+    if (name === 'policy_permits_not') return permitted(why, stop);
+    if (id < 1024) return OTHERS.get(name);
+    const required = new RegExp(`^the policy requires (${ROLE}[^;]+)$`).exec(text);
+    if (required) return forRoles([required[1]]);
+    const forbidden = new RegExp(`^the policy forbids it(?: when there is ${ROLE}([^;]+))?$`).exec(text);
+    return forbidden && (forbidden[1] ? `not for the role ${forbidden[1]}` : `the rule ${name} forbids it`);
+  }
+  /** @type {Message[]} The policy's rules have the highest ids, and name the roles. */
+  const ordered = [...rules].sort((a, b) => b.id - a.id);
+  return ordered.map(others).find(Boolean) ?? null;
+}
+
+/** @type {ReturnType<typeof ledgerKeys> | undefined} The controls of a page share one query. */
+let keys;
+
+/** @param {string} actor @param {Trial} trial */
+async function tryOut(actor, { command, options, stop = false }) {
+  keys ??= ledgerKeys().finally(() => (keys = undefined));
+  const own = (await keys).filter((key) => key.principal === actor && !key.revoked);
+  const key = own.findLast((one) => passkeyOrigin(one.publicKey) === location.origin) ?? own.at(-1);
+  if (!key) return null;
+  const { status, body } = await post('drafts', { command, options, actor, signers: [{ public_key: hex(key.publicKey) }] });
+  return status === 200 && body.expected?.verdict === 'deny' ? whoElse(body.expected, stop) : null;
+}
+
+/**
+ * Returns a place that shows the control, or else a note with the name of its action.
+ * @param {Element} control
+ * @param {string} name Such as "Quarantine".
+ * @param {Trial} trial
+ */
+export function offer(control, name, trial) {
+  if (!me()) return control;
+  const place = h.span({ class: 'offer', 'aria-busy': 'true' }, control);
+  const show = () => place.removeAttribute('aria-busy');
+  setTimeout(show, PATIENCE_MS);
+  tryOut(me(), trial)
+    .catch(() => null)
+    .then((others) => {
+      if (others)
+        place.replaceChildren(h.span({ class: 'note withheld', 'data-withheld': trial.command }, h.b(name), `: ${inert(others)}.`));
+      show();
+    });
+  return place;
+}
