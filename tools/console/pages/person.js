@@ -90,9 +90,10 @@ function standingQuery(subject, newest) {
 export function personSummary(subject, rows) {
   const last = rows.find(({ type }) => type === 'principal.suspended' || type === 'principal.reinstated');
   const suspended = last?.type === 'principal.suspended';
+  const trial = { command: 'principal-suspend', options: { principal: subject, cause: 'misuse' }, stop: true };
   const actions = [
     h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
-    !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger'),
+    !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger', trial),
   ];
   return [
     pageHeader(person(subject), { subtitle: 'Principal', badges: suspended && badge('danger', 'Suspended'), actions }),

@@ -128,7 +128,8 @@ export async function recipeSummary(subject, rows) {
   const ended = withdrawal ? 'Withdrawn' : Number(terms.expires_ms) <= Date.now() && 'Expired';
   const state = ended || (approvals.length > 0 ? `${counted(approvals.length, 'approval')} recorded` : 'Proposed');
   const approve = () => approveRecipe(subject, proposal.hash, termsView);
-  const actions = !ended && actionButton('approve-recipe', 'Approve the recipe', approve, 'primary');
+  const trial = { command: 'recipe-approve', options: { recipe: subject, proposal: proposal.hash } };
+  const actions = !ended && actionButton('approve-recipe', 'Approve the recipe', approve, 'primary', trial);
   return [
     pageHeader(subjectName(subject), { subtitle: 'Recipe', badges: badge(ended ? 'neutral' : 'info', state), actions }),
     ended &&

@@ -3,6 +3,7 @@ import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, lab
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
+import { ANY_FILE } from './offer.js';
 import { provenEvent, provenVersion } from './proven.js';
 import { reportField } from './report.js';
 import { h } from '../ui/ui.js';
@@ -75,7 +76,11 @@ function release(subject, quarantines) {
 }
 
 /** @param {string} subject A version. */
-export const assessButton = (subject) => actionButton('assess', 'Assess the risk', () => assess(subject));
+export const assessButton = (subject) =>
+  actionButton('assess', 'Assess the risk', () => assess(subject), '', {
+    command: 'assess',
+    options: { version: subject, tier: 'low', 'substantial-modification': 'no', report: ANY_FILE },
+  });
 
 /**
  * Returns null unless a quarantine that was recorded for this version is in force.
@@ -86,5 +91,6 @@ export function releaseButton(subject, rows) {
   const ofType = (/** @type {string} */ type) => rows.filter((row) => row.allowed && row.type === type);
   const ended = new Set(ofType('version.released').map(({ payload }) => payload.quarantine));
   const quarantines = ofType('version.quarantined').filter(({ hash }) => !ended.has(hash));
-  return quarantines.length > 0 ? actionButton('release', 'Release', () => release(subject, quarantines)) : null;
+  const trial = { command: 'release', options: { version: subject, quarantine: quarantines[0]?.hash, report: ANY_FILE } };
+  return quarantines.length > 0 ? actionButton('release', 'Release', () => release(subject, quarantines), '', trial) : null;
 }

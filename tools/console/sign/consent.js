@@ -48,4 +48,8 @@ function withdraw(subject) {
 
 /** @param {string} subject A registered data set. */
 export const withdrawDataButton = (subject) =>
-  actionButton('withdraw-data', 'Withdraw the data', () => withdraw(subject), 'danger');
+  actionButton('withdraw-data', 'Withdraw the data', () => withdraw(subject), 'danger', {
+    command: 'dataset-withdraw',
+    options: { dataset: subject, scope: 'all' },
+    stop: true,
+  });

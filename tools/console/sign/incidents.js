@@ -1,6 +1,7 @@
 // Opening and closing an incident.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord } from './actions.js';
 import { subjectName } from '../ui/names.js';
+import { ANY_FILE } from './offer.js';
 import { reportField } from './report.js';
 
 /** @param {string} about */
@@ -46,7 +47,16 @@ function close(subject) {
 }
 
 /** @param {string} about The subject that the incident concerns. */
-export const openIncidentButton = (about) => actionButton('open-incident', 'Open an incident', () => open(about));
+export const openIncidentButton = (about) =>
+  actionButton('open-incident', 'Open an incident', () => open(about), '', {
+    command: 'incident-open',
+    options: { incident: 'trial', severity: 'high', kind: 'harm', about },
+    stop: true,
+  });
 
 /** @param {string} subject An open incident. */
-export const closeIncidentButton = (subject) => actionButton('close-incident', 'Close the incident', () => close(subject));
+export const closeIncidentButton = (subject) =>
+  actionButton('close-incident', 'Close the incident', () => close(subject), '', {
+    command: 'incident-close',
+    options: { incident: subject, resolution: 'fixed', report: ANY_FILE },
+  });
