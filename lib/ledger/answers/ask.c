@@ -36,7 +36,8 @@ static bool has_cause(const struct policy_clause *clause, const struct policy_vi
                                     miss->result->verdict == POLICY_VERDICT_INCONCLUSIVE);
 }
 
-/* Name the metrics, test data and licences that are refused. Returns false if out of memory. */
+/* Name the metrics, test data and licences that are refused, and what a permitting rule lacks.
+ * Returns false if out of memory. */
 static bool put_causes(struct text *text, const char *joined,
                        const struct decide_governed *governed, struct arena *arena)
 {
@@ -51,6 +52,9 @@ static bool put_causes(struct text *text, const char *joined,
         const struct policy_rule *rule = &governed->policy->rules[miss->rule];
         const struct policy_clause *clause = &rule->clauses[miss->clause];
 
+        if (rule->effect == POLICY_EFFECT_PERMIT) /* the console reads this (sign/offer.js) */
+            text_put(text, "%s%s would permit it with %s", joined[0] == '\0' ? "" : "; ",
+                     rule->name, policy_text_clause(governed->policy, clause, lack));
         if (has_cause(clause, governed->view, miss))
             text_put(text, "%s%s: %s", joined[0] == '\0' ? "" : "; ", rule->name,
                      policy_text_lack(clause, governed->view, miss, lack));
@@ -73,7 +77,8 @@ static const char *why_of(const struct facts *all, const struct decide_verdict *
         if (fault != NULL) text_put(&text, "%s%s", joined[0] == '\0' ? "" : "; ", fault);
     }
     if (verdict->failed_count > 0 &&
-        verdict->failed[verdict->failed_count - 1] > RULES_OF_POLICY &&
+        verdict->failed[verdict->failed_count - 1] >= RULES_OF_POLICY &&
+        facts->governed.policy != NULL && facts->governed.view != NULL &&
         !put_causes(&text, joined, &facts->governed, arena))
         return NULL;
     return arena_strdup(arena, joined);

@@ -33,7 +33,7 @@ const OTHERS = new Map([
   ['suspended', 'only for people who are not suspended'],
   ['unconfirmed', 'only for people whose keys do not depend on a compromised key'],
   ['not_yours', 'only for the requester, approvers and promoters'],
-  ['vote_void', 'only for approvers whom the policy does not exclude, for example as authors'],
+  ['vote_void', 'only for people whose vote the policy counts, which can exclude authors and requesters'],
   ['recipe_approver', "only for approvers who are not responsible for the recipe's service"],
   ['comment_forbidden', 'only for the requester and people with a role for this version'],
   ['passkey_forbidden', 'only with a key file'],
@@ -88,7 +88,8 @@ async function tryOut(actor, { command, options, stop = false }) {
   const own = (await keys).filter((key) => key.principal === actor && !key.revoked);
   const key = own.findLast((one) => passkeyOrigin(one.publicKey) === location.origin) ?? own.at(-1);
   if (!key) return null;
-  const { status, body } = await post('drafts', { command, options, actor, signers: [{ public_key: hex(key.publicKey) }] });
+  const signers = [{ public_key: hex(key.publicKey) }];
+  const { status, body } = await post('drafts', { command, options, actor, signers, skip_effects: true });
   return status === 200 && body.expected?.verdict === 'deny' ? whoElse(body.expected, stop) : null;
 }
 

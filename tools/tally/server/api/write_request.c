@@ -91,6 +91,7 @@ static const struct api_field draft_fields[] = {
     LIST("signers", &signer_schema, "The keys that must sign. The first is the actor's.",
          .min = 1, .max = LIMIT_EVENT_SIGNERS),
     EVENT_ID(.optional = true),
+    SKIP_EFFECTS,
 };
 const struct api_schema draft_request_schema = {
     "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
