@@ -227,6 +227,46 @@ def unknown_environment():
     check(size() == before + 1, "--record-denial recorded nothing")
 
 
+def warned(line, *texts, status=0):
+    """The command says the texts in the terminal and in JSON."""
+    result = tally(line, "--json", status=status)
+    found = result.json()
+    told = " ".join((found["rows"][0] if "rows" in found else found)["warnings"])
+    check(all(text in told for text in texts) and bool(told) == bool(texts), f"{line}: {result.text}")
+    check("rows" in found or all(text in result.err for text in texts), f"{line}: {result.text}")
+
+
+def warnings_at_a_decision():
+    add("asked/1")
+    request, asked = "request --key=alice --version=asked/1 --environment=production", "has no answer yet"
+    tally(request)
+    warned("approve --key=bob --version=asked/1 --dry-run")
+    tally("ask --key=carol --version=asked/1", "--comment=Consent?\nforged\x1b[2J")
+    warned("reject --key=carol --version=asked/1 --cause=privacy", asked)
+    tally(request)
+    texts = "rejected", asked, "Consent?"
+    shown = tally("approve --key=bob --version=asked/1 --dry-run").text
+    check("\nforged" not in shown and "\x1b" not in shown, shown)
+    tally("approve --key=bob --version=asked/1 --dry-run --documents=policy.yaml", says=asked)
+    warned("promote --key=carol --version=asked/1 --environment=production", *texts, status=DENIED)
+    warned("approve --key=bob --version=asked/1 --dry-run", *texts)
+    warned("approve --key=bob --version=asked/1", *texts)
+    write("asked/1")
+    warned("promote --key=carol --list=list.csv --dry-run", *texts)
+    tally("promote --key=carol --list=list.csv --dry-run", says="Consent?")
+    promote = "promote --key=carol --version=asked/1 --environment=production"
+    warned(f"{promote} --with=bob.pub --out=both", *texts, status=SIGNERS)
+    warned("sign --key=bob both.pending", *texts)
+    warned("sign --key=bob both.pending --ca=absent", "cannot read the warnings")
+    # A promotion that names no request, as one by a recipe does, still shows what the requests left open.
+    tally("withdraw --key=alice --version=asked/1")
+    warned("sign --key=bob both.pending", *texts)
+    tally(request)
+    tally("answer --key=alice --version=asked/1 --comment=Yes.")
+    check(asked not in tally("approve --key=bob --version=asked/1").text, "an answered question is reported")
+    warned(promote, "rejected")
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -332,6 +372,7 @@ def main():
             unseen_files()
             unseen_metadata()
             receipts()
+            warnings_at_a_decision()
             next_step()
             waits()
             mistyped_key()

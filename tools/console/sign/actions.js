@@ -13,8 +13,8 @@ import { chooseSigner } from './signer.js';
 import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
 import { runSteps } from './steps.js';
 import { isReadOnly } from './submit.js';
-import { callout, capitalised, h } from '../ui/ui.js';
-import { moment, policyText, said, shortfalls, word } from '../ui/words.js';
+import { callout, h } from '../ui/ui.js';
+import { moment, policyText, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
@@ -210,10 +210,7 @@ const approve = (request, comment, verifyPage) =>
   decide(`Approve ${titleOf(request)}`, commandOf('approve', request.options), async () => {
     const [intent, { outdated }] = await Promise.all([approval(request), verifyPage()]);
     const limits = (request.policy_asks ?? []).filter((/** @type {string} */ text) => text.startsWith(LIFETIME));
-    const unmet = shortfalls(request).map((text) => h.li(said(capitalised(policyText(text)))));
     const notes = [
-      unmet.length > 0 &&
-        callout('warning', 'Even with your approval, this version cannot be promoted yet', h.ul(unmet)),
       outdated &&
         callout(
           'warning',

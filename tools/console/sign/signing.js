@@ -1,6 +1,7 @@
 // The last steps of every decision: confirming the decoded event, signing it, and submitting it or passing it on.
 import { askJson } from '../api.js';
 import { equal, hex, join, toBase64 } from '../verify/bytes.js';
+import { concernsNow } from './concerns.js';
 import { copyButton, save } from '../ui/dom.js';
 import { person } from '../ui/names.js';
 import { assert } from './passkey.js';
@@ -127,7 +128,8 @@ export async function confirmAndSign(steps, pending, owners, key, { expires, oth
   const required = missingSigners(pending).find((one) => equal(one.key_id, key.keyId));
   if (!required || owners.get(hex(key.keyId))?.principal !== key.principal)
     return contradicted(`the passkey that the console reports for ${key.principal}`);
-  const shown = statement(pending, owners, { ...details, signer: key.principal });
+  const concerns = await concernsNow(pending.event);
+  const shown = statement(pending, owners, { ...details, concerns, signer: key.principal });
   const kind = STOPS_NOTHING.has(pending.event.chosen) && !details.expected.effects?.refused ? 'primary' : 'primary danger';
   /** @type {import('./steps.js').Choice[]} */
   const choices = [{ text: 'Sign with passkey', id: 'sign', kind }];

@@ -145,11 +145,11 @@ const signerList = ({ event, signatures }, owners) =>
 /**
  * @param {Pending} pending
  * @param {Owners} owners
- * @param {{signer?: string, comment?: string, notes?: unknown, expected?: Message}} parts `signer` is the principal who
- *   is about to sign. The caller has checked `comment` against the event's commitment. `expected` is the result of a
- *   dry run, or an empty object without one. Omit it only if the event cannot be signed.
+ * @param {{signer?: string, comment?: string, notes?: unknown, concerns?: unknown, expected?: Message}} parts
+ *   `signer` is the principal who is about to sign. The caller has checked `comment` against the event's commitment.
+ *   `expected` is the result of a dry run, or an empty object without one. Omit it only if the event cannot be signed.
  */
-export function statement(pending, owners, { signer, comment, notes, expected }) {
+export function statement(pending, owners, { signer, comment, notes, concerns, expected }) {
   const { chosen, [pending.event.chosen]: payload, ...envelope } = pending.event;
   const actor = person(envelope.actor);
   const act = actOf(pending.event) + (envelope.on_behalf_of ? `, on behalf of ${person(envelope.on_behalf_of)}` : '');
@@ -165,6 +165,7 @@ export function statement(pending, owners, { signer, comment, notes, expected })
     h.p({ class: 'sentence' }, sentence),
     MEANINGS[chosen] && h.p(MEANINGS[chosen]),
     othersFollow && h.p('The other signers can complete this decision later, and you cannot withdraw your signature.'),
+    concerns,
     expected && effectsView(expected),
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,

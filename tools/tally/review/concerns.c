@@ -6,6 +6,10 @@
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
+#include "client/command_context.h"
+#include "crypto/hash.h"
+#include "formats/event/event.h"
+#include "review/review.h"
 
 /* Appends a text to a list. Without memory the list becomes NULL, so that no warning is lost
  * unnoticed. */
@@ -33,11 +37,8 @@ static void add_unseen(json_t **list, json_t **unseen, const json_t *diff, const
                                  count == 1 ? "" : "s", whose));
 }
 
-/* The warnings about listed files whose content is not shown go to `unseen`. */
-static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
+static void add_findings(const json_t *request, json_t **list)
 {
-    const json_t *diff = json_object_get(request, "diff");
-
     JSON_EACH (json_object_get(request, "warnings"), item)
         add(list, json_sprintf("%s: %s", out_text_in(item, "type"), out_text_in(item, "text")));
     JSON_EACH (json_object_get(json_object_get(request, "facts"), "results"), item) {
@@ -45,6 +46,14 @@ static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
             add(list, json_sprintf("the result of %s may be about another model",
                                    out_text_in(item, "suite")));
     }
+}
+
+/* The warnings about listed files whose content is not shown go to `unseen`. */
+static void add_warnings(const json_t *request, json_t **list, json_t **unseen)
+{
+    const json_t *diff = json_object_get(request, "diff");
+
+    add_findings(request, list);
     add_unseen(list, unseen, diff, "");
     add_unseen(list, unseen, json_object_get(diff, "runs_on"), " of the source");
 }
@@ -109,4 +118,69 @@ struct json_t *concerns_summary(const struct json_t *request)
                      "by", out_text_in(request, "by"), "tier",
                      out_text_or_null(request, "tier"), "warnings", warnings, "remarks",
                      remarks);
+}
+
+/* ---- at the moment of a vote or a promotion ---- */
+
+bool concerns_apply(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_APPROVAL_REJECTED ||
+           event->type == EVENT_STAGE_TRANSITIONED;
+}
+
+struct json_t *concerns_unknown(const char *why)
+{
+    return json_pack("[s+]", "cannot read the warnings and the open questions: ", why);
+}
+
+static void add_request(const json_t *request, json_t **list)
+{
+    add_findings(request, list);
+    if (out_true_in(json_object_get(request, "facts"), "pickle"))
+        add(list, json_string("a file can run code when it is loaded"));
+    JSON_EACH (json_object_get(request, "discussion"), entry) {
+        const char *text = out_text_in(json_object_get(entry, "comment"), "text");
+
+        if (json_is_false(json_object_get(entry, "answered")))
+            add(list, json_sprintf("the question of %s in record %lld has no answer yet%s%s",
+                                   out_text_in(entry, "by"), out_number_in(entry, "index"),
+                                   text[0] == '\0' ? "" : ": ", text));
+    }
+}
+
+struct json_t *concerns_now(struct tally_client *client, const struct event *event,
+                            const struct command_context *context)
+{
+    const bool rejects = event->type == EVENT_APPROVAL_REJECTED; /* it names no environment */
+    struct review_query query = {.version = event->subject,
+                                 .environment = rejects ? NULL : event->environment,
+                                 .with_documents = !rejects,
+                                 .documents = context_text(context, "documents"),
+                                 .documents_client = context->documents};
+    struct tally_diag diag = {"out of memory"};
+    struct tally_hash hash;
+    json_t *review = NULL, *list = json_array();
+    enum tally_err err = review_read(client, &query, &review, &diag);
+
+    if (err != TALLY_OK && err != TALLY_E_TIMEOUT && query.with_documents) {
+        add(&list, json_sprintf("the warnings may be incomplete: %s", diag.text));
+        query.with_documents = false;
+        err = review_read(client, &query, &review, &diag);
+    }
+    if (err == TALLY_OK && !rejects &&
+        json_array_size(json_object_get(review, "requests")) == 0) {
+        json_decref(review);
+        query.unrequested = true;
+        err = review_read(client, &query, &review, &diag);
+    }
+    if (err != TALLY_OK) {
+        json_decref(list);
+        return concerns_unknown(diag.text);
+    }
+    JSON_EACH (json_object_get(review, "requests"), request)
+        if (!rejects || (out_hash_in(request, "request", &hash) &&
+                         hash_equal(&hash, &event->transition.request)))
+            add_request(request, &list);
+    json_decref(review);
+    return list;
 }

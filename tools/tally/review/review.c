@@ -52,10 +52,15 @@ static enum tally_err add_thread(const struct history *history,
 {
     const bool is_author =
         is_by(request, me) || is_by(history_newest(history, EVENT_VERSION_REGISTERED), me);
+    const struct history_event next = {
+        .index = UINT64_MAX,
+        .event = {.type = EVENT_APPROVAL_REQUESTED,
+                  .environment = out_text_in(row, "environment")}};
     json_t *list = json_array();
     json_int_t unanswered = 0;
     int status = 0;
 
+    if (request == NULL) request = &next; /* which would inherit the open questions */
     for (uint32_t i = 0; i < history->count; i++) {
         const struct history_event *item = &history->events[i];
 
@@ -354,7 +359,8 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     const bool all = inbox->query->all || inbox->query->version != NULL;
     json_t *row;
 
-    if (memcmp(request->request, none, sizeof none) == 0) return TALLY_OK; /* only a status */
+    if (memcmp(request->request, none, sizeof none) == 0 && !inbox->query->unrequested)
+        return TALLY_OK; /* only a status */
     if (inbox->query->environment != NULL &&
         strcmp(inbox->query->environment, request->environment) != 0)
         return TALLY_OK;
@@ -405,7 +411,10 @@ static enum tally_err list_all(struct inbox *inbox)
 {
     char after[2 * LIMIT_SUBJECT_SIZE] = "";
     const struct tally_approvals_query query = {
-        .version = inbox->query->version, .person = inbox->me, .after = after};
+        .version = inbox->query->version,
+        .person = inbox->me,
+        .after = after,
+        .environment = inbox->query->unrequested ? inbox->query->environment : NULL};
     enum tally_err err = TALLY_OK;
 
     do {

@@ -23,6 +23,7 @@
 #include "formats/note/trust.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/concerns.h"
 #include "status/denial.h"
 #include "status/effects.h"
 #include "submit/signers.h"
@@ -47,6 +48,20 @@ static json_t *notes_of(const struct tally_ask_result *result)
     for (size_t i = 0; i < result->remarks_count; i++)
         (void)json_array_append_new(notes, json_string(result->remarks[i]));
     return notes;
+}
+
+struct json_t *submit_warn(struct output *output, struct tally_client *client,
+                           const struct event *event, const struct command_context *context,
+                           const char *failure)
+{
+    if (!concerns_apply(event)) return NULL;
+    json_t *warnings =
+        failure != NULL ? concerns_unknown(failure) : concerns_now(client, event, context);
+
+    if (warnings == NULL)
+        output_note(output, "warning: no memory is left to read the warnings");
+    JSON_EACH (warnings, text) output_note(output, "warning: %s", json_string_value(text));
+    return warnings;
 }
 
 json_t *preview_json(const struct preview *preview)
@@ -106,8 +121,9 @@ static enum tally_err refuse_precondition(struct submit *submit,
     enum tally_err err = TALLY_OK;
 
     if (output->json)
-        err = out_json(output, json_pack("{s:b, s:s, s:s*, s:o}", "sent", 0, "verdict", "deny",
-                                         "why", submit->causes, "failed_rules",
+        err = out_json(output, json_pack("{s:b, s:s, s:s*, s:O*, s:o}", "sent", 0, "verdict",
+                                         "deny", "why", submit->causes, "warnings",
+                                         submit->warnings, "failed_rules",
                                          denial_json(submit->client, submit->arena,
                                                      &submit->pending.event, outcome)));
     if (err != TALLY_OK) return err;
@@ -132,8 +148,9 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (output->json) {
-        json_t *object = json_pack("{s:b, s:b, s:s, s:s}", "sent", 0, "dry_run", 1, "event",
-                                   type, "subject", event->subject);
+        json_t *object =
+            json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
+                      "subject", event->subject, "warnings", submit->warnings);
 
         if (json_object_update_new(object, preview_json(&preview)) == 0 &&
             (submit->extra == NULL || json_object_update_missing(object, submit->extra) == 0))
@@ -228,6 +245,10 @@ static enum tally_err run_dry(struct submit *submit)
     /* An append would probably time out too, but a stop must be tried. */
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
+    json_decref(submit->warnings);
+    submit->warnings =
+        submit_warn(submit->output, submit->client, &submit->pending.event,
+                    submit->options.workflow, asked == TALLY_E_TIMEOUT ? diag.text : NULL);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
     if (submit->effects == NULL)
@@ -372,6 +393,7 @@ void submit_close(struct submit *submit)
     lend_key(submit, NULL);
     keyfile_user_wipe(&submit->key);
     json_decref(submit->notes);
+    json_decref(submit->warnings);
     json_decref(submit->effects);
     if (submit->client != NULL) cluster_calls->close(submit->client);
     arena_close(submit->arena);
@@ -623,11 +645,12 @@ static enum tally_err tell_missing(struct submit *submit)
         return TALLY_OK;
     }
     return out_json(output,
-                    json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*}", "sent", 0, "pending",
+                    json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*, s:O*}", "sent", 0, "pending",
                               submit->out == NULL ? NULL : submit->pending_path, "event_hash",
                               out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES),
                               "missing", submit_json_missing(&submit->pending), "effects",
-                              submit->effects, "notes", submit->notes));
+                              submit->effects, "notes", submit->notes, "warnings",
+                              submit->warnings));
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */

@@ -67,10 +67,11 @@ struct submit {
     bool passed_over;     /* it must start again for one of these two reasons */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
-    struct tally_diag why;  /* the dry run's error */
-    const char *causes;     /* the facts behind the dry run's denial, in the arena; or NULL */
-    struct json_t *notes;   /* the remarks of the dry run, for --json; NULL: it had none */
-    bool expects_repeat;    /* the dry run found the event's record */
+    struct tally_diag why;   /* the dry run's error */
+    const char *causes;      /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct json_t *notes;    /* the remarks of the dry run, for --json; NULL: it had none */
+    struct json_t *warnings; /* of submit_warn(), for --json; owned */
+    bool expects_repeat;     /* the dry run found the event's record */
     bool expects_denial;    /* the dry run denied the event, and the denial is to be recorded */
     struct json_t *effects; /* of the dry run, from effects_json(); owned */
     bool effects_told;      /* they are printed, or the command prints them otherwise */
@@ -112,6 +113,13 @@ void submit_print_missing(struct output *output, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
 
 /* ---- printing the result of a dry run ---- */
+
+/* For a vote or a promotion, prints the warnings and the open questions as notes, and returns them
+ * as a list that the caller releases. NULL: another event, or out of memory. If `failure` says
+ * why no node responds, none is asked. */
+struct json_t *submit_warn(struct output *output, struct tally_client *client,
+                           const struct event *event, const struct command_context *context,
+                           const char *failure);
 
 /* All members are borrowed. */
 struct preview {

@@ -281,6 +281,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     if (!outcome->allowed && submit->causes != NULL)
         (void)json_object_set_new(object, "why", json_string(submit->causes));
     if (submit->notes != NULL) (void)json_object_set(object, "notes", submit->notes);
+    if (submit->warnings != NULL) (void)json_object_set(object, "warnings", submit->warnings);
     if (object != NULL && submit->out != NULL) {
         (void)json_object_set_new(object, "receipt", json_string(submit->out));
         (void)json_object_set_new(object, "checked",

@@ -60,6 +60,9 @@ static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t
     struct tally_diag diag = {""};
     enum tally_err err = ask(cli, &preview, &diag);
 
+    (void)json_object_set_new(object, "warnings",
+                              submit_warn(cli->output, preview.client, event, &cli->context,
+                                          err == TALLY_OK ? NULL : diag.text));
     if (err == TALLY_OK) {
         err = show(cli, &preview, object);
         cluster_calls->free_result(preview.result);
