@@ -175,7 +175,7 @@ set(further
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
   story
   # the console's other pages and its verifier,
-  console console_models console_review decide passkeys verifier witnessed_console
+  console console_models console_review console_votes decide passkeys verifier witnessed_console
   # other ways to install, which download from PyPI,
   install_llhttp wheel
   # and more cases of a feature that another test has.

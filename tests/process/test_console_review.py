@@ -165,7 +165,8 @@ def content(browser):
     visit(browser)
     shows(browser, "#review-status", "complete")
     shows(browser, ".page-header .badge", "Open")  # it has its votes, but cannot be promoted
-    shows(browser, "#summary", "Scores loans & leases.", "Fewer errors.", "The old data has aged.")
+    shows(browser, "#about-model", "Scores loans & leases.")
+    shows(browser, "#summary", "Fewer errors.", "The old data has aged.")
     shows(
         browser,
         ".review-concerns .danger",
@@ -212,9 +213,9 @@ def content(browser):
     check(browser.ask("document.documentElement.scrollWidth") <= 390, "the page is wider than a phone")
     buttons, evidence = (
         browser.ask(f"document.querySelector('{selector}').getBoundingClientRect().top")
-        for selector in ("[data-action=approve]", "#summary")
+        for selector in ("[data-action=approve]", "#diff")
     )
-    check(buttons < evidence, "on a phone, the buttons follow the evidence")
+    check(evidence < buttons, "on a phone, the buttons precede the change")
     browser.look(1200, 900)
 
 
@@ -223,7 +224,7 @@ def hostile_text(browser):
     shows(browser, ".chart table", "Männer 0.8 0.8 0", "x%E2%80%AEy")
     for place in (
         "#summary .document",
-        "#summary b",
+        "#about-model b",
         "#model-card",
         "#assessments .document",
         "#discussion .comment",

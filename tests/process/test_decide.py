@@ -416,8 +416,12 @@ def reason_of(folder):
 
 def quarantine_and_revoke(person):
     role = "--key=alice --with=bob --principal=officer --role=approver"
-    tally(f"role revoke {role}")
-    start_finding(person, "revoke", 1)
+    person.visit("subject/model%2Fscorer%2Fversion%2F1", "[data-action=revoke]")
+    person.click("[data-action=revoke]")
+    person.step("form")
+    tally(f"role revoke {role}")  # after the page has offered the button
+    person.select("#cause", "safety")
+    person.click("#continue")
     person.step("foreseen", "The ledger would deny this", "Nobody can sign this with you", "ask an administrator")
     check(person.count("prompts") == 0, "a foreseen denial caused a prompt")
     tally(f"role grant {role}")

@@ -17,7 +17,7 @@ SIZE_MAX = 200_000
 WIDTH = 1240
 PAGE = "#/review/dispute-assistant/2/production"
 LOADED = """document.querySelector('#review-status .proven')
-    && document.querySelectorAll('#summary .document').length === 2
+    && document.querySelectorAll(':is(#summary, #about-model) .document').length === 2
     && !document.querySelector('#summary .checking, #diff .checking')"""
 
 

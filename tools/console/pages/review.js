@@ -88,19 +88,26 @@ function concerns({ open, answer, registered }, evaluations) {
 }
 
 /** @param {Review} review */
-function summary(review) {
-  const { model, asked, change, purpose, registered } = review;
+function modelSection(review) {
+  const { model, purpose, registered } = review;
   const [name, owner] = [modelField(review, 'name'), modelField(review, 'owner')];
   return card(
-    { id: 'summary' },
-    h.h2({ class: 'visually-hidden' }, 'Summary'),
+    { title: 'About the model', id: 'about-model' },
     fields([
       ['Model', [name ? h.b(h.bdi(inert(name))) : subjectLink(model), owner && [', owned by ', personLink(owner)]]],
       ['Purpose', later(purpose.then((found) => purposeView(found, registered)))],
-      [
-        'Reason',
-        asked && (documentView(documentOf(asked, 'reason')) ?? h.p({ class: 'quiet' }, 'The request gives no reason.')),
-      ],
+    ]),
+  );
+}
+
+/** Why the change is requested. @param {Review} review */
+function summary({ model, asked, change }) {
+  if (!asked) return null;
+  return card(
+    { id: 'summary' },
+    h.h2({ class: 'visually-hidden' }, 'Reason for the request'),
+    fields([
+      ['Reason', documentView(documentOf(asked, 'reason')) ?? h.p({ class: 'quiet' }, 'The request gives no reason.')],
       [
         'Change request',
         change && [
@@ -125,11 +132,11 @@ function summary(review) {
 /** The address names the page, so buttons take the place of links to its sections. */
 function contents() {
   const sections = {
-    Changes: 'diff',
     Evaluations: 'evaluations',
     'Inputs and training': 'changes',
     Discussion: 'discussion',
     'Model card': 'model-card',
+    Decision: 'decision',
   };
   /** @param {string} id */
   function go(id) {
@@ -356,18 +363,19 @@ export async function reviewPage(model = '', number = '', environment = '') {
       setbacksCallout(review),
       unansweredCallout(review),
     ),
-    h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
     h.div(
       { class: 'review-evidence' },
       summary(review),
       contents(),
       diffCard(comparison, true),
+      modelSection(review),
       results(review, evaluations),
       inputsCard(comparison, review.facts),
       assessments(review),
       card({ title: 'Discussion', id: 'discussion' }, timeline(review), discussion(review)),
       cardSection(review, modelCard),
     ),
+    h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
   );
   verify(found, comparison, layout, status);
   return [h.div({ class: 'review' }, header(review), layout)];
