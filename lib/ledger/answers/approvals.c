@@ -72,7 +72,7 @@ static enum tally_err add_row(struct asking *asking, const char *version,
         err = request_row_fill(&asking->checker, name, subject, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0')
         err = approval_check_try(&asking->checker, row, votes);
-    if (err == TALLY_OK && row->stuck[0] == '\0' && name != NULL)
+    if (err == TALLY_OK && row->stuck[0] == '\0')
         err = approval_check_add_notices(&asking->checker, row);
     if (err == TALLY_OK) err = put_metrics(asking, row);
     if (err == TALLY_OK) asking->count++;

@@ -136,6 +136,8 @@ struct json_t *concerns_unknown(const char *why)
 static void add_request(const json_t *request, json_t **list)
 {
     add_findings(request, list);
+    if (out_text_in(request, "by")[0] == '\0' && json_object_get(request, "tier") == NULL)
+        add(list, json_string("this node reports its warnings only for an open request"));
     if (out_true_in(json_object_get(request, "facts"), "pickle"))
         add(list, json_string("a file can run code when it is loaded"));
     JSON_EACH (json_object_get(request, "discussion"), entry) {
