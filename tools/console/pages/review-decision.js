@@ -143,7 +143,7 @@ function undecided(review, verifyPage) {
     approvals(review),
     requirements(open),
     review.state === 'ready' && [
-      h.p(promoteButton(open, verifyPage)),
+      h.p({ class: 'promotion' }, promoteButton(open, verifyPage)),
       commandFor('How to promote the version with a key file', 'promote', review),
     ],
     h.div(

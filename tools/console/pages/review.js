@@ -305,7 +305,7 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     if (!(error instanceof Refused) || error.kind === 'STALE') return tell('said', 'unverified', error.message);
     tell('bad', 'verification failed', `${capitalised(inert(error.message))}.`);
     reportFailure(`A review page contradicted the signed records: ${inert(error.message)}.`);
-    page.querySelector('.decision-buttons')?.remove();
+    for (const buttons of page.querySelectorAll('.decision-buttons, .promotion')) buttons.remove();
   }
 }
 

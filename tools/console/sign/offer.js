@@ -20,8 +20,8 @@ import { h } from '../ui/ui.js';
  * @property {boolean} [stop] The event stops something, so only a denial with a known cause removes the control.
  */
 
-/** The value of an option that names a file, in a Trial. */
-export const ANY_FILE = '1'.repeat(64);
+/** The value of an option that names a file, in a Trial. It is the SHA-256 of "abc". */
+export const ANY_FILE = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';
 
 const PATIENCE_MS = 1500; // after which a control appears without an answer
 const ROLE = 'an actor with role ';
@@ -42,7 +42,7 @@ const OTHERS = new Map([
 /** @param {string[]} clauses Texts that begin with ROLE. */
 function forRoles(clauses) {
   const roles = new Set(clauses.flatMap((text) => text.slice(ROLE.length).split(' or ')));
-  return `only for the role ${[...roles].join(' or ')} with a scope that covers this`;
+  return `needs the role ${[...roles].join(' or ')} here`;
 }
 
 /**
