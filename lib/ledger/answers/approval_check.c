@@ -452,8 +452,7 @@ enum tally_err approval_check_lapse(const struct approval_check *checker,
     if (err == TALLY_OK) err = request_get(entries, &name, &found, &request);
     if (err == TALLY_OK && found)
         err = requests_end(&later, governance->level, approval->version, &request, &end);
-    if (found && end == REQUEST_END_NONE &&
-        !requests_policy_same(&later, &request.policy_digest))
+    if (end == REQUEST_END_NONE && !requests_policy_same(&later, &request.policy_digest))
         end = REQUEST_END_POLICY;
     govern_close(&later);
     if (err != TALLY_OK || end != REQUEST_END_POLICY) return err;
