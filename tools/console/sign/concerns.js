@@ -73,6 +73,7 @@ function view(event, request) {
         warningList(warnings.map((/** @type {Message} */ one) => ({ ...one, index: 0 }))),
         findings.map((text) => h.p(text)),
       ),
+    (facts.limits ?? []).map((/** @type {string} */ text) => h.p({ class: 'note' }, capitalised(inert(text)))),
     questions.length > 0 &&
       callout(
         'warning',

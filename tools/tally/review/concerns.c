@@ -122,24 +122,16 @@ struct json_t *concerns_summary(const struct json_t *request)
 
 /* ---- at the moment of a vote or a promotion ---- */
 
-bool concerns_apply(const struct event *event)
-{
-    return event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_APPROVAL_REJECTED ||
-           event->type == EVENT_STAGE_TRANSITIONED;
-}
-
-struct json_t *concerns_unknown(const char *why)
-{
-    return json_pack("[s+]", "cannot read the warnings and the open questions: ", why);
-}
-
 static void add_request(const json_t *request, json_t **list)
 {
+    const json_t *facts = json_object_get(request, "facts");
+
     add_findings(request, list);
     if (out_text_in(request, "by")[0] == '\0' && json_object_get(request, "tier") == NULL)
         add(list, json_string("this node reports its warnings only for an open request"));
-    if (out_true_in(json_object_get(request, "facts"), "pickle"))
+    if (out_true_in(facts, "pickle"))
         add(list, json_string("a file can run code when it is loaded"));
+    JSON_EACH (json_object_get(facts, "limits"), limit) add(list, json_incref(limit));
     JSON_EACH (json_object_get(request, "discussion"), entry) {
         const char *text = out_text_in(json_object_get(entry, "comment"), "text");
 
@@ -177,7 +169,7 @@ struct json_t *concerns_now(struct tally_client *client, const struct event *eve
     }
     if (err != TALLY_OK) {
         json_decref(list);
-        return concerns_unknown(diag.text);
+        return json_pack("[s+]", CONCERNS_UNKNOWN, diag.text);
     }
     JSON_EACH (json_object_get(review, "requests"), request)
         if (!rejects || (out_hash_in(request, "request", &hash) &&

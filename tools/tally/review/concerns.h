@@ -5,8 +5,6 @@
 #ifndef REVIEW_CONCERNS_H
 #define REVIEW_CONCERNS_H
 
-#include <stdbool.h>
-
 struct command_context;
 struct event;
 struct json_t;
@@ -18,15 +16,12 @@ struct json_t *concerns_warnings(const struct json_t *request);
  * These warnings also cover open questions and changed prompts. */
 struct json_t *concerns_summary(const struct json_t *request);
 
-/* Is the event a vote, a rejection or a promotion? */
-bool concerns_apply(const struct event *event);
-/* Asks a node for the warnings and the open questions that the signer of such an event must see,
- * and returns them as a list of texts. A failure to read them becomes one of the texts. The
- * context names the document store, for which a rejection does not wait. One thread for each
- * client. */
+/* Begins the text that stands for the warnings if they cannot be read. The cause follows. */
+#define CONCERNS_UNKNOWN "cannot read the warnings and the open questions: "
+/* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion, and
+ * returns a list of texts, which also reports any failure. The context names the document store,
+ * for which a rejection does not wait. One thread for each client. */
 struct json_t *concerns_now(struct tally_client *client, const struct event *event,
                             const struct command_context *context);
-/* Returns the list for a signer who cannot reach a node. */
-struct json_t *concerns_unknown(const char *why);
 
 #endif

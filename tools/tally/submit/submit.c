@@ -54,9 +54,11 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
                            const struct event *event, const struct command_context *context,
                            const char *failure)
 {
-    if (!concerns_apply(event)) return NULL;
-    json_t *warnings =
-        failure != NULL ? concerns_unknown(failure) : concerns_now(client, event, context);
+    if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
+        event->type != EVENT_STAGE_TRANSITIONED)
+        return NULL;
+    json_t *warnings = failure != NULL ? json_pack("[s+]", CONCERNS_UNKNOWN, failure)
+                                       : concerns_now(client, event, context);
 
     if (warnings == NULL)
         output_note(output, "warning: no memory is left to read the warnings");
