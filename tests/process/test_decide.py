@@ -361,7 +361,7 @@ def ask_and_answer(person):
     person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
 
     shown = tally("pending --key=alice").out
-    check("unanswered, by principal/officer" in shown and "tally answer --version=scorer/2" in shown, shown)
+    check("unanswered, by principal/officer" in shown and "tally answer scorer/2" in shown, shown)
     check("<b>gap</b>" in shown and not re.search("[\x1b\u202e]", shown), shown)
     check("the text is missing" in run("tally", "answer", "--key=alice", "--version=scorer/2").text, "no text")
     tally("answer --key=alice --version=scorer/2 --ack=committed", "--comment=It is within the limit of 5 %.")
