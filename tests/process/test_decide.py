@@ -536,7 +536,11 @@ def effects_come_before_the_prompt(person):
         check(person.count("prompts") == 0, "a prompt came before the effects")
 
     def with_effects(change, selector, *texts):
-        with person.browser.spoilt("v1/drafts", edit_json(lambda draft: change(draft["expected"]))):
+        def edit(draft):
+            if draft["expected"]["effects"]["known"]:  # the dry run of a button has no effects
+                change(draft["expected"])
+
+        with person.browser.spoilt("v1/drafts", edit_json(edit)):
             start_finding(person, "quarantine", 3)
             person.step("confirm")
         shows(selector, *texts)
