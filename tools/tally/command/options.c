@@ -155,6 +155,7 @@ enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
         .as_root = cli_text_if_any(cli, "as-root") != NULL,
         .trust_file = cli_text(cli, "trust"),
         .ack = cli_text(cli, "ack"),
+        .documents = cli_text_if_any(cli, "documents"),
         .receipt_file = cli_text(cli, "out"),
         .record_denial = cli_text_if_any(cli, "record-denial") != NULL,
         .dry_run = cli_text_if_any(cli, "dry-run") != NULL,

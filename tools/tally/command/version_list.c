@@ -327,9 +327,10 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
     if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     if (row->event.type == EVENT_STAGE_TRANSITIONED &&
-        json_object_set_new(
-            row->facts, "warnings",
-            concerns_now(list->submit.client, &row->event, &list->cli->context)) != 0)
+        json_object_set_new(row->facts, "warnings",
+                            concerns_now(list->submit.client, &row->event,
+                                         list->submit.options.documents,
+                                         list->cli->context.documents)) != 0)
         hear(row, TALLY_OK, "no memory is left to read the warnings");
     if (text_or_null(result->why) != NULL) hear(row, TALLY_OK, result->why);
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);

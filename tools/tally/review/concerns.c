@@ -6,7 +6,6 @@
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
-#include "client/command_context.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "review/review.h"
@@ -143,14 +142,14 @@ static void add_request(const json_t *request, json_t **list)
 }
 
 struct json_t *concerns_now(struct tally_client *client, const struct event *event,
-                            const struct command_context *context)
+                            const char *documents, struct documents_client *remote)
 {
     const bool rejects = event->type == EVENT_APPROVAL_REJECTED; /* it names no environment */
     struct review_query query = {.version = event->subject,
                                  .environment = rejects ? NULL : event->environment,
                                  .with_documents = !rejects,
-                                 .documents = context_text(context, "documents"),
-                                 .documents_client = context->documents};
+                                 .documents = documents,
+                                 .documents_client = remote};
     struct tally_diag diag = {"out of memory"};
     struct tally_hash hash;
     json_t *review = NULL, *list = json_array();

@@ -5,7 +5,7 @@
 #ifndef REVIEW_CONCERNS_H
 #define REVIEW_CONCERNS_H
 
-struct command_context;
+struct documents_client;
 struct event;
 struct json_t;
 struct tally_client;
@@ -18,10 +18,10 @@ struct json_t *concerns_summary(const struct json_t *request);
 
 /* Begins the text that stands for the warnings if they cannot be read. The cause follows. */
 #define CONCERNS_UNKNOWN "cannot read the warnings and the open questions: "
-/* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion, and
- * returns a list of texts, which also reports any failure. The context names the document store,
- * for which a rejection does not wait. One thread for each client. */
+/* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion.
+ * Returns a list of texts, which also reports any failure. The last two parameters are as in
+ * struct review_query; a rejection does not read that store. One thread for each client. */
 struct json_t *concerns_now(struct tally_client *client, const struct event *event,
-                            const struct command_context *context);
+                            const char *documents, struct documents_client *remote);
 
 #endif

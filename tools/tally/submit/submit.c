@@ -51,14 +51,14 @@ static json_t *notes_of(const struct tally_ask_result *result)
 }
 
 struct json_t *submit_warn(struct output *output, struct tally_client *client,
-                           const struct event *event, const struct command_context *context,
-                           const char *failure)
+                           const struct event *event, const char *documents,
+                           struct documents_client *remote, const char *failure)
 {
     if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
         event->type != EVENT_STAGE_TRANSITIONED)
         return NULL;
     json_t *warnings = failure != NULL ? json_pack("[s+]", CONCERNS_UNKNOWN, failure)
-                                       : concerns_now(client, event, context);
+                                       : concerns_now(client, event, documents, remote);
 
     if (warnings == NULL)
         output_note(output, "warning: no memory is left to read the warnings");
@@ -248,9 +248,9 @@ static enum tally_err run_dry(struct submit *submit)
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
     json_decref(submit->warnings);
-    submit->warnings =
-        submit_warn(submit->output, submit->client, &submit->pending.event,
-                    submit->options.workflow, asked == TALLY_E_TIMEOUT ? diag.text : NULL);
+    submit->warnings = submit_warn(
+        submit->output, submit->client, &submit->pending.event, submit->options.documents,
+        submit->options.workflow->documents, asked == TALLY_E_TIMEOUT ? diag.text : NULL);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
     if (submit->effects == NULL)

@@ -27,6 +27,7 @@
 #include "output/output.h"
 #include "submit/pending.h"
 
+struct documents_client;
 struct json_t;
 struct workflow_run;
 
@@ -38,6 +39,7 @@ struct submit_options {
     bool as_root;               /* the signers are root keys, and the event has no actor */
     const char *trust_file;     /* against which the receipt is verified */
     const char *ack;            /* "proof", which is the default, or "committed" */
+    const char *documents;      /* the location of the document store */
     const char *receipt_file;   /* OUT */
     bool record_denial;         /* also if only a precondition fails */
     bool dry_run;               /* only print the dry run, and write nothing */
@@ -114,12 +116,12 @@ struct json_t *submit_json_missing(const struct pending *pending);
 
 /* ---- printing the result of a dry run ---- */
 
-/* For a vote or a promotion, prints the warnings and the open questions as notes, and returns them
- * as a list that the caller releases. NULL: another event, or out of memory. If `failure` says
+/* For a vote or a promotion, prints the texts of concerns_now() as notes, and returns their
+ * list, which the caller releases. NULL: another event, or out of memory. If `failure` says
  * why no node responds, none is asked. */
 struct json_t *submit_warn(struct output *output, struct tally_client *client,
-                           const struct event *event, const struct command_context *context,
-                           const char *failure);
+                           const struct event *event, const char *documents,
+                           struct documents_client *remote, const char *failure);
 
 /* All members are borrowed. */
 struct preview {

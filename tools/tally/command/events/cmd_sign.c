@@ -61,7 +61,8 @@ static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t
     enum tally_err err = ask(cli, &preview, &diag);
 
     (void)json_object_set_new(object, "warnings",
-                              submit_warn(cli->output, preview.client, event, &cli->context,
+                              submit_warn(cli->output, preview.client, event, NULL,
+                                          cli->context.documents,
                                           err == TALLY_OK ? NULL : diag.text));
     if (err == TALLY_OK) {
         err = show(cli, &preview, object);
