@@ -361,7 +361,7 @@ def ask_and_answer(person):
     person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
 
     shown = tally("pending --key=alice").out
-    check("unanswered, by principal/officer" in shown and "tally answer --version=scorer/2" in shown, shown)
+    check("unanswered, by principal/officer" in shown and "tally answer scorer/2" in shown, shown)
     check("<b>gap</b>" in shown and not re.search("[\x1b\u202e]", shown), shown)
     check("the text is missing" in run("tally", "answer", "--key=alice", "--version=scorer/2").text, "no text")
     tally("answer --key=alice --version=scorer/2 --ack=committed", "--comment=It is within the limit of 5 %.")
@@ -416,8 +416,12 @@ def reason_of(folder):
 
 def quarantine_and_revoke(person):
     role = "--key=alice --with=bob --principal=officer --role=approver"
-    tally(f"role revoke {role}")
-    start_finding(person, "revoke", 1)
+    person.visit("subject/model%2Fscorer%2Fversion%2F1", "[data-action=revoke]")
+    person.click("[data-action=revoke]")
+    person.step("form")
+    tally(f"role revoke {role}")  # after the page has offered the button
+    person.select("#cause", "safety")
+    person.click("#continue")
     person.step("foreseen", "The ledger would deny this", "Nobody can sign this with you", "ask an administrator")
     check(person.count("prompts") == 0, "a foreseen denial caused a prompt")
     tally(f"role grant {role}")
@@ -532,7 +536,11 @@ def effects_come_before_the_prompt(person):
         check(person.count("prompts") == 0, "a prompt came before the effects")
 
     def with_effects(change, selector, *texts):
-        with person.browser.spoilt("v1/drafts", edit_json(lambda draft: change(draft["expected"]))):
+        def edit(draft):
+            if draft["expected"]["effects"]["known"]:  # the dry run of a button has no effects
+                change(draft["expected"])
+
+        with person.browser.spoilt("v1/drafts", edit_json(edit)):
             start_finding(person, "quarantine", 3)
             person.step("confirm")
         shows(selector, *texts)

@@ -197,6 +197,76 @@ def next_step():
     tally("show saved/1 --environment=production", says="tally help incident close")
 
 
+def waits():
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write("  - {id: 2903, require: slow, events: [stage.transitioned], clauses: [{delay: 24h}]}\n")
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+    add("slow/1")
+    write("slow/1")
+    for more in ["--dry-run"], [], []:
+        (row,) = listed("request", "alice", *more)["rows"]
+        check(str(row).count("a wait of") == 1 and "no approval request" not in str(row), row)
+        check(any(re.search(r"the wait ends in (1d|23h\d+m)$", need) for need in row["needs"]), row)
+
+
+def mistyped_key():
+    for line in "approve --version=a/1", "promote --list=list.csv", "pending":
+        result = run(TALLY, *line.split(), "--key=bobb")
+        check(result.status != 0 and "bobb: No such file" in result.err and "--key" in result.err, result.text)
+    result = run("env", "TALLY_KEY=bobb", TALLY, "approve", "--version=a/1")
+    check(result.status != 0 and "TALLY_KEY" in result.err, result.text)
+
+
+def unknown_environment():
+    Path("list.csv").write_text("version,environment\na/1,prod\n")
+    before = size()
+    for command, who in ("request", "alice"), ("promote", "carol"), ("promote", "carol"):
+        (row,) = listed(command, who, status=DENIED)["rows"]
+        check("environment/prod" in row["why"] and size() == before, row)
+    listed("promote", "carol", "--record-denial", status=DENIED)
+    check(size() == before + 1, "--record-denial recorded nothing")
+
+
+def warned(line, *texts, status=0):
+    """The command says the texts in the terminal and in JSON."""
+    result = tally(line, "--json", status=status)
+    found = result.json()
+    told = " ".join((found["rows"][0] if "rows" in found else found)["warnings"])
+    check(all(text in told for text in texts) and bool(told) == bool(texts), f"{line}: {result.text}")
+    check("rows" in found or all(text in result.err for text in texts), f"{line}: {result.text}")
+
+
+def warnings_at_a_decision():
+    add("asked/1")
+    request, asked = "request --key=alice --version=asked/1 --environment=production", "has no answer yet"
+    tally(request)
+    warned("approve --key=bob --version=asked/1 --dry-run")
+    tally("ask --key=carol --version=asked/1", "--comment=Consent?\nforged\x1b[2J")
+    warned("reject --key=carol --version=asked/1 --cause=privacy", asked)
+    tally(request)
+    texts = "rejected", asked, "Consent?"
+    shown = tally("approve --key=bob --version=asked/1 --dry-run").text
+    check("\nforged" not in shown and "\x1b" not in shown, shown)
+    tally("approve --key=bob --version=asked/1 --dry-run --documents=policy.yaml", says=asked)
+    warned("promote --key=carol --version=asked/1 --environment=production", *texts, status=DENIED)
+    warned("approve --key=bob --version=asked/1 --dry-run", *texts)
+    warned("approve --key=bob --version=asked/1", *texts)
+    write("asked/1")
+    warned("promote --key=carol --list=list.csv --dry-run", *texts)
+    tally("promote --key=carol --list=list.csv --dry-run", says="Consent?")
+    promote = "promote --key=carol --version=asked/1 --environment=production"
+    warned(f"{promote} --with=bob.pub --out=both", *texts, status=SIGNERS)
+    warned("sign --key=bob both.pending", *texts)
+    warned("sign --key=bob both.pending --ca=absent", "cannot read the warnings")
+    # A promotion that names no request, as one by a recipe does, still shows what the requests left open.
+    tally("withdraw --key=alice --version=asked/1")
+    warned("sign --key=bob both.pending", *texts)
+    tally(request)
+    tally("answer --key=alice --version=asked/1 --comment=Yes.")
+    check(asked not in tally("approve --key=bob --version=asked/1").text, "an answered question is reported")
+    warned(promote, "rejected")
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -302,7 +372,11 @@ def main():
             unseen_files()
             unseen_metadata()
             receipts()
+            warnings_at_a_decision()
             next_step()
+            waits()
+            mistyped_key()
+            unknown_environment()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

@@ -27,6 +27,7 @@
 #include "output/output.h"
 #include "submit/pending.h"
 
+struct documents_client;
 struct json_t;
 struct workflow_run;
 
@@ -38,6 +39,7 @@ struct submit_options {
     bool as_root;               /* the signers are root keys, and the event has no actor */
     const char *trust_file;     /* against which the receipt is verified */
     const char *ack;            /* "proof", which is the default, or "committed" */
+    const char *documents;      /* the location of the document store */
     const char *receipt_file;   /* OUT */
     bool record_denial;         /* also if only a precondition fails */
     bool dry_run;               /* only print the dry run, and write nothing */
@@ -67,10 +69,11 @@ struct submit {
     bool passed_over;     /* it must start again for one of these two reasons */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
-    struct tally_diag why;  /* the dry run's error */
-    const char *causes;     /* the facts behind the dry run's denial, in the arena; or NULL */
-    struct json_t *notes;   /* the remarks of the dry run, for --json; NULL: it had none */
-    bool expects_repeat;    /* the dry run found the event's record */
+    struct tally_diag why;   /* the dry run's error */
+    const char *causes;      /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct json_t *notes;    /* the remarks of the dry run, for --json; NULL: it had none */
+    struct json_t *warnings; /* of submit_warn(), for --json; owned */
+    bool expects_repeat;     /* the dry run found the event's record */
     bool expects_denial;    /* the dry run denied the event, and the denial is to be recorded */
     struct json_t *effects; /* of the dry run, from effects_json(); owned */
     bool effects_told;      /* they are printed, or the command prints them otherwise */
@@ -112,6 +115,13 @@ void submit_print_missing(struct output *output, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
 
 /* ---- printing the result of a dry run ---- */
+
+/* For a vote or a promotion, prints the texts of concerns_now() as notes, and returns their
+ * list, which the caller releases. NULL: another event, or out of memory. If `failure` says
+ * why no node responds, none is asked. */
+struct json_t *submit_warn(struct output *output, struct tally_client *client,
+                           const struct event *event, const char *documents,
+                           struct documents_client *remote, const char *failure);
 
 /* All members are borrowed. */
 struct preview {
