@@ -23,6 +23,9 @@
                 "act under the emergency that you opened for this incident, which bypasses "   \
                 "the policy")
 
+/* The option of the stops whose payload has no field for an incident. */
+#define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
+
 #define LIVE_VERSION                                                                           \
     TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
 
@@ -37,11 +40,6 @@
                 "the metrics to read from the report: names, or paths in JSON such as "        \
                 "results/acc; NAME=PATH renames one, and '.' selects all"),                    \
         FLAG_OPTION("attach", "record the report as it is, and read no values from it")
-
-static const struct workflow_option emergency[] = {
-    WORKFLOW_EMERGENCY,
-    {.name = ""},
-};
 
 static const struct workflow_option objection[] = {
     TEXT_OPTION(
@@ -562,7 +560,7 @@ static const struct workflow rows[] = {
      .type = EVENT_DEPLOYMENT_ROLLED_BACK,
      .filled = "deployment from_root to_root",
      .find = find_rolled_back,
-     .more = emergency,
+     .more = OPTIONS(WORKFLOW_EMERGENCY, RELATED_INCIDENT),
      .summary = "record that an earlier version is live again",
      .text =
          "A rollback replaces one live version. If several are live, --from selects the one to "
@@ -637,6 +635,7 @@ static const struct workflow rows[] = {
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
+     .more = OPTIONS(RELATED_INCIDENT),
      .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
      .summary = "quarantine a data set until it is released",
      .example = "--dataset=loans-2025 --cause=privacy"},
@@ -665,7 +664,7 @@ static const struct workflow rows[] = {
      .found = "manifest_root",
      .next = "tally release {version} --report=FILE ends the quarantine; tally "
              "revoke makes it permanent",
-     .more = emergency,
+     .more = OPTIONS(WORKFLOW_EMERGENCY),
      .summary = "quarantine a version's weights until they are released",
      .text = "The quarantine follows the weights to every version that contains them or is "
              "built from them. It blocks new approvals of all of these, and ends the approvals "

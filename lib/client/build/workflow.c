@@ -183,13 +183,18 @@ enum tally_err workflow_subject(const struct command_context *context, const cha
     const char *why = "";
     char subject[2 * LIMIT_SUBJECT_SIZE];
 
-    if (event_subject_fits(kind, event_subject_kind(text, NULL)))
+    if (event_subject_fits(kind, event_subject_kind(text, NULL)) ||
+        (event_subject_fits(kind, SUBJECT_INCIDENT) && text_begins(text, "incident/")))
         (void)snprintf(subject, sizeof subject, "%s", text);
     else if (below_model && slash != NULL)
         (void)snprintf(subject, sizeof subject, "model/%.*s/%s/%s", (int)(slash - text), text,
                        event_subject_word(kind), slash + 1);
     else
         (void)snprintf(subject, sizeof subject, "%.*s/%s", (int)strcspn(form, "/"), form, text);
+    if (text_begins(subject, "incident/")) { /* ticket systems write ids in capitals */
+        for (char *c = subject; *c != '\0'; c++)
+            if (*c >= 'A' && *c <= 'Z') *c = (char)(*c - 'A' + 'a');
+    }
     if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
         return context_failf(
             context, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s", option, text,
@@ -653,6 +658,7 @@ static enum tally_err take_options(struct workflow_run *run)
         json_t *value = NULL;
 
         if (workflow_word_in(run->row->found, field->name)) continue;
+        if (strcmp(field->name, "incident") == 0) continue; /* see find_incident() */
         const char *text = context_text(run->context, workflow_option(field->name, option));
         if (text == NULL || workflow_is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
@@ -858,6 +864,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = notes_take(run);
     if (err == TALLY_OK) err = take_artifact(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
+    if (err == TALLY_OK) err = find_incident(run);
     if (err == TALLY_OK) err = find_all(run);
     if (err == TALLY_OK) err = once_find(run);
     if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)

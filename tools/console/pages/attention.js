@@ -59,7 +59,7 @@ const SEVERITIES = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH', 'SEVERITY_MEDIUM', 'SEV
  * Returns the open incidents, most severe first: the record that opened each, and its newest severity and status.
  * @param {Json[]} rows The allowed records about incidents, newest first.
  */
-function openIncidents(rows) {
+export function openIncidents(rows) {
   /** @type {Map<string, {row: Json, severity: string, status?: string, update?: Json}>} */
   const open = new Map();
   for (const row of [...rows].reverse()) {
@@ -86,7 +86,7 @@ const allowedRecords = async (subject) => (await every({ subject })).filter((row
  * @param {string} principal The reader's id, or "".
  * @param {{what: string, message: string}[]} failures Receives the reader's events that are outside the scope.
  */
-async function signatureRequests(principal, failures) {
+export async function signatureRequests(principal, failures) {
   const { items, out_of_scope: hidden = [] } = await askRoute('signature-requests');
   for (const { subject, actor, waiting_for: waiting } of hidden)
     if (waiting.includes(`principal/${principal}`))

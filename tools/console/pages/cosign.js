@@ -3,6 +3,7 @@
 import { quarantineNote } from '../sign/assessments.js';
 import { termsNote } from '../sign/authority.js';
 import { equal, fromBase64, hex, refuse, toBase64 } from '../verify/bytes.js';
+import { rollbackNote } from '../sign/containment.js';
 import { loadDocument } from '../ui/documents.js';
 import { keyCode } from './enrol.js';
 import { passkeysOf } from '../sign/identity.js';
@@ -12,6 +13,7 @@ import { provenEvent, provenSigners, provenVersion } from '../sign/proven.js';
 import { keyId } from '../verify/pubkey.js';
 import { receiptOf, schemaNow, trustNow } from '../receipts.js';
 import { termsView } from './recipe.js';
+import { reportView } from '../sign/report.js';
 import { acceptTrust, trustOffer } from '../sign/signer.js';
 import { commandLine, confirmAndSign, cosignAddress, finish, foreseenDenial } from '../sign/signing.js';
 import { statement } from '../sign/statement.js';
@@ -76,12 +78,10 @@ async function commentOf({ event, comment }) {
  * Shows the verified content of an earlier event that this one names only by its hash.
  * @param {Message} event
  */
-async function referenceNote({ subject, version_released: release, recipe_approved: approval }) {
-  if (release)
-    return [
-      quarantineNote(await provenEvent(hex(release.quarantine), subject, 'version_quarantined')),
-      h.p('The report has the SHA-256 ', h.code(hex(release.report_digest)), '. Ask the first signer for the file.'),
-    ];
+async function referenceNote({ subject, chosen, [chosen]: payload, recipe_approved: approval }) {
+  if (chosen === 'version_released' || chosen === 'dataset_released')
+    return quarantineNote(await provenEvent(hex(payload.quarantine), subject, chosen.replace('released', 'quarantined')));
+  if (chosen === 'deployment_rolled_back') return rollbackNote(subject, payload);
   const proposal = approval && (await provenEvent(hex(approval.proposal), subject, 'recipe_proposed'));
   return proposal && termsNote(termsView(proposal.event.recipe_proposed));
 }
@@ -210,6 +210,7 @@ async function eventView(text, attached) {
   );
   return [
     obstacle,
+    pending.event[pending.event.chosen].report_digest && card({ title: 'The report', id: 'signed-report' }, reportView(pending)),
     !obstacle && card('Next step', await nextSteps(pending, owners, { comment, notes }), about),
     card('The event', statement(pending, owners, { comment, notes, expected: obstacle ? undefined : expected })),
   ];

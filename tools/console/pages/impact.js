@@ -31,7 +31,7 @@ export const hasUsers = (subject) => /^(base|code|dataset)\/[^/]+$/.test(subject
  * a missing one is at first a reason to wait.
  * @param {string} subject
  */
-function impactQuery(subject) {
+export function impactQuery(subject) {
   const patience = Date.now() + CHECKPOINT_MS;
   return (/** @type {string} */ cursor = '') =>
     askRoute('impact', { subject, limit: PAGE, cursor }).catch((error) => {

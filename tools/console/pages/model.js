@@ -144,7 +144,8 @@ export async function modelPage(name, tab = '', ...rest) {
       views.map(({ key, text }) => ({ text, href: `#/${subject}${key && `/${key}`}`, current: key === current.key })),
     ),
     missingIncidents(setbacks),
-    current.key === '' && [openIncidents(setbacks, `#/${subject}/incidents`), summary(context, model)],
+    current.key !== 'incidents' && openIncidents(setbacks, `#/${subject}/incidents`),
+    current.key === '' && summary(context, model),
     current.view(),
   ];
 }

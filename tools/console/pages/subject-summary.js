@@ -1,8 +1,10 @@
-// The top of the page of a subject that is not a model or a version: what it is, what was recorded against it, and
+// The top of the page of a subject that is not a model, a version or an incident: what it is, what was recorded against it, and
 // which serving versions it concerns.
+import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
+import { quarantineDataButton } from '../sign/containment.js';
 import { hasUsers } from './impact.js';
-import { closeIncidentButton, openIncidentButton } from '../sign/incidents.js';
+import { openIncidentButton } from '../sign/incidents.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { servingCard } from './serving.js';
@@ -15,7 +17,7 @@ const KINDS = new Map([
   ['base', 'Base model'],
   ['dataset', 'Data set'],
 ]);
-const REGISTRATION = /\.registered$|^incident\.opened$|^recipe\.proposed$/;
+const REGISTRATION = /\.registered$|^recipe\.proposed$/;
 
 /**
  * For each type of record that marks its subject: the badge, and the type of the record that ends it.
@@ -25,8 +27,6 @@ const MARKERS = new Map([
   ['dataset.quarantined', { tone: 'danger', text: 'Quarantined', end: 'dataset.released' }],
   ['dataset.consent_withdrawn', { tone: 'warning', text: 'Withdrawal of consent recorded' }],
   ['principal.suspended', { tone: 'danger', text: 'Suspended', end: 'principal.reinstated' }],
-  ['incident.opened', { tone: 'danger', text: 'Open', end: 'incident.closed' }],
-  ['incident.closed', { tone: 'neutral', text: 'Closed', end: 'incident.opened' }],
 ]);
 
 /** @param {Row[]} rows Allowed records, newest first. */
@@ -45,20 +45,17 @@ function badges(rows) {
   ];
 }
 
-/** @param {Row} row The record that registered or opened the subject. @param {Row[]} rows */
+/** @param {Row} row The record that registered the subject. @param {Row[]} rows */
 function details(row, rows) {
   const corrected = rows.find(
     ({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind),
   );
-  const { name, source, revision, environment, about } = row.payload;
+  const { name, source, revision, environment } = row.payload;
   const { licence, kind } = (corrected ?? row).payload;
   const links = (/** @type {string[] | undefined} */ subjects) => subjects?.map((one) => h.div(subjectLink(one)));
-  const severity = rows.find((one) => one.payload.severity)?.payload.severity;
   return fields([
     ['Name', name],
     ['Kind', kind && row.type !== 'principal.registered' && capitalised(word(kind))],
-    ['Severity', severity && capitalised(word(severity))],
-    ['About', about && subjectLink(about)],
     ['Environment', environment && subjectLink(`environment/${environment}`)],
     ['Licence', licence],
     ['Source', source],
@@ -87,10 +84,12 @@ const inheritedCard = (inherited) =>
 /** @param {string} subject @param {Row[]} rows */
 function decisions(subject, rows) {
   const [kind] = subject.split('/');
-  if (kind === 'incident') return !rows.some((row) => row.type === 'incident.closed') && closeIncidentButton(subject);
   return [
-    ['base', 'dataset', 'endpoint'].includes(kind) && openIncidentButton(subject),
-    kind === 'dataset' && withdrawDataButton(subject),
+    ['base', 'code', 'dataset', 'endpoint', 'environment'].includes(kind) && openIncidentButton(subject),
+    kind === 'dataset' && [
+      quarantinesOf(subject, rows).length > 0 ? releaseButton(subject, rows) : quarantineDataButton([subject]),
+      withdrawDataButton(subject),
+    ],
   ];
 }
 
@@ -98,8 +97,7 @@ function decisions(subject, rows) {
 const concerns = (row, subject) =>
   row.endpoint === subject ||
   `environment/${row.environment}` === subject ||
-  [row.why, row.warning].some((text) => text.includes(`, about ${subject})`)) ||
-  row.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${subject} `));
+  [row.why, row.warning].some((text) => text.includes(`, about ${subject})`));
 
 /**
  * @param {string} subject

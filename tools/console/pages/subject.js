@@ -5,6 +5,8 @@ import { Refused } from '../verify/bytes.js';
 import { h } from '../ui/dom.js';
 import { checkComplete, trustNow } from '../receipts.js';
 import { hasUsers, impactCards } from './impact.js';
+import { incidentPage } from './incident.js';
+import { openIncidentsOf } from './open-incidents.js';
 import { personSummary } from './person.js';
 import { recipeSummary } from './recipe.js';
 import { recordList } from '../ui/records.js';
@@ -79,10 +81,20 @@ async function summary(subject, rows, serving, inherited) {
   return [/^principal\/[^/]+$/.test(subject) ? personSummary(subject, own) : header, cards];
 }
 
-export async function subjectPage(subject) {
+export async function subjectPage(address) {
+  const subject = address.startsWith('incident/') ? address.toLowerCase() : address;
   const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
+  if (rows?.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
+    return incidentPage(subject, rows, serving, completeness(subject, rows));
+  const [parts, incidents] = await Promise.all([
+    readInherited(subject, rows).then((inherited) => summary(subject, rows ?? [], serving, inherited)),
+    openIncidentsOf(subject, rows ?? [], serving),
+  ]);
+  const [header, ...cards] = parts.flat(Infinity);
   return [
-    await summary(subject, rows ?? [], serving, await readInherited(subject, rows)),
+    header,
+    incidents,
+    cards,
     hasUsers(subject) && isRegistered(rows) && impactCards(subject),
     card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
   ];

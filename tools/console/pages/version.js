@@ -17,7 +17,7 @@ import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
 import { valueWord } from './sentences.js';
-import { missingIncidents, setbackCards } from './setbacks.js';
+import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { reasonLabel } from '../ui/state.js';
 import { completeness } from './subject.js';
 import { callout, card, dataTable, fields, h, pageHeader, withSidebar } from '../ui/ui.js';
@@ -161,6 +161,7 @@ export async function versionPage(subject) {
     }),
     mustStop(states),
     missingIncidents(setbacks),
+    openIncidents(setbacks, `#/${model}/incidents`),
     withSidebar(
       [
         [stateCard(states), setbackCards(setbacks), evidenceCard(version), modelCard(version)],

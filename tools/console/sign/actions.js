@@ -4,6 +4,7 @@ import { hex } from '../verify/bytes.js';
 import { acceptedKeys, keyOption, otherKeys } from './cosigners.js';
 import { hasDocuments } from '../ui/documents.js';
 import { me } from './identity.js';
+import { incidentBox } from './incident-box.js';
 import { approval, causeWord, closing, finding, prepare, rejection, withdrawal } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
 import { proveKey, provenSigners } from './proven.js';
@@ -131,8 +132,7 @@ export const optionWord = (value) => word(value).replaceAll(' ', '-');
 /** A version as a command takes it. @param {string} subject */
 export const versionOption = (subject) => `--version=${subjectName(subject).replace(' ', '/')}`;
 
-export const incidentBox = (required = false) =>
-  h.input({ id: 'incident', required, pattern: '[a-z0-9._\\-]{1,64}', title: 'Up to 64 of a-z, 0-9, ".", "_" and "-"' });
+export { incidentBox };
 
 /**
  * @param {string} action

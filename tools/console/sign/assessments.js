@@ -1,4 +1,4 @@
-// The judgements of a version that rest on a report: its risk assessment, and its release from a quarantine.
+// The judgements that rest on a report: the risk assessment of a version, and the release of a version or a data set.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
@@ -21,13 +21,14 @@ function assess(subject) {
       labelled('Is it a substantial modification of its base?', modified),
       report.control,
     );
-    const [{ root }, { digest, option, note }] = await Promise.all([provenVersion(subject), report.read()]);
+    const [{ root }, { digest, option, note, content }] = await Promise.all([provenVersion(subject), report.read()]);
     const payload = { tier: tier.value, substantial_modification: modified.value };
     const intent = {
       command: 'assess',
       options: { tier: optionWord(tier.value), 'substantial-modification': optionWord(modified.value), report: option },
       fields: { subject, risk_assessed: { ...payload, manifest_root: root, report_digest: digest } },
       meaning: 'MEANING_AUTHOR',
+      report: content,
     };
     return { intent, comment: '', notes: note };
   });
@@ -41,7 +42,7 @@ const quarantineText = (index, actor, cause) => `record ${index}, by ${person(ac
  * @param {Awaited<ReturnType<typeof provenEvent>>} quarantine
  */
 export const quarantineNote = ({ index, event }) =>
-  h.p(`The quarantine is ${quarantineText(index, event.actor, event.version_quarantined.cause)}.`);
+  h.p(`The quarantine is ${quarantineText(index, event.actor, event[event.chosen].cause)}.`);
 
 /**
  * @param {string} subject
@@ -54,21 +55,24 @@ function release(subject, quarantines) {
     quarantines.map(({ hash, index, actor, payload }) => [hash, quarantineText(index, actor, payload.cause)]),
   );
   if (quarantines.length === 1) chosen.value = quarantines[0].hash;
-  const command = commandOf('release', `${versionOption(subject)} --report=FILE`);
+  const isData = subject.startsWith('dataset/');
+  const [kind, name] = isData ? ['dataset', 'dataset release'] : ['version', 'release'];
+  const command = commandOf(name, `${isData ? `--dataset=${subjectName(subject)}` : versionOption(subject)} --report=FILE`);
   return decide(`Release ${subjectName(subject)}`, command, async (steps) => {
     const controls = [labelled('Quarantine', chosen), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
-    const [{ root }, quarantine, { digest, option, note }] = await Promise.all([
+    const [{ root }, quarantine, { digest, option, note, content }] = await Promise.all([
       provenVersion(subject),
-      provenEvent(chosen.value, subject, 'version_quarantined'),
+      provenEvent(chosen.value, subject, `${kind}_quarantined`),
       report.read(),
     ]);
     const { eventHash } = quarantine;
     const intent = {
-      command: 'release',
+      command: name.replace(' ', '-'),
       options: { quarantine: hex(eventHash), report: option },
-      fields: { subject, version_released: { manifest_root: root, quarantine: eventHash, report_digest: digest } },
+      fields: { subject, [`${kind}_released`]: { manifest_root: root, quarantine: eventHash, report_digest: digest } },
       meaning: 'MEANING_AUTHOR',
+      report: content,
     };
     return { intent, comment: comment.value, notes: [quarantineNote(quarantine), note], cosigned: 'if needed' };
   });
@@ -78,13 +82,22 @@ function release(subject, quarantines) {
 export const assessButton = (subject) => actionButton('assess', 'Assess the risk', () => assess(subject));
 
 /**
- * Returns null unless a quarantine that was recorded for this version is in force.
+ * The quarantines that were recorded for a version or a data set, and not released.
  * @param {string} subject
- * @param {Row[]} rows The records about the version.
+ * @param {Row[]} rows They include its quarantines and releases.
+ */
+export function quarantinesOf(subject, rows) {
+  const own = rows.filter((row) => row.allowed && row.subject === subject);
+  const ended = new Set(own.filter(({ type }) => type.endsWith('.released')).map(({ payload }) => payload.quarantine));
+  return own.filter(({ type, hash }) => type.endsWith('.quarantined') && !ended.has(hash));
+}
+
+/**
+ * Returns null unless a quarantine that was recorded for this version or data set is in force.
+ * @param {string} subject
+ * @param {Row[]} rows As for quarantinesOf().
  */
 export function releaseButton(subject, rows) {
-  const ofType = (/** @type {string} */ type) => rows.filter((row) => row.allowed && row.type === type);
-  const ended = new Set(ofType('version.released').map(({ payload }) => payload.quarantine));
-  const quarantines = ofType('version.quarantined').filter(({ hash }) => !ended.has(hash));
+  const quarantines = quarantinesOf(subject, rows);
   return quarantines.length > 0 ? actionButton('release', 'Release', () => release(subject, quarantines)) : null;
 }

@@ -1,4 +1,4 @@
-// Opening and closing an incident.
+// Opening, updating and closing an incident.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord } from './actions.js';
 import { subjectName } from '../ui/names.js';
 import { reportField } from './report.js';
@@ -11,7 +11,7 @@ function open(about) {
     const [severity, kind] = [enumSelection('severity', 'Severity'), enumSelection('kind', 'IncidentKind')];
     await fillIn(
       steps,
-      labelled('New incident id, such as 2026-17', id),
+      labelled('New incident id, such as inc-2026-0042', id),
       labelled('Severity', severity),
       labelled('Kind', kind),
       labelled('What happened? (optional)', comment),
@@ -26,6 +26,34 @@ function open(about) {
   });
 }
 
+/**
+ * An update must state a severity and a status, so an attached report repeats the present ones.
+ * @param {string} subject
+ * @param {{severity: string, status?: string}} present
+ * @param {boolean} attaches Whether the update has a report.
+ */
+function update(subject, present, attaches) {
+  const [report, comment] = [attaches ? reportField() : undefined, commentBox('reason')];
+  const options = `--incident=${subjectName(subject)} --severity=SEVERITY --status=STATUS${report ? ' --report=FILE' : ''}`;
+  const title = `${report ? 'Attach a report to' : 'Update'} the incident ${subjectName(subject)}`;
+  return decide(title, commandOf('incident update', options), async (steps) => {
+    const [severity, status] = [enumSelection('severity', 'Severity'), enumSelection('status', 'IncidentStatus')];
+    severity.value = present.severity;
+    status.value = present.status ?? 'INCIDENT_STATUS_INVESTIGATED';
+    const controls = [report?.control, labelled('Status', status), labelled('Severity', severity)];
+    await fillIn(steps, controls, labelled('What is new? (optional)', comment));
+    const { digest, option, note, content } = (await report?.read()) ?? {};
+    const intent = {
+      command: 'incident-update',
+      options: { severity: optionWord(severity.value), status: optionWord(status.value), report: option },
+      fields: { subject, incident_updated: { severity: severity.value, status: status.value, report_digest: digest } },
+      meaning: 'MEANING_AUTHOR',
+      report: content,
+    };
+    return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
+  });
+}
+
 /** @param {string} subject */
 function close(subject) {
   const [report, comment] = [reportField(), commentBox('reason')];
@@ -34,12 +62,13 @@ function close(subject) {
     const resolution = enumSelection('resolution', 'IncidentResolution');
     const controls = [labelled('Resolution', resolution), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
-    const { digest, option, note } = await report.read();
+    const { digest, option, note, content } = await report.read();
     const intent = {
       command: 'incident-close',
       options: { resolution: optionWord(resolution.value), report: option },
       fields: { subject, incident_closed: { resolution: resolution.value, report_digest: digest } },
       meaning: 'MEANING_AUTHOR',
+      report: content,
     };
     return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
   });
@@ -48,5 +77,9 @@ function close(subject) {
 /** @param {string} about The subject that the incident concerns. */
 export const openIncidentButton = (about) => actionButton('open-incident', 'Open an incident', () => open(about));
 
-/** @param {string} subject An open incident. */
-export const closeIncidentButton = (subject) => actionButton('close-incident', 'Close the incident', () => close(subject));
+/** @param {string} subject An open incident. @param {{severity: string, status?: string}} present */
+export const incidentButtons = (subject, present) => [
+  actionButton('update-incident', 'Update', () => update(subject, present, false)),
+  actionButton('attach-report', 'Attach a report', () => update(subject, present, true)),
+  actionButton('close-incident', 'Close the incident', () => close(subject)),
+];

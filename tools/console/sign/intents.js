@@ -19,6 +19,7 @@ import { word } from '../ui/words.js';
  * @property {string} meaning The meaning of the actor's signature, which the type of the event fixes.
  * @property {number} [expires] When the request that it answers expires, in milliseconds since 1970.
  * @property {'comment' | 'reason'} [textKind] The option and the commitment of the person's text; by default a comment.
+ * @property {Bytes} [report] The content of the report that the event names, for the document store.
  * @property {(draft: Message) => Promise<Message>} [adopt] Verifies and returns the fields that only a node can find.
  */
 
@@ -181,6 +182,8 @@ export async function prepare(intent, keys, comment) {
   const text = withoutCredentials(comment, body.salts?.[0]?.text);
   const attached = comment && salt ? { salt, content: encode(text) } : undefined;
   const draft = await openEvent(types, ledger, fromBase64(body.event) ?? new Uint8Array());
+  if (intent.options.incident && !draft.event[draft.event.chosen].incident && !draft.event.refs?.length)
+    throw new Error(`no incident has the id ${intent.options.incident}; correct it, or leave the field empty`);
   const fields = {
     ...intent.fields,
     ...(await intent.adopt?.(draft.event)),
@@ -196,5 +199,5 @@ export async function prepare(intent, keys, comment) {
   if (!equal(same.bytes, draft.bytes))
     refuse('MISMATCH', "the console's draft is not the event that your browser built from the signed records");
   const pending = await buildEvent(types, ledger, { ...fields, claimed_time_ms: now });
-  return { pending: { ...pending, comment: attached }, expected: body.expected, text };
+  return { pending: { ...pending, comment: attached, report: intent.report }, expected: body.expected, text };
 }

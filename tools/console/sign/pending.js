@@ -20,6 +20,7 @@ import { readMessage } from '../verify/schema.js';
  * @property {Map<string, Message>} signatures Verified BatchSigner messages, by key id in hex.
  * @property {Comment} [comment] The comment that the event commits to, which the console stores only once the event
  *   is allowed. A .pending file does not contain it.
+ * @property {Bytes} [report] The report that the event names, if this browser has it and the console should store it.
  */
 
 const MAGIC = encode('tally-pending v1\n');

@@ -2,6 +2,7 @@
 // bytes of a Pending, never from the values with which a page built them.
 import { hex } from '../verify/bytes.js';
 import { effectsView } from './effects.js';
+import { INCIDENT_ACTS, INCIDENT_MEANINGS } from './incident-words.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
 import { missingSigners } from './pending.js';
@@ -23,6 +24,7 @@ const timeText = (ms) => (ms < 8e15 ? `${new Date(Number(ms)).toISOString().repl
 
 /** @type {Record<string, (name: string, payload: Message, event: Message) => string>} */
 const ACTS = {
+  ...INCIDENT_ACTS,
   approval_commented: (name, { file }, { refs = [] }) =>
     `${refs.some((/** @type {Message} */ ref) => ref.rel === 'REL_CAUSED_BY') ? 'reply to' : 'ask'} a question about ${name}` +
     (file ? `, concerning the file ${file}` : ''),
@@ -50,6 +52,7 @@ const ACTS = {
 
 /** @type {Record<string, string>} */
 const MEANINGS = {
+  ...INCIDENT_MEANINGS,
   approval_commented: 'This is not a vote, and does not change the request.',
   approval_granted:
     'Your approval applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',

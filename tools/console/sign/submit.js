@@ -13,6 +13,7 @@ import { checkFresh, lacksCosignatures, receiptOf, schemaNow } from '../receipts
  */
 
 const TIMEOUT_MS = 30000;
+export const ATTACHED_MAX = 1 << 20; // bytes of a report that fit into a request with its event
 
 /**
  * Posts to a route of the HTTP API. It never throws: the status is 0 if there was no usable response. The body of a
@@ -49,11 +50,29 @@ export const isReadOnly = () =>
 const documentOf = ({ comment }) => comment && { salt: hex(comment.salt), content: toBase64(comment.content) };
 
 /**
+ * Returns the report as a document of a request. A larger report is uploaded instead, which not every server accepts;
+ * the signer was told so.
+ * @param {Pending} pending
+ */
+async function reportOf({ event, report }) {
+  if (!report) return undefined;
+  if (report.length <= ATTACHED_MAX) return { content: toBase64(report) };
+  const request = { method: 'PUT', headers: { 'Content-Type': 'application/octet-stream' }, body: report };
+  const address = `v1/documents/${hex(event[event.chosen].report_digest)}`;
+  await fetch(address, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => {});
+  return undefined;
+}
+
+/**
  * Asks the console to keep an event for its missing signers. Returns the response, as post() does.
  * @param {Pending} pending
  */
-export const requestSignatures = (pending) =>
-  post('signature-requests', { pending: toBase64(writePending(schemaNow(), pending)), comment: documentOf(pending) });
+export const requestSignatures = async (pending) =>
+  post('signature-requests', {
+    pending: toBase64(writePending(schemaNow(), pending)),
+    comment: documentOf(pending),
+    report: await reportOf(pending),
+  });
 
 /**
  * Verifies that a receipt holds exactly this event.
@@ -79,6 +98,7 @@ async function verified(pending, text) {
  * @returns {Promise<Outcome>}
  */
 export async function submit(pending) {
+  const documents = [documentOf(pending), await reportOf(pending)].filter(Boolean);
   const { status, body } = await post('batches', {
     events: [toBase64(pending.bytes)],
     signatures: signaturesOf(pending).map((signer) => ({
@@ -87,7 +107,7 @@ export async function submit(pending) {
       authenticator_data: signer.authenticator_data && toBase64(signer.authenticator_data),
       client_data: signer.client_data && toBase64(signer.client_data),
     })),
-    documents: pending.comment && [documentOf(pending)],
+    documents: documents.length > 0 ? documents : undefined,
     skip_effects: true, // the signer has seen them
   });
   const outcome = body.outcomes?.[0];

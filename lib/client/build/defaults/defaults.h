@@ -125,6 +125,9 @@ enum tally_err take_observed(struct workflow_run *run);
 /* The current time. Sets run->unchanged if a stop or a replica's event changes nothing. */
 enum tally_err find_observed(struct workflow_run *run);
 
+/* Name the incident of a stop's --incident: in the payload if it has that field, and otherwise
+ * as the cause of the event. An id that would get the stop refused only causes a warning. */
+enum tally_err find_incident(struct workflow_run *run);
 /* Name the emergency of --emergency, which this principal opened, as the cause of the event. */
 enum tally_err find_emergency(struct workflow_run *run);
 /* How often the emergency that is closed was used. */

@@ -1,5 +1,5 @@
 /* Completes the events about what serves: deployments, aliases, observations, monitoring and
- * the emergencies under which some of them are recorded.
+ * the incidents and emergencies under which stops are recorded.
  *
  * What is live comes from a node's state. Only the target of a rollback, the previous log
  * segment, the previous target of an alias and the uses of an emergency are read from events.
@@ -11,6 +11,7 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
@@ -464,7 +465,37 @@ enum tally_err find_observed(struct workflow_run *run)
     return err;
 }
 
-/* ---- emergencies ------------------------------------------------------------------------- */
+/* ---- incidents and emergencies ----------------------------------------------------------- */
+
+enum tally_err find_incident(struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "incident");
+    const enum event_type type = run->row->type;
+    const bool by_ref =
+        type == EVENT_DEPLOYMENT_ROLLED_BACK || type == EVENT_DATASET_QUARANTINED;
+    char incident[LIMIT_SUBJECT_SIZE + 1];
+    struct found_subject found = {0};
+
+    if (text == NULL || text_begins(run->subject, "incident/")) return TALLY_OK;
+    const bool valid = workflow_subject(&(struct command_context){0}, "incident",
+                                        SUBJECT_INCIDENT, text, incident) == TALLY_OK;
+    enum tally_err err = valid ? TALLY_OK : TALLY_E_NOT_FOUND;
+
+    /* The rules let a suspension name an incident that is not opened yet. */
+    if (valid && type != EVENT_PRINCIPAL_SUSPENDED)
+        err = find_subject(run->cluster, incident, &found, &(struct tally_diag){""});
+    if (!by_ref && err != TALLY_E_NOT_FOUND)
+        return workflow_set(run, "incident", json_string(incident));
+    if (err == TALLY_OK)
+        return find_set_refs(
+            run, err, json_pack("[o]", find_ref("REL_CAUSED_BY", found.registered.bytes)));
+    context_note(run->context, "warning: --incident=%.200s: %s, so the event names no incident",
+                 text,
+                 !valid ? "an id has up to 64 letters, digits, '.', '_' and '-'"
+                 : err == TALLY_E_NOT_FOUND ? "no incident has this id"
+                                            : "the incident could not be read");
+    return TALLY_OK;
+}
 
 enum tally_err find_emergency(struct workflow_run *run)
 {

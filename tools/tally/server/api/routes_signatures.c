@@ -8,10 +8,12 @@
 #include "base/text/base64.h"
 #include "formats/event/event_leaks.h"
 #include "output/out.h"
+#include "server/api/erased.h"
 #include "server/api/guard.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
+#include "server/api/uploads.h"
 #include "server/api/write_request.h"
 #include "server/api/writer.h"
 #include "server/signatures/signature_requests.h"
@@ -165,27 +167,44 @@ static enum tally_err check_time(struct call *call, const struct event *event)
                      SIGNATURE_REQUEST_DAYS);
 }
 
-static enum tally_err check_comment(struct call *call, const struct event *event)
+/* Decodes the document in a member of the body. Without one, its data stays NULL. */
+static enum tally_err take_document(struct call *call, const struct event *event,
+                                    const char *member, struct document *ret_document)
 {
-    const json_t *comment = json_object_get(call->body, "comment");
-    struct document document;
+    const json_t *object = json_object_get(call->body, member);
 
-    if (comment == NULL) return TALLY_OK;
+    if (object == NULL) return TALLY_OK;
     if (call->api->documents == NULL)
         return call_fail(call, TALLY_E_INVALID,
-                         "the request has a 'comment', but the server has no store; start it "
-                         "with --documents=DIR");
-    enum tally_err err = write_request_document(comment, call->arena, &document, &call->diag);
+                         "the request has a '%s', but the server has no store; start it "
+                         "with --documents=DIR",
+                         member);
+    enum tally_err err = write_request_document(object, call->arena, ret_document, &call->diag);
 
     if (err != TALLY_OK) return err;
-    if (!writer_commits_to(event, &document))
-        return call_fail(
-            call, TALLY_E_INVALID,
-            "the event does not commit to 'comment'; check the salt and the content");
-    err = writer_screen_document(call, &document);
+    if (!writer_commits_to(event, ret_document))
+        return call_fail(call, TALLY_E_INVALID,
+                         "the event does not commit to '%s'; check the salt and the content",
+                         member);
+    err = writer_screen_document(call, ret_document);
     if (err == TALLY_OK || !event_is_stop(event)) return err;
-    (void)json_object_del(call->body, "comment"); /* the stop goes on without it */
+    (void)json_object_del(call->body, member); /* the stop goes on without it */
+    ret_document->data = NULL;
     return TALLY_OK;
+}
+
+/* The other signers must read the report before they sign, so it is stored at once. */
+static enum tally_err store_report(struct call *call, const struct event *event)
+{
+    struct document report = {0};
+    bool erased = false;
+    enum tally_err err = take_document(call, event, "report", &report);
+
+    if (err != TALLY_OK || report.data == NULL) return err;
+    err = erased_find(call, &report.id, &erased);
+    if (err != TALLY_OK || erased) return err;
+    err = uploads_admit(call, uploads_cost(call, &report), false);
+    return err == TALLY_OK ? uploads_put(call, &report, &call->diag) : err;
 }
 
 static enum tally_err check_request(struct call *call, struct pending *ret_pending)
@@ -204,7 +223,8 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
     if (err == TALLY_OK) err = check_time(call, &ret_pending->event);
     if (err == TALLY_OK && !event_is_stop(&ret_pending->event))
         err = event_screen(&ret_pending->event.bytes, call->arena, &call->diag);
-    return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
+    if (err != TALLY_OK) return err;
+    return take_document(call, &ret_pending->event, "comment", &(struct document){0});
 }
 
 /* Adds the owner of a key to a list of the entry. A key that the event itself enrols has no
@@ -276,6 +296,7 @@ static enum tally_err post_request(struct call *call)
     if (err == TALLY_OK) err = check_prospect(call, &pending.event, &rules);
     if (err == TALLY_OK) err = sweep(call, &others); /* so that they do not count */
     json_decref(others);
+    if (err == TALLY_OK) err = store_report(call, &pending.event);
     if (err == TALLY_OK)
         err = signature_requests_put(call->api->signature_requests, entry, &call->diag);
     if (err == TALLY_OK) return call_json(call, entry);
@@ -309,6 +330,8 @@ static const struct api_schema entry_schema = {
     API_FIELDS(entry_fields)};
 SCHEMA(new_entry_schema, "NewSignatureRequest",
        "An event that its actor has signed, and that needs other signers.", PENDING, COMMENT,
+       PART("report", &attached_schema, "The report that the event names, which is stored.",
+            MAYBE),
        WRITER_STORE_CREDENTIALS);
 static const struct api_schema summary_schema = {
     "SignatureRequestSummary", "An event that waits for a signature, without its file.",

@@ -112,7 +112,7 @@ SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_K
               MAYBE));
 
 SHARED_SCHEMA(attached_schema, "BatchDocument", "A document that an event commits to.",
-              HASH("salt", "The salt of the commitment."),
+              HASH("salt", "The salt of the commitment. A report has none.", MAYBE),
               BASE64("content", "The content of the document."));
 
 SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
@@ -528,7 +528,8 @@ enum tally_err write_request_document(const json_t *object, struct arena *arena,
 
     if (content.data == NULL || data == NULL) return TALLY_E_NO_MEMORY;
     (void)hex_in(object, "salt", salt, sizeof salt);
-    const enum tally_err err = document_of(content, salt, &document, diag);
+    const enum tally_err err = document_of(
+        content, json_object_get(object, "salt") == NULL ? NULL : salt, &document, diag);
 
     memcpy(data, content.data, content.size);
     *ret_document = document;

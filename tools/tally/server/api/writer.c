@@ -138,9 +138,17 @@ void writer_excuse(struct call *call, json_t *notes, const char *note)
 
 bool writer_commits_to(const struct event *event, const struct document *document)
 {
-    for (uint32_t i = 0; i < event->commitments_count; i++)
-        if (hash_equal(&event->commitments[i].hash, &document->id.hash)) return true;
-    return false;
+    struct event_documents named = {0};
+    struct arena *arena = NULL;
+    bool found = false;
+
+    ALLOCATED(arena_open(0, &arena) == TALLY_OK &&
+              event_documents(event, arena, &named) == TALLY_OK);
+    for (uint32_t i = 0; i < named.count; i++)
+        found |= named.items[i].id.salted == document->id.salted &&
+                 hash_equal(&named.items[i].id.hash, &document->id.hash);
+    arena_close(arena);
+    return found;
 }
 
 enum tally_err writer_screen_document(struct call *call, const struct document *document)

@@ -40,6 +40,7 @@ TALLY_NODISCARD enum tally_err writer_begin(struct call *call);
 /* The same, but returns TALLY_E_NOT_FOUND if the server has no writer. */
 TALLY_NODISCARD enum tally_err writer_require(struct call *call);
 
+/* Does the event name the document, by a commitment or, without a salt, by its SHA-256? */
 bool writer_commits_to(const struct event *event, const struct document *document);
 /* Refuses a document with a credential (TALLY_E_INVALID), unless the request sets this flag. */
 #define WRITER_STORE_CREDENTIALS                                                               \

@@ -131,8 +131,7 @@ static struct caller identify(const struct server *server, const struct http_req
 
 enum {
     GATEWAY_WORKERS = 64,
-    CONSOLE_BODY_MAX = 256 * 1024, /* enough for the largest event, or comment, as JSON */
-    TILES_BODY_MAX = 64 * 1024,    /* no path takes a body, but a POST should get status 405 */
+    TILES_BODY_MAX = 64 * 1024, /* no path takes a body, but a POST should get status 405 */
 };
 
 enum part { PART_API, PART_TILES, PART_CONSOLE };
@@ -296,8 +295,9 @@ static size_t body_max(const struct server_settings *settings)
 {
     if (settings->upload_quota > 0 && settings->upload_size > ROUTE_BODY_MAX)
         return settings->upload_size;
-    if (settings->gateway || settings->upload_quota > 0) return ROUTE_BODY_MAX;
-    return settings->console ? CONSOLE_BODY_MAX : TILES_BODY_MAX;
+    if (settings->gateway || settings->console || settings->upload_quota > 0)
+        return ROUTE_BODY_MAX;
+    return TILES_BODY_MAX;
 }
 
 struct http_server_options dispatch_options(struct server *server)

@@ -1,0 +1,94 @@
+// The versions and data sets that an incident affects, serving versions first, with the buttons that stop or release them.
+import { quarantinesOf, releaseButton } from '../sign/assessments.js';
+import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '../sign/containment.js';
+import { every } from '../api.js';
+import { later, longTable } from '../ui/dom.js';
+import { hasUsers, impactQuery } from './impact.js';
+import { mirrored, sourceNote } from '../ui/mirrored.js';
+import { prose, subjectLink } from '../ui/names.js';
+import { isVersion } from './registry.js';
+import { servedPlace } from './serving.js';
+import { stateBadge } from '../ui/state.js';
+import { badge, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
+
+/** @typedef {import('./incident-data.js').Incident} Incident */
+/** @typedef {{version: string, why: unknown, places: any[]}} Affected `places` are rows of `tally status`. */
+
+const PAGE = 20;
+const HEADINGS = ['Version', 'State', 'Actions'];
+
+/** @param {Incident} incident @param {Affected} affected */
+function versionRow({ id, closed, stops }, { version, why, places }) {
+  const revoked = stops.some((row) => row.subject === version && row.type === 'version.revoked');
+  const quarantined = quarantinesOf(version, stops).length > 0;
+  const runs = places.some((row) => row.may_run); // a quarantine does not reach every environment
+  const state = [
+    (revoked || quarantined) && h.li(badge('danger', revoked ? 'Revoked' : 'Quarantine recorded')),
+    places.map((row) => h.li(stateBadge(row, { serving: true, rolledBack: row.rolledBack }), h.div({ class: 'note' }, servedPlace(row)))),
+    places.length === 0 && h.li({ class: 'quiet' }, 'Not serving'),
+  ];
+  const actions = [
+    !closed && !revoked && (!quarantined || runs) && quarantineVersionButton(version, id),
+    !closed && places.filter((row) => row.how === 'live').map((row) => rollBackButton(row.endpoint, version, id)),
+    !revoked && releaseButton(version, stops),
+  ];
+  const cells = [[subjectLink(version), h.div({ class: 'note' }, why)], h.ul({ class: 'places' }, state), h.div({ class: 'row' }, actions)];
+  const row = dataRow(HEADINGS, cells, places.some((one) => !one.may_run) && 'danger');
+  row.dataset.version = version;
+  return row;
+}
+
+/** @param {Incident} incident @param {Map<string, unknown>} versions @param {any[]} serving */
+function versionTable(incident, versions, serving) {
+  if (versions.size === 0) return h.p({ class: 'quiet' }, 'No version is known to be affected.');
+  const affected = [...versions]
+    .map(([version, why]) => ({ version, why, places: serving.filter((row) => row.version === version) }))
+    .sort((a, b) => Number(b.places.length > 0) - Number(a.places.length > 0));
+  const [table, more] = longTable(HEADINGS, affected, (/** @type {Affected} */ one) => versionRow(incident, one), PAGE);
+  table.className = 'stacked';
+  return h.div(table, more);
+}
+
+/**
+ * The versions that use the incident's subject come from the server's copy of the log. The others do not wait for it.
+ * @param {Incident} incident @param {any[]} serving
+ */
+export function versionsCard(incident, serving) {
+  const { about, closed, id, versions } = incident;
+  const list = h.div(versionTable(incident, versions, serving));
+  /** @param {any} page */
+  function addUsers(page) {
+    const all = new Map(/** @type {Map<string, unknown>} */ (versions));
+    for (const { version, use } of page.items) if (version !== about) all.set(version, prose(`${capitalised(use)}.`));
+    list.replaceChildren(versionTable(incident, all, serving));
+    return [page.next && h.p('Further versions are listed on the page of ', subjectLink(about), '.'), sourceNote(page)];
+  }
+  const hasImpact = hasUsers(about) || isVersion(about);
+  const query = impactQuery(about);
+  return card(
+    { title: 'Affected versions', id: 'affected' },
+    list,
+    !closed && h.p({ class: 'note' }, `To stop another version, quarantine it on its own page with the incident id ${id}.`),
+    hasImpact && mirrored("The versions that use the incident's subject", () => query(), addUsers),
+  );
+}
+
+/** @param {Incident} incident */
+export function dataCard({ about, closed, id, responses, stops }) {
+  const listed = [...new Set([about, ...responses.map((row) => row.subject)])].filter((one) => /^dataset\/[^/]+$/.test(one));
+  if (closed && listed.length === 0) return null;
+  const cells = (/** @type {string} */ subject) =>
+    quarantinesOf(subject, stops).length > 0
+      ? [subjectLink(subject), badge('danger', 'Quarantine recorded'), releaseButton(subject, stops)]
+      : [subjectLink(subject), h.span({ class: 'quiet' }, 'No quarantine of its own'), !closed && quarantineDataButton([subject], id)];
+  async function others() {
+    const names = (await every({ type: 'dataset.registered' })).filter((row) => row.allowed).map((row) => row.subject);
+    const rest = names.filter((name) => !listed.includes(name)).sort();
+    return rest.length > 0 && h.p(quarantineDataButton(rest, id, `Quarantine ${listed.length > 0 ? 'another' : 'a'} data set`));
+  }
+  return card(
+    { title: 'Data sets', id: 'data-sets' },
+    listed.length > 0 ? dataTable(['Data set', 'State', 'Actions'], listed.map(cells)) : h.p({ class: 'quiet' }, 'The incident names no data set.'),
+    !closed && later(others()),
+  );
+}

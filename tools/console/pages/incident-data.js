@@ -1,0 +1,94 @@
+// Reads what was done about an incident, and which versions it affects. The results are unverified responses; the
+// page gives each record that it shows a mark.
+import { every } from '../api.js';
+import { deployedAs, readDeployments } from '../sign/containment.js';
+import { namesIncident, warnsOf } from './open-incidents.js';
+import { isVersion, modelOf, newestVersions } from './registry.js';
+
+/** @typedef {any} Row A record as rowOf() returns it. A rollback also has the versions `from` and `to`. */
+/**
+ * @typedef {object} Incident
+ * @property {string} subject
+ * @property {string} id
+ * @property {Row} opened
+ * @property {Row} [closed]
+ * @property {string} about A subject, or "".
+ * @property {Row[]} stops The allowed records of the types in STOPS, of the whole ledger.
+ * @property {Row[]} responses Those of `stops` that belong to the incident. One that does not name it is `unnamed`.
+ * @property {Map<string, string>} versions The affected versions that records show, each with the reason.
+ */
+
+const STOPS = [
+  'version.quarantined',
+  'version.released',
+  'version.revoked',
+  'dataset.quarantined',
+  'dataset.released',
+  'deployment.rolled_back',
+  'principal.suspended',
+];
+const MODEL_VERSIONS = 20; // the newest ones, for an incident about a model
+
+/** The versions that were live at an endpoint when the incident occurred. @param {Row[]} deployments @param {Row} opened */
+function liveThen(deployments, { index, payload: { occurred_ms: occurred } }) {
+  const live = new Set();
+  const earlier = deployments.filter((row) => row.index < index && !(occurred && Number(row.time) > Number(occurred)));
+  for (const { type, payload } of earlier.reverse()) {
+    if (type === 'deployment.activated' && !payload.mode) live.clear();
+    if (type === 'deployment.activated') live.add(payload.manifest_root);
+    if (type === 'deployment.retired') live.delete(payload.manifest_root);
+    if (type === 'deployment.rolled_back') live.add(payload.to_root).delete(payload.from_root);
+  }
+  return [...live].flatMap((root) => deployedAs(deployments, root) ?? []);
+}
+
+/** @param {string} about @param {Row} opened @param {any[]} serving @returns {Promise<[string[], string]>} */
+async function versionsAbout(about, opened, serving) {
+  if (isVersion(about)) return [[about], 'The incident is about this version.'];
+  if (/^endpoint\/[^/]+$/.test(about))
+    return [liveThen(await readDeployments(about), opened), 'It was live at the endpoint at the time of the incident.'];
+  if (about.startsWith('environment/'))
+    return [serving.filter((row) => `environment/${row.environment}` === about).map((row) => row.version), 'It is serving in the environment.'];
+  if (!/^model\/[^/]+$/.test(about)) return [[], ''];
+  const newest = (await newestVersions(about, MODEL_VERSIONS)).map((row) => row.subject);
+  return [[...serving.map((row) => row.version).filter((one) => modelOf(one) === about), ...newest], 'The incident is about its model.'];
+}
+
+/** Adds `from` and `to` to the rollbacks. @param {Row[]} rows */
+async function nameRollbacks(rows) {
+  const rollbacks = rows.filter((row) => row.type === 'deployment.rolled_back');
+  const atEndpoint = async (/** @type {string} */ endpoint) => {
+    const deployments = await readDeployments(endpoint);
+    for (const row of rollbacks.filter(({ subject }) => subject === endpoint))
+      [row.from, row.to] = [row.payload.from_root, row.payload.to_root].map((root) => deployedAs(deployments, root));
+  };
+  await Promise.all([...new Set(rollbacks.map((row) => row.subject))].map(atEndpoint));
+}
+
+/**
+ * @param {string} subject @param {Row[]} rows Its records, which include its opening. @param {any[]} serving
+ * @returns {Promise<Incident>}
+ */
+export async function readIncident(subject, rows, serving) {
+  const own = rows.filter((row) => row.allowed && row.subject === subject);
+  const [opened, closed] = ['opened', 'closed'].map((what) => own.find((row) => row.type === `incident.${what}`));
+  const about = opened.payload.about ?? '';
+  const [[direct, reason], ...lists] = await Promise.all([versionsAbout(about, opened, serving), ...STOPS.map((type) => every({ type }))]);
+  const stops = lists.flat().filter((row) => row.allowed);
+  const named = new Set(stops.filter((row) => namesIncident(row, own)));
+  const since = (/** @type {Row} */ row) => row.index > opened.index || Number(row.time) >= Number(opened.payload.occurred_ms);
+  const meanwhile = stops.filter((row) => !named.has(row) && !row.payload.incident && since(row) && row.index < (closed?.index ?? Infinity));
+  await nameRollbacks([...named, ...meanwhile]);
+
+  const versions = new Map(direct.filter(Boolean).map((version) => [version, reason]));
+  const add = (/** @type {string} */ version, /** @type {string} */ why) => isVersion(version) && !versions.has(version) && versions.set(version, why);
+  for (const row of named) add(row.from ?? row.subject, `A ${row.from ? 'rollback' : 'finding'} names the incident.`);
+  for (const row of serving) if (warnsOf(row, subject)) add(row.version, 'The ledger warns about the incident.');
+
+  const concerns = (/** @type {Row} */ row) => row.subject === about || versions.has(row.from ?? row.subject);
+  const unnamed = meanwhile.filter((row) => !row.payload.quarantine && concerns(row)).map((row) => ({ ...row, unnamed: true }));
+  const hashes = new Set([...named, ...unnamed].map((row) => row.hash));
+  const releases = stops.filter((row) => !named.has(row) && hashes.has(row.payload.quarantine));
+  const responses = [...named, ...unnamed, ...releases];
+  return { subject, id: subject.replace('incident/', ''), opened, closed, about, stops, responses, versions };
+}

@@ -1,0 +1,126 @@
+// The decisions that contain an incident: quarantining a version or a data set, and rolling an endpoint back. A payload
+// that has no field for the incident names the incident's opening as its cause.
+import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord, selection, versionOption } from './actions.js';
+import { askJson, every } from '../api.js';
+import { equal, hex } from '../verify/bytes.js';
+import { finding } from './intents.js';
+import { subjectName } from '../ui/names.js';
+import { contradicted, provenEvent, provenVersion } from './proven.js';
+import { h } from '../ui/ui.js';
+
+/** @typedef {import('./encoder.js').Message} Message */
+
+/** @param {string} id The id of an incident, or "". */
+async function causedBy(id) {
+  if (!id) return { refs: [], note: null };
+  const subject = `incident/${id}`;
+  const { eventHash } = await provenEvent((await askJson('subject', { subject })).event_hash, subject, 'incident_opened');
+  return { refs: [{ rel: 'REL_CAUSED_BY', event_hash: eventHash }], note: h.p(`This is part of the incident ${id}.`) };
+}
+
+/** @param {string} subject @param {string} id */
+function quarantineVersion(subject, id) {
+  const comment = commentBox('reason');
+  const command = commandOf('quarantine', `${versionOption(subject)} --cause=CAUSE --incident=${id}`);
+  return decide(`Quarantine ${subjectName(subject)}`, command, async (steps) => {
+    const cause = enumSelection('cause', 'QuarantineCause');
+    await fillIn(steps, labelled('Cause', cause), labelled('Comment (optional)', comment));
+    return { intent: await finding('quarantine', subject, cause.value, id), comment: comment.value, cosigned: 'if needed' };
+  });
+}
+
+/** @param {string[]} subjects @param {string} [incident] */
+function quarantineData(subjects, incident) {
+  const chosen = selection('dataset', subjects.map((subject) => [subject, subjectName(subject)]));
+  if (subjects.length === 1) [chosen.value] = subjects;
+  const [box, comment] = [incident ? undefined : incidentBox(), commentBox('reason')];
+  const options = `--dataset=${subjectName(chosen.value) || 'NAME'} --cause=CAUSE${incident ? ` --incident=${incident}` : ''}`;
+  return decide('Quarantine a data set', commandOf('dataset quarantine', options), async (steps) => {
+    const cause = enumSelection('cause', 'QuarantineCause');
+    const controls = [labelled('Data set', chosen), labelled('Cause', cause), box && labelled('Incident id (optional)', box)];
+    await fillIn(steps, controls, labelled('Comment (optional)', comment));
+    const [subject, id] = [chosen.value, incident ?? box?.value ?? ''];
+    const [{ root }, { refs, note }] = await Promise.all([provenVersion(subject), causedBy(id)]);
+    const intent = {
+      command: 'dataset-quarantine',
+      options: { cause: optionWord(cause.value), incident: id || undefined },
+      fields: { subject, refs, dataset_quarantined: { manifest_root: root, cause: cause.value } },
+      meaning: 'MEANING_AUTHOR',
+    };
+    return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
+  });
+}
+
+/** The allowed records of an endpoint's deployments, newest first. @param {string} subject @returns {Promise<Message[]>} */
+export async function readDeployments(subject) {
+  const types = ['started', 'activated', 'rolled_back', 'retired'];
+  const lists = await Promise.all(types.map((type) => every({ subject, type: `deployment.${type}` })));
+  return lists.flat().filter((row) => row.allowed).sort((a, b) => b.index - a.index);
+}
+
+/** The version as which an artifact was last deployed. @param {Message[]} deployments @param {string} root */
+export const deployedAs = (deployments, root) =>
+  deployments.find(({ payload }) => payload.version && payload.manifest_root === root)?.payload.version;
+
+/**
+ * Names the two versions of a rollback, after verifying that they have its artifacts.
+ * @param {string} endpoint @param {Message} payload
+ */
+export async function rollbackNote(endpoint, payload) {
+  const deployments = await readDeployments(endpoint);
+  const nameOf = async (/** @type {import('./encoder.js').Bytes} */ root) => {
+    const version = deployedAs(deployments, hex(root));
+    if (version && !equal((await provenVersion(version)).root, root)) contradicted('the versions of this rollback');
+    return version ? subjectName(version) : `the artifact ${hex(root)}`;
+  };
+  const [from, to] = await Promise.all([payload.from_root, payload.to_root].map(nameOf));
+  return h.p('The rollback replaces ', h.b(from), ' with ', h.b(to), '.');
+}
+
+/** @param {string} subject An endpoint. @param {string} from The version that is live there. @param {string} id */
+function rollBack(subject, from, id) {
+  const comment = commentBox('reason');
+  const options = `--endpoint=${subjectName(subject)} --cause=CAUSE --incident=${id}`;
+  return decide(`Roll back ${subjectName(from)} at ${subjectName(subject)}`, commandOf('deploy rollback', options), async (steps) => {
+    const deployments = await readDeployments(subject);
+    const roots = deployments.flatMap(({ type, payload }) => (type === 'deployment.activated' ? payload.manifest_root : (payload.to_root ?? [])));
+    const earlier = [...new Set(roots.map((root) => deployedAs(deployments, root)))].filter((one) => one && one !== from);
+    if (earlier.length === 0)
+      throw new Error("no other version was live at this endpoint; quarantine the version to stop it, or run 'tally deploy retire'");
+    const target = selection('target', earlier.map((version) => [version, subjectName(version)]));
+    if (earlier.length === 1) [target.value] = earlier;
+    const cause = enumSelection('cause', 'DeploymentFault');
+    const controls = [labelled('Version that is live again', target), labelled('Cause', cause)];
+    await fillIn(steps, controls, labelled('Comment (optional)', comment));
+    const [old, restored, head, { refs, note }] = await Promise.all([
+      provenVersion(from),
+      provenVersion(target.value),
+      askJson('subject', { subject }).then((reported) => provenEvent(reported.head, subject)),
+      causedBy(id),
+    ]);
+    const payload = { from_root: old.root, to_root: restored.root, cause: cause.value };
+    const intent = {
+      command: 'deploy-rollback',
+      options: { from, to: target.value, cause: optionWord(cause.value), incident: id },
+      fields: { subject, refs, expected_head: head.eventHash },
+      meaning: 'MEANING_EXECUTE',
+      // The ledger denies any other name than that of the live deployment.
+      adopt: async (/** @type {Message} */ draft) => ({
+        deployment_rolled_back: { ...payload, deployment: draft.deployment_rolled_back?.deployment },
+      }),
+    };
+    return { intent, comment: comment.value, notes: [await rollbackNote(subject, payload), note], cosigned: 'if needed' };
+  });
+}
+
+/** @param {string} version @param {string} id The id of an incident. */
+export const quarantineVersionButton = (version, id) =>
+  actionButton('quarantine', 'Quarantine', () => quarantineVersion(version, id), 'danger');
+
+/** @param {string[]} subjects The data sets to choose from. @param {string} [id] Without it, the form asks for an incident. */
+export const quarantineDataButton = (subjects, id, text = 'Quarantine') =>
+  actionButton('quarantine-data', text, () => quarantineData(subjects, id), 'danger');
+
+/** @param {string} endpoint @param {string} version It is live there. @param {string} id The id of an incident. */
+export const rollBackButton = (endpoint, version, id) =>
+  actionButton('roll-back', `Roll back ${subjectName(endpoint)}`, () => rollBack(endpoint, version, id));
