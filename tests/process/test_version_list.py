@@ -197,6 +197,36 @@ def next_step():
     tally("show saved/1 --environment=production", says="tally help incident close")
 
 
+def waits():
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write("  - {id: 2903, require: slow, events: [stage.transitioned], clauses: [{delay: 24h}]}\n")
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+    add("slow/1")
+    write("slow/1")
+    for more in ["--dry-run"], [], []:
+        (row,) = listed("request", "alice", *more)["rows"]
+        check(str(row).count("a wait of") == 1 and "no approval request" not in str(row), row)
+        check(any(re.search(r"the wait ends in (1d|23h\d+m)$", need) for need in row["needs"]), row)
+
+
+def mistyped_key():
+    for line in "approve --version=a/1", "promote --list=list.csv", "pending":
+        result = run(TALLY, *line.split(), "--key=bobb")
+        check(result.status != 0 and "bobb: No such file" in result.err and "--key" in result.err, result.text)
+    result = run("env", "TALLY_KEY=bobb", TALLY, "approve", "--version=a/1")
+    check(result.status != 0 and "TALLY_KEY" in result.err, result.text)
+
+
+def unknown_environment():
+    Path("list.csv").write_text("version,environment\na/1,prod\n")
+    before = size()
+    for command, who in ("request", "alice"), ("promote", "carol"), ("promote", "carol"):
+        (row,) = listed(command, who, status=DENIED)["rows"]
+        check("environment/prod" in row["why"] and size() == before, row)
+    listed("promote", "carol", "--record-denial", status=DENIED)
+    check(size() == before + 1, "--record-denial recorded nothing")
+
+
 def replace_request(version):
     tally(f"withdraw --key=alice --version={version}")
     tally(f"request --key=alice --version={version} --environment=production")
@@ -303,6 +333,9 @@ def main():
             unseen_metadata()
             receipts()
             next_step()
+            waits()
+            mistyped_key()
+            unknown_environment()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

@@ -1,11 +1,12 @@
 // The versions and data sets that an incident affects, serving versions first, with the buttons that stop or release them.
+import { selection } from '../sign/actions.js';
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '../sign/containment.js';
 import { every } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
 import { mirrored, sourceNote } from '../ui/mirrored.js';
-import { prose, subjectLink } from '../ui/names.js';
+import { prose, subjectLink, subjectName } from '../ui/names.js';
 import { isVersion } from './registry.js';
 import { servedPlace } from './serving.js';
 import { stateBadge } from '../ui/state.js';
@@ -80,11 +81,14 @@ export function dataCard({ about, closed, id, responses, stops }) {
   const cells = (/** @type {string} */ subject) =>
     quarantinesOf(subject, stops).length > 0
       ? [subjectLink(subject), badge('danger', 'Quarantine recorded'), releaseButton(subject, stops)]
-      : [subjectLink(subject), h.span({ class: 'quiet' }, 'No quarantine of its own'), !closed && quarantineDataButton([subject], id)];
+      : [subjectLink(subject), h.span({ class: 'quiet' }, 'No quarantine of its own'), !closed && quarantineDataButton(subject, id)];
   async function others() {
     const names = (await every({ type: 'dataset.registered' })).filter((row) => row.allowed).map((row) => row.subject);
     const rest = names.filter((name) => !listed.includes(name)).sort();
-    return rest.length > 0 && h.p(quarantineDataButton(rest, id, `Quarantine ${listed.length > 0 ? 'another' : 'a'} data set`));
+    const [chosen, action] = [selection('other-data', rest.map((name) => [name, subjectName(name)])), h.span()];
+    chosen.addEventListener('change', () => action.replaceChildren(chosen.value && quarantineDataButton(chosen.value, id)));
+    const label = `Quarantine ${listed.length > 0 ? 'another' : 'a'} data set`;
+    return rest.length > 0 && h.div({ class: 'row other-data' }, h.label({ for: chosen.id }, label), chosen, action);
   }
   return card(
     { title: 'Data sets', id: 'data-sets' },

@@ -87,7 +87,7 @@ function decisions(subject, rows) {
   return [
     ['base', 'code', 'dataset', 'endpoint', 'environment'].includes(kind) && openIncidentButton(subject),
     kind === 'dataset' && [
-      quarantinesOf(subject, rows).length > 0 ? releaseButton(subject, rows) : quarantineDataButton([subject]),
+      quarantinesOf(subject, rows).length > 0 ? releaseButton(subject, rows) : quarantineDataButton(subject),
       withdrawDataButton(subject),
     ],
   ];

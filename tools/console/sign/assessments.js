@@ -3,6 +3,7 @@ import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, lab
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
+import { ANY_FILE } from './offer.js';
 import { provenEvent, provenVersion } from './proven.js';
 import { reportField } from './report.js';
 import { h } from '../ui/ui.js';
@@ -79,7 +80,11 @@ function release(subject, quarantines) {
 }
 
 /** @param {string} subject A version. */
-export const assessButton = (subject) => actionButton('assess', 'Assess the risk', () => assess(subject));
+export const assessButton = (subject) =>
+  actionButton('assess', 'Assess the risk', () => assess(subject), '', {
+    command: 'assess',
+    options: { version: subject, tier: 'low', 'substantial-modification': 'no', report: ANY_FILE },
+  });
 
 /**
  * The quarantines that were recorded for a version or a data set, and not released.
@@ -99,5 +104,8 @@ export function quarantinesOf(subject, rows) {
  */
 export function releaseButton(subject, rows) {
   const quarantines = quarantinesOf(subject, rows);
-  return quarantines.length > 0 ? actionButton('release', 'Release', () => release(subject, quarantines)) : null;
+  if (quarantines.length === 0) return null;
+  const [command, option] = subject.startsWith('dataset/') ? ['dataset-release', 'dataset'] : ['release', 'version'];
+  const trial = { command, options: { [option]: subject, quarantine: quarantines[0].hash, report: ANY_FILE } };
+  return actionButton('release', 'Release', () => release(subject, quarantines), '', trial);
 }

@@ -29,17 +29,15 @@ function quarantineVersion(subject, id) {
   });
 }
 
-/** @param {string[]} subjects @param {string} [incident] */
-function quarantineData(subjects, incident) {
-  const chosen = selection('dataset', subjects.map((subject) => [subject, subjectName(subject)]));
-  if (subjects.length === 1) [chosen.value] = subjects;
+/** @param {string} subject @param {string} [incident] */
+function quarantineData(subject, incident) {
   const [box, comment] = [incident ? undefined : incidentBox(), commentBox('reason')];
-  const options = `--dataset=${subjectName(chosen.value) || 'NAME'} --cause=CAUSE${incident ? ` --incident=${incident}` : ''}`;
-  return decide('Quarantine a data set', commandOf('dataset quarantine', options), async (steps) => {
+  const options = `--dataset=${subjectName(subject)} --cause=CAUSE${incident ? ` --incident=${incident}` : ''}`;
+  return decide(`Quarantine the data set ${subjectName(subject)}`, commandOf('dataset quarantine', options), async (steps) => {
     const cause = enumSelection('cause', 'QuarantineCause');
-    const controls = [labelled('Data set', chosen), labelled('Cause', cause), box && labelled('Incident id (optional)', box)];
+    const controls = [labelled('Cause', cause), box && labelled('Incident id (optional)', box)];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
-    const [subject, id] = [chosen.value, incident ?? box?.value ?? ''];
+    const id = incident ?? box?.value ?? '';
     const [{ root }, { refs, note }] = await Promise.all([provenVersion(subject), causedBy(id)]);
     const intent = {
       command: 'dataset-quarantine',
@@ -115,12 +113,24 @@ function rollBack(subject, from, id) {
 
 /** @param {string} version @param {string} id The id of an incident. */
 export const quarantineVersionButton = (version, id) =>
-  actionButton('quarantine', 'Quarantine', () => quarantineVersion(version, id), 'danger');
+  actionButton('quarantine', 'Quarantine', () => quarantineVersion(version, id), 'danger', {
+    command: 'quarantine',
+    options: { version, cause: 'safety' },
+    stop: true,
+  });
 
-/** @param {string[]} subjects The data sets to choose from. @param {string} [id] Without it, the form asks for an incident. */
-export const quarantineDataButton = (subjects, id, text = 'Quarantine') =>
-  actionButton('quarantine-data', text, () => quarantineData(subjects, id), 'danger');
+/** @param {string} dataset @param {string} [id] The id of an incident. Without it, the form asks for one. */
+export const quarantineDataButton = (dataset, id) =>
+  actionButton('quarantine-data', 'Quarantine', () => quarantineData(dataset, id), 'danger', {
+    command: 'dataset-quarantine',
+    options: { dataset, cause: 'safety' },
+    stop: true,
+  });
 
 /** @param {string} endpoint @param {string} version It is live there. @param {string} id The id of an incident. */
 export const rollBackButton = (endpoint, version, id) =>
-  actionButton('roll-back', `Roll back ${subjectName(endpoint)}`, () => rollBack(endpoint, version, id));
+  actionButton('roll-back', `Roll back ${subjectName(endpoint)}`, () => rollBack(endpoint, version, id), '', {
+    command: 'deploy-rollback',
+    options: { endpoint, from: version, cause: 'safety' },
+    stop: true,
+  });

@@ -1,6 +1,7 @@
 // Opening, updating and closing an incident.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord } from './actions.js';
 import { subjectName } from '../ui/names.js';
+import { ANY_FILE } from './offer.js';
 import { reportField } from './report.js';
 
 /** @param {string} about */
@@ -75,11 +76,20 @@ function close(subject) {
 }
 
 /** @param {string} about The subject that the incident concerns. */
-export const openIncidentButton = (about) => actionButton('open-incident', 'Open an incident', () => open(about));
+export const openIncidentButton = (about) =>
+  actionButton('open-incident', 'Open an incident', () => open(about), '', {
+    command: 'incident-open',
+    options: { incident: 'trial', severity: 'high', kind: 'harm', about },
+    stop: true,
+  });
 
 /** @param {string} subject An open incident. @param {{severity: string, status?: string}} present */
-export const incidentButtons = (subject, present) => [
-  actionButton('update-incident', 'Update', () => update(subject, present, false)),
-  actionButton('attach-report', 'Attach a report', () => update(subject, present, true)),
-  actionButton('close-incident', 'Close the incident', () => close(subject)),
-];
+export function incidentButtons(subject, present) {
+  const updating = { command: 'incident-update', options: { incident: subject, severity: optionWord(present.severity), status: 'contained' } };
+  const closing = { command: 'incident-close', options: { incident: subject, resolution: 'fixed', report: ANY_FILE } };
+  return [
+    actionButton('update-incident', 'Update', () => update(subject, present, false), '', updating),
+    actionButton('attach-report', 'Attach a report', () => update(subject, present, true), '', updating),
+    actionButton('close-incident', 'Close the incident', () => close(subject), '', closing),
+  ];
+}
