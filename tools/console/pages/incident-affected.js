@@ -70,7 +70,9 @@ export function versionsCard(incident, serving) {
     { title: 'Affected versions', id: 'affected' },
     list,
     !closed && h.p({ class: 'note' }, `To stop another version, quarantine it on its own page with the incident id ${id}.`),
-    hasImpact && mirrored("The versions that use the incident's subject", () => query(), addUsers),
+    hasImpact
+      ? mirrored("The versions that use the incident's subject", () => query(), addUsers)
+      : h.p({ class: 'note source' }, h.span({ class: 'mark said' }, 'unverified'), ' This list and the states come from the responses of a node.'),
   );
 }
 

@@ -1,7 +1,8 @@
 // Reads what was done about an incident, and which versions it affects. The results are unverified responses; the
 // page gives each record that it shows a mark.
-import { every } from '../api.js';
+import { askRoute, every } from '../api.js';
 import { deployedAs, readDeployments } from '../sign/containment.js';
+import { hasUsers } from './impact.js';
 import { namesIncident, warnsOf } from './open-incidents.js';
 import { isVersion, modelOf, newestVersions } from './registry.js';
 
@@ -54,6 +55,12 @@ async function versionsAbout(about, opened, serving) {
   return [[...serving.map((row) => row.version).filter((one) => modelOf(one) === about), ...newest], 'The incident is about its model.'];
 }
 
+/** The first versions that use a subject; none while the server's copy of the log is not ready. @param {string} subject */
+async function usersOf(subject) {
+  const page = (hasUsers(subject) || isVersion(subject)) && (await askRoute('impact', { subject }).catch(() => null));
+  return page ? page.items.map((/** @type {any} */ item) => item.version) : [];
+}
+
 /** Adds `from` and `to` to the rollbacks. @param {Row[]} rows */
 async function nameRollbacks(rows) {
   const rollbacks = rows.filter((row) => row.type === 'deployment.rolled_back');
@@ -85,7 +92,9 @@ export async function readIncident(subject, rows, serving) {
   for (const row of named) add(row.from ?? row.subject, `A ${row.from ? 'rollback' : 'finding'} names the incident.`);
   for (const row of serving) if (warnsOf(row, subject)) add(row.version, 'The ledger warns about the incident.');
 
-  const concerns = (/** @type {Row} */ row) => row.subject === about || versions.has(row.from ?? row.subject);
+  const users = meanwhile.length > 0 ? await usersOf(about) : [];
+  const affected = new Set([about, ...versions.keys(), ...users]);
+  const concerns = (/** @type {Row} */ row) => affected.has(row.subject) || affected.has(row.from);
   const unnamed = meanwhile.filter((row) => !row.payload.quarantine && concerns(row)).map((row) => ({ ...row, unnamed: true }));
   const hashes = new Set([...named, ...unnamed].map((row) => row.hash));
   const releases = stops.filter((row) => !named.has(row) && hashes.has(row.payload.quarantine));

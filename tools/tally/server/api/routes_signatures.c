@@ -182,7 +182,8 @@ static enum tally_err take_document(struct call *call, const struct event *event
     enum tally_err err = write_request_document(object, call->arena, ret_document, &call->diag);
 
     if (err != TALLY_OK) return err;
-    if (!writer_commits_to(event, ret_document))
+    if (ret_document->id.salted != (strcmp(member, "comment") == 0) ||
+        !writer_commits_to(event, ret_document))
         return call_fail(call, TALLY_E_INVALID,
                          "the event does not commit to '%s'; check the salt and the content",
                          member);

@@ -528,9 +528,10 @@ enum tally_err write_request_document(const json_t *object, struct arena *arena,
     struct document document = {0};
 
     if (content.data == NULL || data == NULL) return TALLY_E_NO_MEMORY;
-    (void)hex_in(object, "salt", salt, sizeof salt);
-    const enum tally_err err = document_of(
-        content, json_object_get(object, "salt") == NULL ? NULL : salt, &document, diag);
+    const bool salted = out_text_or_null(object, "salt") != NULL;
+
+    if (salted) (void)hex_in(object, "salt", salt, sizeof salt);
+    const enum tally_err err = document_of(content, salted ? salt : NULL, &document, diag);
 
     memcpy(data, content.data, content.size);
     *ret_document = document;
