@@ -59,6 +59,7 @@ def set_up():
 
 
 def become(person, principal):
+    person.visit("cosign", "#pending-file")  # A dialog remembers its signer when it closes.
     person.browser.ask(f"localStorage.setItem('tally.me', '{principal}')")
 
 
