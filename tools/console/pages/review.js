@@ -18,6 +18,7 @@ import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
 import { missesCallout, runsView, setbacksCallout } from './review-history.js';
+import { renewalCard } from './review-renewal.js';
 import { timeline } from './review-timeline.js';
 import { recoveryWarnings } from './subject.js';
 import { reportFailure } from '../ui/trust.js';
@@ -88,19 +89,26 @@ function concerns({ open, answer, registered }, evaluations) {
 }
 
 /** @param {Review} review */
-function summary(review) {
-  const { model, asked, change, purpose, registered } = review;
+function modelSection(review) {
+  const { model, purpose, registered } = review;
   const [name, owner] = [modelField(review, 'name'), modelField(review, 'owner')];
   return card(
-    { id: 'summary' },
-    h.h2({ class: 'visually-hidden' }, 'Summary'),
+    { title: 'About the model', id: 'about-model' },
     fields([
       ['Model', [name ? h.b(h.bdi(inert(name))) : subjectLink(model), owner && [', owned by ', personLink(owner)]]],
       ['Purpose', later(purpose.then((found) => purposeView(found, registered)))],
-      [
-        'Reason',
-        asked && (documentView(documentOf(asked, 'reason')) ?? h.p({ class: 'quiet' }, 'The request gives no reason.')),
-      ],
+    ]),
+  );
+}
+
+/** Why the change is requested. @param {Review} review */
+function summary({ model, asked, change }) {
+  if (!asked) return null;
+  return card(
+    { id: 'summary' },
+    h.h2({ class: 'visually-hidden' }, 'Reason for the request'),
+    fields([
+      ['Reason', documentView(documentOf(asked, 'reason')) ?? h.p({ class: 'quiet' }, 'The request gives no reason.')],
       [
         'Change request',
         change && [
@@ -125,11 +133,11 @@ function summary(review) {
 /** The address names the page, so buttons take the place of links to its sections. */
 function contents() {
   const sections = {
-    Changes: 'diff',
     Evaluations: 'evaluations',
     'Inputs and training': 'changes',
     Discussion: 'discussion',
     'Model card': 'model-card',
+    Decision: 'decision',
   };
   /** @param {string} id */
   function go(id) {
@@ -298,7 +306,7 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     if (!(error instanceof Refused) || error.kind === 'STALE') return tell('said', 'unverified', error.message);
     tell('bad', 'verification failed', `${capitalised(inert(error.message))}.`);
     reportFailure(`A review page contradicted the signed records: ${inert(error.message)}.`);
-    page.querySelector('.decision-buttons')?.remove();
+    for (const buttons of page.querySelectorAll('.decision-buttons, .promotion')) buttons.remove();
   }
 }
 
@@ -340,7 +348,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
   const modelCard = named && loadDocument(named);
   const status = h.p({ class: 'note', id: 'review-status', role: 'status' });
   const earlier = review.other?.rows.find((row) => row.type === 'version.registered');
-  const comparison = compare(earlier, review.registered);
+  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered);
   const verifyPage = async () => {
     if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
     return verifyReview(review, verifyComparison(comparison));
@@ -356,18 +364,19 @@ export async function reviewPage(model = '', number = '', environment = '') {
       setbacksCallout(review),
       unansweredCallout(review),
     ),
-    h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
     h.div(
       { class: 'review-evidence' },
       summary(review),
       contents(),
-      diffCard(comparison, true),
+      [renewalCard(review), !review.unchanged && diffCard(comparison, true)],
+      modelSection(review),
       results(review, evaluations),
       inputsCard(comparison, review.facts),
       assessments(review),
       card({ title: 'Discussion', id: 'discussion' }, timeline(review), discussion(review)),
       cardSection(review, modelCard),
     ),
+    h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
   );
   verify(found, comparison, layout, status);
   return [h.div({ class: 'review' }, header(review), layout)];

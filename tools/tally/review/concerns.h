@@ -5,12 +5,23 @@
 #ifndef REVIEW_CONCERNS_H
 #define REVIEW_CONCERNS_H
 
+struct command_context;
+struct event;
 struct json_t;
+struct tally_client;
 
 /* Returns the warnings of the review page, as a list of texts. */
 struct json_t *concerns_warnings(const struct json_t *request);
 /* Returns {request, by, tier, warnings [text], remarks [text]} for a request with its facts.
  * These warnings also cover open questions and changed prompts. */
 struct json_t *concerns_summary(const struct json_t *request);
+
+/* Begins the text that stands for the warnings if they cannot be read. The cause follows. */
+#define CONCERNS_UNKNOWN "cannot read the warnings and the open questions: "
+/* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion, and
+ * returns a list of texts, which also reports any failure. The context names the document store,
+ * for which a rejection does not wait. One thread for each client. */
+struct json_t *concerns_now(struct tally_client *client, const struct event *event,
+                            const struct command_context *context);
 
 #endif
