@@ -162,7 +162,7 @@ def close(person):
 
 def every_subject_shows_its_incidents(person):
     record("code register --key=alice --code=train cards")
-    subjects = "base/tiny-llama code/train dataset/loans endpoint/north environment/staging principal/bob"
+    subjects = "base/tiny-llama code/train dataset/loans endpoint/north environment/production principal/bob"
     for number, about in enumerate([*subjects.split(), "model/scorer", "model/scorer/version/0"]):
         record(f"incident open --key=bob --incident=Case-{number} --severity=low --kind=harm --about={about}")
         person.visit(about if about == "model/scorer" else "subject/" + about.replace("/", "%2F"), "h1")

@@ -210,9 +210,9 @@ async function eventView(text, attached) {
   );
   return [
     obstacle,
+    card('The event', statement(pending, owners, { comment, notes, expected: obstacle ? undefined : expected })),
     pending.event[pending.event.chosen].report_digest && card({ title: 'The report', id: 'signed-report' }, reportView(pending)),
     !obstacle && card('Next step', await nextSteps(pending, owners, { comment, notes }), about),
-    card('The event', statement(pending, owners, { comment, notes, expected: obstacle ? undefined : expected })),
   ];
 }
 

@@ -33,7 +33,8 @@ function versionRow({ id, closed, stops }, { version, why, places }) {
     !closed && places.filter((row) => row.how === 'live').map((row) => rollBackButton(row.endpoint, version, id)),
     !revoked && releaseButton(version, stops),
   ];
-  const cells = [[subjectLink(version), h.div({ class: 'note' }, why)], h.ul({ class: 'places' }, state), h.div({ class: 'row' }, actions)];
+  const buttons = actions.flat().some(Boolean) && h.div({ class: 'row' }, actions);
+  const cells = [[subjectLink(version), h.div({ class: 'note' }, why)], h.ul({ class: 'places' }, state), buttons];
   const row = dataRow(HEADINGS, cells, places.some((one) => !one.may_run) && 'danger');
   row.dataset.version = version;
   return row;

@@ -127,7 +127,7 @@ async function waitingCard({ subject, about, opened, responses, versions }) {
       card(
         { title: 'Waiting for a signature', tone: 'info', id: 'waiting' },
         own.map(waitingItem),
-        h.p({ class: 'note' }, 'Your browser verifies the signatures on the next page.'),
+        h.p({ class: 'note source' }, h.span({ class: 'mark said' }, 'unverified'), ' Your browser verifies the signatures on the next page.'),
       ),
   ];
 }

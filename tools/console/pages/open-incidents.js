@@ -52,6 +52,8 @@ async function readOpen(subject, rows, serving) {
   if (open.length === 0) return open;
   const names = await relatives(subject, rows);
   const here = serving.filter((row) => row.endpoint === subject || `environment/${row.environment}` === subject);
+  const isDirect = (/** @type {{row: Row}} */ { row }) => Number(row.payload.about === subject);
+  open.sort((a, b) => isDirect(b) - isDirect(a));
   return open.filter(({ row: { subject: incident, payload } }) => {
     const own = records.filter((row) => row.subject === incident);
     return (
