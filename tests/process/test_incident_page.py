@@ -180,7 +180,8 @@ def a_stop_survives_its_incident_id():
         payload = newest("version.quarantined")["event"]["version_quarantined"]
         check(payload.get("incident") == ("incident/inc-7" if named else None), payload)
         check(("names no incident" in said) != named, said)
-        good("tally", "dataset", "quarantine", "--dataset=cards", "--key=alice", "--cause=safety", option, "--ack=committed")
+        command = "dataset quarantine --dataset=cards --key=alice --cause=safety --ack=committed"
+        good("tally", *command.split(), option)
         refs = newest("dataset.quarantined")["event"].get("refs", [])
         check([ref["event_hash"] for ref in refs] == [opening] * named, refs)
 

@@ -78,7 +78,8 @@ async function commentOf({ event, comment }) {
  * Shows the verified content of an earlier event that this one names only by its hash.
  * @param {Message} event
  */
-async function referenceNote({ subject, chosen, [chosen]: payload, recipe_approved: approval }) {
+async function referenceNote(event) {
+  const { subject, chosen, [event.chosen]: payload, recipe_approved: approval } = event;
   if (chosen === 'version_released' || chosen === 'dataset_released')
     return quarantineNote(await provenEvent(hex(payload.quarantine), subject, chosen.replace('released', 'quarantined')));
   if (chosen === 'deployment_rolled_back') return rollbackNote(subject, payload);

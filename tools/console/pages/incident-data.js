@@ -81,6 +81,7 @@ export async function readIncident(subject, rows, serving) {
   const [opened, closed] = ['opened', 'closed'].map((what) => own.find((row) => row.type === `incident.${what}`));
   const about = opened.payload.about ?? '';
   const [[direct, reason], ...lists] = await Promise.all([versionsAbout(about, opened, serving), ...STOPS.map((type) => every({ type }))]);
+  /** @type {Row[]} */
   const stops = lists.flat().filter((row) => row.allowed);
   const named = new Set(stops.filter((row) => namesIncident(row, own)));
   const since = (/** @type {Row} */ row) => row.index > opened.index || Number(row.time) >= Number(opened.payload.occurred_ms);
