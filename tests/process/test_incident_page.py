@@ -184,6 +184,8 @@ def a_stop_survives_its_incident_id():
         good("tally", *command.split(), option)
         refs = newest("dataset.quarantined")["event"].get("refs", [])
         check([ref["event_hash"] for ref in refs] == [opening] * named, refs)
+        record("release scorer/0 --key=bob --with=carol --report=cause.txt")
+        record("dataset release --dataset=cards --key=alice --with=bob,carol --report=cause.txt")
 
 
 def an_unnamed_report_is_refused(person):
