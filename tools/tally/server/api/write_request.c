@@ -113,7 +113,7 @@ SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_K
               MAYBE));
 
 SHARED_SCHEMA(attached_schema, "BatchDocument", "A document that an event commits to.",
-              HASH("salt", "The salt of the commitment."),
+              HASH("salt", "The salt of the commitment. A report has none.", MAYBE),
               BASE64("content", "The content of the document."));
 
 SHARED_SCHEMA(batch_request_schema, "BatchRequest", "A signed batch.",
@@ -528,8 +528,10 @@ enum tally_err write_request_document(const json_t *object, struct arena *arena,
     struct document document = {0};
 
     if (content.data == NULL || data == NULL) return TALLY_E_NO_MEMORY;
-    (void)hex_in(object, "salt", salt, sizeof salt);
-    const enum tally_err err = document_of(content, salt, &document, diag);
+    const bool salted = out_text_or_null(object, "salt") != NULL;
+
+    if (salted) (void)hex_in(object, "salt", salt, sizeof salt);
+    const enum tally_err err = document_of(content, salted ? salt : NULL, &document, diag);
 
     memcpy(data, content.data, content.size);
     *ret_document = document;
