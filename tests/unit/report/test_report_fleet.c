@@ -419,6 +419,7 @@ START_TEST(retired_version_is_not_in_use)
 {
     struct tally_diag diag = {""};
     json_t *active = NULL;
+    bool itself = true;
 
     for (uint32_t i = 1; i <= 2; i++) {
         cli_fleet_register(i == 1 ? "a/1" : "a/2", i, "");
@@ -426,8 +427,9 @@ START_TEST(retired_version_is_not_in_use)
     }
     AS("everyone", 0, "retire --version=a/2 --cause=safety");
     ck_assert_int_eq(dossier_active(NULL, "model/a/version/3", "production",
-                                    ledger_cluster.run.fixture.arena, &active, &diag),
+                                    ledger_cluster.run.fixture.arena, &active, &itself, &diag),
                      TALLY_OK);
+    ck_assert(!itself);
     ck_assert_str_eq(out_text_in(active, "version"), "model/a/version/1");
     json_decref(active);
 }
