@@ -709,7 +709,9 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
         err = context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
     } else if (text.data == NULL) {
         add_name(&taking->absent, file->path);
-    } else if (has_credential(taking, text.data, text.size, &leak)) {
+    } else if (has_credential(taking, text.data, text.size, &leak) ||
+               (encoding != NULL && text_begins(encoding, "UTF-16") &&
+                has_credential(taking, decoded, strlen(decoded), &leak))) {
         (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
         err = workflow_put(taking->run, taking->texts, file->path,
                            withhold_credential(taking, file->path, line, leak.kind));
