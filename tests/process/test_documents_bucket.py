@@ -9,6 +9,7 @@ tests/peers/minio_bucket.py runs the common steps with MinIO.
 import base64
 import hashlib
 import json
+import select
 import threading
 from pathlib import Path
 
@@ -125,10 +126,10 @@ def drafts_read_and_write_the_bucket(s3: Mock, own) -> None:
         s3.script = lambda _: None
 
 
-def send_stop(own) -> Client:
+def send_stop(own, incident: str = "slow") -> Client:
     """Draft and sign a stop with a comment, and send it without waiting for the response."""
     client = Client(SERVER)
-    options = {"incident": "slow", "severity": "high", "kind": "harm", "comment": "At once"}
+    options = {"incident": incident, "severity": "high", "kind": "harm", "comment": "At once"}
     draft = client.ask("/v1/drafts/incident-open", {**own, "options": options}).json()
     check(any("not stored" in note for note in draft["notes"]), draft)
     ledger = bytes.fromhex(tally("cluster status --json").json()["ledger_id"])
@@ -174,6 +175,24 @@ def a_silent_bucket_holds_up_no_check_or_stop(s3: Mock, own) -> None:
         replies.set()
 
 
+def waiting_diffs_hold_up_no_stop(s3: Mock, own) -> None:
+    """More diffs wait for the bucket than the server has workers."""
+    replies = threading.Event()
+    s3.script = lambda _: None if replies.wait() else error(500, "InternalError")
+    s3.seen = []
+    with serving():
+        readers = [Client(SERVER) for _ in range(REQUESTS_MAX + WORKERS + 8)]
+        for reader in readers:
+            reader.send("GET", "/v1/diff?to=scorer/1")
+        until(lambda: len(s3.seen) >= len(["versioning", "diff", "diff"]), "two diffs wait")
+        stop = send_stop(own, "diffs")
+        until(lambda: "incident/diffs" in tally("log --fresh").out, "the stop is recorded")
+        check(not select.select([reader.connection.sock for reader in readers], [], [], 0)[0], "a diff has ended")
+        replies.set()
+        check(stop.receive("POST", "/v1/batches").json()["outcomes"][0]["verdict"] == "allow", "the stop")
+        check(all(b"Answer briefly" in reader.connection.getresponse().read() for reader in readers), "a wrong diff")
+
+
 def main() -> None:
     temporary = Key("DUMMYTEMPORARY", "another-dummy-secret", "dummy/session+token==")
     with sandbox(), mock_s3(HOST, 9000) as s3:
@@ -184,6 +203,7 @@ def main() -> None:
         own = enrol()
         drafts_read_and_write_the_bucket(s3, own)
         a_silent_bucket_holds_up_no_check_or_stop(s3, own)
+        waiting_diffs_hold_up_no_stop(s3, own)
 
 
 main()
