@@ -4,6 +4,7 @@ import copy
 import json
 import random
 import re
+from hashlib import sha256
 from typing import Any
 
 from review_diff import SEED, WEIGHTS, Files, Json, apply, check_names, compare, register, tally
@@ -138,7 +139,49 @@ def cut_around_changes() -> None:
     check(page.count("\n") < 1200 and "more files differ; to see all" in page, page)
 
 
+def wide_texts_are_no_weights() -> None:
+    """The digests take them for binary files. A binary file that is not shown may hold weights."""
+    for name, word in ("u1", "never"), ("u2", "always"):
+        register(name, WEIGHTS | {"prompt.txt": rules("wide", word).encode("utf-16")})
+    register("u3", WEIGHTS | {"prompt.txt": b"\1\2" * 1024})
+    register("u4", WEIGHTS)
+    for old, new, state in ("u1", "u2", "same"), ("u4", "u1", "same"), ("u2", "u3", "unknown"), ("u3", "u2", "unknown"):
+        weights = compare(old, new)[0]["weights"]
+        check(weights["state"] == state, f"{old} to {new}: {weights}")
+
+
+def renamed_without_text() -> None:
+    """Only an equal hash pairs such files, and a text that spells the hash does not."""
+    same, other = b"\x89PNG\1", b"\x89PNG\2"
+    register("b1", WEIGHTS | {"a.png": same, "b.png": other})
+    register("b2", WEIGHTS | {"c.png": same, "d.png": b"\x89PNG\3", "e.txt": sha256(other).hexdigest().encode()})
+    _, text = compare("b1", "b2")
+    check("files: 1 renamed, 2 added, 1 removed" in text, text)
+    check("a.png -> c.png (5 bytes)\n           its bytes are the same\n" in text, text)
+
+
+def mixed_line_ends() -> None:
+    """Their order may be all that differs."""
+    register("m1", WEIGHTS | {"prompt.txt": b"a\r\nb\n"})
+    register("m2", WEIGHTS | {"prompt.txt": b"a\nb\r\n"})
+    _, text = compare("m1", "m2")
+    check("mixed line ends" in text and "the end of each line: tally diff --json" in text, text)
+
+
+def credentials_are_not_encoded() -> None:
+    """In UTF-16, a byte of the character before a token can be a letter."""
+    token = "hf_" + random.Random(SEED).randbytes(17).hex()
+    texts = {f"{one}.txt": f"\ufeff密钥是{token}\n".encode(one) for one in ("utf-16le", "utf-16be")}
+    register("k1", WEIGHTS | texts | {"west.txt": f"Clé {token}\n".encode("cp1252")})
+    text = tally("diff assistant/k1")
+    check(token not in text and text.count("credential") == len(texts) + 1, text)
+
+
 def run_all() -> None:
+    wide_texts_are_no_weights()
+    renamed_without_text()
+    mixed_line_ends()
+    credentials_are_not_encoded()
     saved_differently()
     edited_lists()
     cut_around_changes()

@@ -86,6 +86,7 @@ def register(story):
             files[f"x/{number}.txt"] = "".join(draw.choices(["a", "b\n", "\n", "\r\n"], k=draw.randrange(12)))
     for number in range(30):
         old[f"y/{number}.json"], new[f"y/{number + (number % 5 == 0) * 100}.json"] = random_accident(draw)
+    old["x/logo.png"] = new["y/logo.png"] = b"\x89PNG\1"
     for number, files, inputs in (5, old, "--trained-on=old"), (6, new, "--merges=scorer/1"):
         folder = story.folder / f"v{number}"
         good(SOURCE + "/cluster/sample-adapter", folder, number)

@@ -37,8 +37,8 @@ function parts({ path, fromPath, change, lines }) {
   const [old, now] = texts(lines);
   if (change !== 'renamed') return [[path, change, old, now]];
   return [
-    [fromPath, 'removed', old, ''],
-    [path, 'added', '', now],
+    [fromPath, 'removed', old, lines && ''],
+    [path, 'added', lines && '', now],
   ];
 }
 const essence = ({ files, unchanged }) => [unchanged, files.flatMap(parts).sort()];

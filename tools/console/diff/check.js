@@ -116,8 +116,9 @@ async function checkRenames(from, to, files, said, faults) {
     }
     const [before, after] = (await textsOf(from, to, renamed)).map(({ value }) => value && plainOf(value).text);
     // The server may have read a text that the browser could not load.
-    if (before === undefined || after === undefined) continue;
-    if (!resemble(before, after)) {
+    const isUnread = before === undefined || after === undefined;
+    if (isUnread && !sameEntry(old.from, file.to)) continue;
+    if (!isUnread && !resemble(before, after)) {
       fault('invented a renaming to');
       continue;
     }

@@ -73,6 +73,9 @@ bool compare_hunks_apply(const struct json_t *hunks, struct bytes from, struct b
 struct line_method {
     struct json_t *(*hunks)(void *context, struct bytes from, struct bytes to);
     void *context;
+    /* NULL for a frozen result. It returns a member of `lists` (diff/diff.h) without its `key`,
+     * or NULL to compare two lists as usual, which is as one value if they are `plain`. */
+    struct json_t *(*align)(const struct json_t *from, const struct json_t *to, bool plain);
 };
 
 /* Compares two JSON files that differ, and returns {json, keys?: [KEY]}. `json` is "keys"
@@ -80,13 +83,6 @@ struct line_method {
  * may be empty), "formatting" (nothing else differs), or why there are no keys:
  * "duplicate_keys", "invalid" or "too_complex". */
 struct json_t *compare_json(struct bytes from, struct bytes to, struct line_method lines);
-/* Returns a LIST (diff/diff.h) without its `key`, or NULL to compare the lists as usual.
- * `plain` says that they would then be compared as one value. */
-typedef struct json_t *list_aligner(const struct json_t *from, const struct json_t *to,
-                                    bool plain);
-/* The same with the member `lists`, unless `align` is NULL. Only then is the result frozen. */
-struct json_t *compare_json_aligned(struct bytes from, struct bytes to,
-                                    struct line_method lines, list_aligner *align);
 /* Returns [KEY] for the metadata of two tensor files, each an object or NULL. It also returns
  * NULL if the result would be too large. */
 struct json_t *compare_metadata(const struct json_t *from, const struct json_t *to,

@@ -131,9 +131,9 @@ static void write_value(FILE *out, const json_t *value)
         }
         (void)fprintf(out, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
     } else if (json_array_size(value) > 0) {
-        for (size_t i = 0; i < json_array_size(value); i++) {
-            (void)fputs(i == 0 ? "[" : ", ", out);
-            write_value(out, json_array_get(value, i));
+        JSON_EACH (value, item) {
+            (void)fputs(item_at == 0 ? "[" : ", ", out);
+            write_value(out, item);
         }
         (void)fputc(']', out);
     } else if (json_object_size(value) > 0) {
@@ -175,7 +175,6 @@ static json_t *text_of(const json_t *value)
 
 struct walk {
     struct line_method lines;
-    list_aligner *align; /* or NULL */
     json_t *keys, *lists;
     int depth; /* the aligned lists around the path */
     char path[PATH_SIZE];
@@ -264,10 +263,10 @@ static bool compare_aligned(struct walk *walk, const json_t *from, const json_t 
     const size_t size = strlen(walk->path), left = sizeof walk->path - size;
     size_t moves = 0;
 
-    if (walk->align == NULL || walk->depth == ALIGNED_DEPTH_MAX || left < 16 ||
+    if (walk->lines.align == NULL || walk->depth == ALIGNED_DEPTH_MAX || left < 16 ||
         !json_is_array(from) || !json_is_array(to) || json_equal(from, to))
         return false;
-    json_t *list = walk->align(from, to, !has_parts(from) && !has_parts(to));
+    json_t *list = walk->lines.align(from, to, !has_parts(from) && !has_parts(to));
 
     if (json_array_append_new(walk->lists, list) != 0) return false;
     bool *kept = calloc(json_array_size(from) + 1, sizeof *kept);
@@ -321,14 +320,7 @@ static void compare_values(struct walk *walk, const json_t *from, const json_t *
 
 struct json_t *compare_json(struct bytes from, struct bytes to, struct line_method lines)
 {
-    return compare_json_aligned(from, to, lines, NULL);
-}
-
-struct json_t *compare_json_aligned(struct bytes from, struct bytes to,
-                                    struct line_method lines, list_aligner *align)
-{
-    struct walk walk = {
-        .lines = lines, .align = align, .keys = json_array(), .lists = json_array()};
+    struct walk walk = {.lines = lines, .keys = json_array(), .lists = json_array()};
     json_t *values = json_array();
     const char *problem = parse(from, values);
 

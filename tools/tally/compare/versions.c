@@ -193,13 +193,14 @@ struct json_t *versions_metadata(const struct version_pair *pair,
 
 /* ---- the weights ------------------------------------------------------------------------- */
 
+/* A text in UTF-16 has a secondary digest only because it resembles a binary file. */
 static bool holds_weights(const struct version_side *side,
-                          const struct tally_manifest_file *file)
+                          const struct tally_manifest_file *file, bool utf16)
 {
     return file != NULL &&
            (faults_are_weights(file->path) || tensor_file(side, file->path) != NULL ||
-            compare_hashes_meet(side->artifact->digests, side->artifact->digests_count,
-                                &file->digest, 1));
+            hash_among(&file->digest, side->artifact->digests,
+                       utf16 ? side->artifact->primary_count : side->artifact->digests_count));
 }
 
 /* The kinds of the files that differ. */
@@ -222,7 +223,7 @@ static struct changed changed_of(const struct version_pair *pair)
 
         changed.unseen |= change->gap.state != CONTENT_PRESENT;
         for (int k = SIDE_FROM; k <= SIDE_TO; k++) {
-            if (!holds_weights(&pair->sides[k], change->files[k])) continue;
+            if (!holds_weights(&pair->sides[k], change->files[k], change->utf16[k])) continue;
             changed.auxiliary |= auxiliary;
             changed.weights |= !auxiliary;
             changed.opaque |= !auxiliary && tensor_file(&pair->sides[k], change->path) == NULL;

@@ -43,6 +43,7 @@ struct file_change {
     /* The paths of the tensor files whose metadata is compared. If a version's only tensor file
      * has a new path, it is compared with the one that it replaces. */
     const char *headers[2];
+    bool utf16[2]; /* it is shown as a text in UTF-16; only the live diff sets this */
 };
 
 /* Zero it, open its sides, and call versions_compare(). */

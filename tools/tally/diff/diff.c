@@ -69,8 +69,9 @@ static json_t *change_of(const struct comparison *comparison, const struct file_
 
     return json_pack("{s:s, s:s, s:o*, s:o*, s:o, s:o*}", "path", change->path, "change",
                      compare_change(old != NULL, new != NULL), "from", entry_of(old), "to",
-                     entry_of(new), "content", diff_content(&comparison->pair, change, NULL),
-                     "metadata", metadata_of(comparison, change));
+                     entry_of(new), "content",
+                     diff_content(&comparison->pair, change, diff_lines), "metadata",
+                     metadata_of(comparison, change));
 }
 
 static json_t *files_of(const struct comparison *comparison)
@@ -194,6 +195,7 @@ static json_t *tensors_of(const struct comparison *comparison)
     return tensors;
 }
 
+/* Call files_of() first, which finds the texts in UTF-16. */
 static json_t *weights_json(const struct comparison *comparison)
 {
     const struct version_side *from = &comparison->pair.sides[SIDE_FROM],
@@ -292,8 +294,8 @@ static enum tally_err compare_sources(struct records records, const struct diff_
     enum tally_err err = open_comparison(records, query, old, new, &sources);
 
     if (err == TALLY_OK &&
-        json_object_update_new(runs_on, json_pack("{s:o, s:o}", "files", files_of(&sources),
-                                                  "weights", weights_json(&sources))) != 0)
+        (json_object_set_new(runs_on, "files", files_of(&sources)) != 0 ||
+         json_object_set_new(runs_on, "weights", weights_json(&sources)) != 0))
         err = TALLY_E_NO_MEMORY;
     close_comparison(&sources);
     return err;
@@ -315,8 +317,10 @@ enum tally_err diff_read(struct tally_client *client, const struct diff_query *q
 
         if (out_is(runs_on, "state", "same") || of_sources != NULL)
             versions_keep_prompt_files(&own.pair);
+        json_t *files = files_of(&own);
+
         diff = json_pack("{s:o*, s:o, s:o, s:o, s:o*, s:O*}", "from", name_of(query->from),
-                         "to", name_of(query->to), "files", files_of(&own), "weights",
+                         "to", name_of(query->to), "files", files, "weights",
                          out_is(of_sources, "state", "same") ? json_incref(of_sources)
                                                              : weights_json(&own),
                          "hosted", hosted_of(from->hosted, to->hosted), "runs_on", runs_on);

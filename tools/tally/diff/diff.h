@@ -30,7 +30,8 @@
  *       It compares the plain texts, and is absent if it would add nothing to `content`. A
  *       plain text is the file decoded, without one leading U+FEFF, and with "\n" for each line
  *       end. "\r\n" and "\n" are line ends, and so is "\r" in a text without any "\n". It has
- *       `json` if it has both texts and `path` ends with ".json".
+ *       `json` if it has both texts and `path` ends with ".json". An "unknown" view with
+ *       `from_path` is that of a renamed file whose SHA-256 is the same.
  *   FORM     {encoding, bom: true | false, line_ends: [{end: "LF" | "CRLF" | "CR", lines}]}
  *       With the plain text, it determines the file's bytes. `line_ends` counts consecutive
  *       lines with the same end. `encoding` is "UTF-8", "UTF-16LE", "UTF-16BE" or

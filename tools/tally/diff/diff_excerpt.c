@@ -115,14 +115,6 @@ static bool add_words(const json_t *hunk, json_t *hunks)
     return good;
 }
 
-static size_t count_runs(const json_t *hunk, const char *op)
-{
-    size_t count = 0;
-
-    JSON_EACH (json_object_get(hunk, "runs"), run) count += out_is(run, "op", op);
-    return count;
-}
-
 size_t diff_excerpt(json_t *part)
 {
     const char *from = out_text_in(part, "from"), *to = out_text_in(part, "to");
@@ -142,10 +134,14 @@ size_t diff_excerpt(json_t *part)
     json_t *hunks = json_array();
 
     JSON_EACH (json_object_get(part, "hunks"), hunk) {
-        if (count_runs(hunk, "-") == 0 || count_runs(hunk, "+") == 0 || !add_words(hunk, hunks))
+        const json_t *own = json_object_get(hunk, "runs");
+
+        if (out_find(own, "op", "-") == NULL || out_find(own, "op", "+") == NULL ||
+            !add_words(hunk, hunks))
             (void)json_array_append(hunks, hunk);
     }
-    JSON_EACH (hunks, hunk) runs += count_runs(hunk, "-") + count_runs(hunk, "+");
+    JSON_EACH (hunks, hunk)
+        JSON_EACH (json_object_get(hunk, "runs"), run) runs += !out_is(run, "op", " ");
     (void)json_object_set_new(part, "hunks", hunks);
     return runs + !out_is(part, "from", "") + !out_is(part, "to", "");
 }

@@ -10,26 +10,26 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
+#include "crypto/hash.h"
 #include "diff/diff_work.h"
 
 enum {
     NEIGHBOURS = 32,     /* on each side, among the texts that have no equal */
-    CHOICES = 4,         /* the best of them, from which a partner is chosen */
     UNEQUAL_MAX = 4096,  /* with more such new texts, similar ones are not sought */
-    ID_SIZE = 8,         /* hexadecimal digits and a newline */
+    ID_SIZE = 17,        /* hexadecimal digits and a newline */
     PLAIN_SIZE_MAX = 120 /* bytes of a list of plain values that is shown as one value */
 };
 
 struct item {
-    size_t id, next;   /* equal texts share an id; the next old one with that id, plus 1 */
+    const char *text;
     uint32_t *phrases; /* a hash of each pair of consecutive words, in order of value */
     size_t phrase_count;
     bool paired;
 };
 
 struct matching {
-    const json_t *texts[2];
     struct item *items[2];
+    size_t counts[2];
     json_int_t *from;
     struct arena *arena;
 };
@@ -48,41 +48,29 @@ static void pair(struct matching *matching, size_t old, size_t new)
 
 /* ---- equal texts ------------------------------------------------------------------------- */
 
-/* Returns a line for each text of a side, with its id; no data without memory. */
-static struct bytes number_texts(struct matching *matching, int side, json_t *ids)
+/* Fills the items of a side. Returns a line with the hash of each; no data without memory. */
+static struct bytes read_side(struct matching *matching, int side, const json_t *texts)
 {
-    const size_t count = json_array_size(matching->texts[side]);
-    char *lines = arena_alloc(matching->arena, count * ID_SIZE + 1);
+    const size_t count = matching->counts[side] = json_array_size(texts);
+    struct item *items = arena_zalloc(matching->arena, count, sizeof *items);
+    char *lines = items == NULL ? NULL : arena_alloc(matching->arena, count * ID_SIZE + 1);
+    struct tally_hash hash;
 
     for (size_t i = 0; lines != NULL && i < count; i++) {
-        const char *text = json_string_value(json_array_get(matching->texts[side], i));
-        json_t *id = json_object_get(ids, text);
-
-        if (id == NULL &&
-            json_object_set_new_nocheck(
-                ids, text, id = json_integer((json_int_t)json_object_size(ids))) != 0)
-            return (struct bytes){0};
-        matching->items[side][i].id = (size_t)json_integer_value(id);
-        (void)snprintf(lines + i * ID_SIZE, ID_SIZE + 1, "%07x\n",
-                       (unsigned)matching->items[side][i].id & 0xfffffffU);
+        items[i].text = json_string_value(json_array_get(texts, i));
+        hash_sha256(items[i].text, strlen(items[i].text), &hash);
+        (void)snprintf(lines + i * ID_SIZE, ID_SIZE + 1, "%.*s\n", ID_SIZE - 1,
+                       OUT_HEX(hash.bytes));
     }
+    matching->items[side] = items;
     return bytes_of(lines, count * ID_SIZE);
 }
 
 /* The line diff pairs those that keep their order, which matters if a text occurs often. */
-static bool pair_equal(struct matching *matching, size_t old_count, size_t new_count)
+static void pair_in_order(struct matching *matching, json_t *hunks)
 {
-    json_t *ids = json_object();
-    const struct bytes from = number_texts(matching, 0, ids),
-                       to = number_texts(matching, 1, ids);
-    size_t *first = arena_zalloc(matching->arena, json_object_size(ids), sizeof *first);
     size_t old = 0, new = 0;
 
-    json_decref(ids);
-    if (from.data == NULL || to.data == NULL || first == NULL) return false;
-    json_t *hunks = diff_lines.hunks(NULL, from, to);
-
-    if (hunks == NULL) return false;
     JSON_EACH (hunks, hunk) {
         while ((long long)old + 1 < out_number_in(hunk, "from_line"))
             pair(matching, old++, new ++);
@@ -94,21 +82,26 @@ static bool pair_equal(struct matching *matching, size_t old_count, size_t new_c
             }
         }
     }
-    json_decref(hunks);
-    while (old < old_count && new < new_count) pair(matching, old++, new ++);
-    for (struct item *item = matching->items[0] + old_count; old_count > 0; old_count--) {
-        if ((--item)->paired) continue;
-        item->next = first[item->id];
-        first[item->id] = old_count;
-    }
-    for (size_t i = 0; i < new_count; i++) {
-        size_t *equal = &first[matching->items[1][i].id];
+    while (old < matching->counts[0] && new < matching->counts[1])
+        pair(matching, old++, new ++);
+}
 
-        if (*equal == 0 || matching->items[1][i].paired) continue;
-        pair(matching, *equal - 1, i);
-        *equal = matching->items[0][*equal - 1].next;
+static void pair_equal(struct matching *matching)
+{
+    json_t *left = json_object(); /* text -> the old indexes without a partner, descending */
+
+    for (size_t i = matching->counts[0]; i-- > 0;)
+        if (!matching->items[0][i].paired)
+            out_append(left, matching->items[0][i].text, out_json_number(i));
+    for (size_t i = 0; i < matching->counts[1]; i++) {
+        json_t *equal = json_object_get(left, matching->items[1][i].text);
+        const size_t count = json_array_size(equal);
+
+        if (count == 0 || matching->items[1][i].paired) continue;
+        pair(matching, (size_t)json_integer_value(json_array_get(equal, count - 1)), i);
+        (void)json_array_remove(equal, count - 1);
     }
-    return true;
+    json_decref(left);
 }
 
 /* ---- similar texts ----------------------------------------------------------------------- */
@@ -121,18 +114,19 @@ static int by_value(const void *a, const void *b)
 }
 
 /* A character of three or more bytes begins a word, as many such scripts have no spaces. */
-static bool find_phrases(const json_t *text, struct arena *arena, struct item *item)
+static bool find_phrases(struct item *item, struct arena *arena)
 {
-    const uint8_t *at = (const uint8_t *)json_string_value(text);
+    const uint8_t *at = (const uint8_t *)item->text;
+    const size_t capacity = strlen(item->text) / 2 + 1;
     uint32_t word = 0, before = 0;
 
-    item->phrases = arena_zalloc(arena, json_string_length(text) / 2 + 1, sizeof(uint32_t));
+    item->phrases = arena_zalloc(arena, capacity, sizeof(uint32_t));
     if (item->phrases == NULL) return false;
     do {
         const bool is_letter = *at >= 0x80 || isalnum(*at);
 
         if (word != 0 && (!is_letter || *at >= 0xe0)) {
-            if (item->phrase_count <= json_string_length(text) / 2)
+            if (item->phrase_count < capacity)
                 item->phrases[item->phrase_count++] = before * 31 + word;
             before = word;
             word = 0;
@@ -171,62 +165,53 @@ static int best_first(const void *a, const void *b)
 static bool pair_similar(struct matching *matching)
 {
     uint32_t *left[2], counts[2] = {0, 0};
+    size_t count = 0;
 
     for (int side = 0; side < 2; side++) {
-        left[side] = arena_zalloc(matching->arena, json_array_size(matching->texts[side]),
-                                  sizeof(uint32_t));
-        if (left[side] == NULL) return false;
-        JSON_EACH (matching->texts[side], text) {
-            if (matching->items[side][text_at].paired) continue;
-            if (!find_phrases(text, matching->arena, &matching->items[side][text_at]))
+        left[side] = arena_zalloc(matching->arena, matching->counts[side], sizeof(uint32_t));
+        for (uint32_t i = 0; i < matching->counts[side]; i++) {
+            if (matching->items[side][i].paired) continue;
+            if (left[side] == NULL || !find_phrases(&matching->items[side][i], matching->arena))
                 return false;
-            left[side][counts[side]++] = (uint32_t)text_at;
+            left[side][counts[side]++] = i;
         }
     }
     if (counts[1] > UNEQUAL_MAX) return true;
-    const size_t count = (size_t)counts[1] * CHOICES;
-    struct candidate *best = arena_zalloc(matching->arena, count, sizeof *best);
+    struct candidate *all =
+        arena_zalloc(matching->arena, (size_t)counts[1] * (2 * NEIGHBOURS + 1), sizeof *all);
 
-    if (best == NULL) return false;
+    if (all == NULL) return false;
     for (size_t i = 0; i < counts[1]; i++) {
         for (size_t k = i > NEIGHBOURS ? i - NEIGHBOURS : 0;
              k < counts[0] && k <= i + NEIGHBOURS; k++) {
             const uint32_t old = left[0][k], new = left[1][i];
-            struct candidate one = {
-                similarity(&matching->items[0][old], &matching->items[1][new]),
-                old > new ? old - new : new - old, old, new};
+            const double score = similarity(&matching->items[0][old], &matching->items[1][new]);
 
-            for (size_t n = i * CHOICES; one.score >= 0.5 && n < (i + 1) * CHOICES; n++) {
-                const struct candidate other = best[n];
-
-                if (best_first(&one, &other) > 0) continue;
-                best[n] = one;
-                one = other;
-            }
+            if (score >= 0.5)
+                all[count++] =
+                    (struct candidate){score, old > new ? old - new : new - old, old, new};
         }
     }
-    qsort(best, count, sizeof *best, best_first);
-    for (size_t i = 0; i < count && best[i].score > 0; i++)
-        pair(matching, best[i].old, best[i].new);
+    qsort(all, count, sizeof *all, best_first);
+    for (size_t i = 0; i < count; i++) pair(matching, all[i].old, all[i].new);
     return true;
 }
 
 json_int_t *diff_match(const json_t *old, const json_t *new, struct arena *arena)
 {
-    const size_t old_count = json_array_size(old), new_count = json_array_size(new);
-    struct matching matching = {{old, new},
-                                {arena_zalloc(arena, old_count, sizeof(struct item)),
-                                 arena_zalloc(arena, new_count, sizeof(struct item))},
-                                arena_zalloc(arena, new_count, sizeof(json_int_t)),
-                                arena};
+    struct matching matching = {
+        .from = arena_zalloc(arena, json_array_size(new), sizeof(json_int_t)), .arena = arena};
+    const struct bytes from = read_side(&matching, 0, old), to = read_side(&matching, 1, new);
+    json_t *hunks = matching.from == NULL || from.data == NULL || to.data == NULL
+                        ? NULL
+                        : diff_lines.hunks(NULL, from, to);
 
-    if (matching.items[0] == NULL || matching.items[1] == NULL || matching.from == NULL)
-        return NULL;
-    for (size_t i = 0; i < new_count; i++) matching.from[i] = -1;
-    if (old_count == 0 || new_count == 0) return matching.from;
-    return pair_equal(&matching, old_count, new_count) && pair_similar(&matching)
-               ? matching.from
-               : NULL;
+    if (hunks == NULL) return NULL;
+    for (size_t i = 0; i < matching.counts[1]; i++) matching.from[i] = -1;
+    pair_in_order(&matching, hunks);
+    json_decref(hunks);
+    pair_equal(&matching);
+    return matching.counts[0] == 0 || pair_similar(&matching) ? matching.from : NULL;
 }
 
 /* ---- lists ------------------------------------------------------------------------------- */

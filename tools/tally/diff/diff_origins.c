@@ -490,13 +490,11 @@ static bool is_by_other(const struct search *search, const struct event *event)
 static enum tally_err take_completed(void *context, const struct history_event *item)
 {
     const struct search *search = context;
-    const json_t *names = json_object_get(search->dossier, "same_weights");
-    char root[OUT_HEX_SIZE];
-    bool same = strcmp(out_hex(item->event.run_completed.output_root.bytes, root),
-                       out_text_in(search->dossier, "manifest_root")) == 0;
+    const char *root = OUT_HEX(item->event.run_completed.output_root.bytes);
+    const bool same = out_is(search->dossier, "manifest_root", root) ||
+                      out_find(json_object_get(search->dossier, "same_weights"),
+                               "manifest_root", root) != NULL;
 
-    for (size_t i = 0; i < json_array_size(names) && !same; i++)
-        same = strcmp(root, out_text_in(json_array_get(names, i), "manifest_root")) == 0;
     if (same && is_by_other(search, &item->event) &&
         strcmp(item->event.subject, search->own->started->event.subject) != 0)
         (void)json_array_append_new(search->found, json_string(item->event.subject));

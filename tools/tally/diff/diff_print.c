@@ -8,7 +8,6 @@
 
 #include <jansson.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
@@ -31,8 +30,7 @@ enum {
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
     FILES_MAX = 200,
-    LINE_ENDS_MAX = 6, /* ranges of lines */
-    VALUE_MAX = 300,   /* characters of a hyper-parameter */
+    VALUE_MAX = 300, /* characters of a hyper-parameter */
 };
 
 struct printer {
@@ -77,19 +75,11 @@ static json_t *why_unknown(const json_t *diff, const json_t *part)
 
 /* ---- the summary --------------------------------------------------------------------- */
 
-static size_t count_of(const json_t *changes, const char *change)
+static size_t count_of(const json_t *items, const char *key, const char *word)
 {
     size_t count = 0;
 
-    JSON_EACH (changes, item) count += out_is(item, "change", change);
-    return count;
-}
-
-static size_t count_renamed(const json_t *files)
-{
-    size_t count = 0;
-
-    JSON_EACH (files, file) count += !out_is(file, "renamed_to", "");
+    JSON_EACH (items, item) count += out_is(item, key, word);
     return count;
 }
 
@@ -107,7 +97,7 @@ static json_t *files_summary(const json_t *diff)
 {
     const json_t *files = json_object_get(diff, "files"),
                  *changes = json_object_get(files, "changes");
-    const size_t renamed = count_renamed(changes);
+    const size_t renamed = json_array_size(changes) - count_of(changes, "renamed_to", "");
     char line[256];
     struct text text = text_begin(line, sizeof line);
 
@@ -128,10 +118,10 @@ static json_t *files_summary(const json_t *diff)
         json_decref(why);
         return summary;
     }
-    put_count(&text, count_of(changes, "changed"), "changed");
+    put_count(&text, count_of(changes, "change", "changed"), "changed");
     put_count(&text, renamed, "renamed");
-    put_count(&text, count_of(changes, "added") - renamed, "added");
-    put_count(&text, count_of(changes, "removed") - renamed, "removed");
+    put_count(&text, count_of(changes, "change", "added") - renamed, "added");
+    put_count(&text, count_of(changes, "change", "removed") - renamed, "removed");
     put_count(&text, (size_t)out_number_in(files, "unchanged"), "identical");
     return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
 }
@@ -296,18 +286,13 @@ static void end_part(struct printer *printer)
 /* A removed line has its old number, and any other its new one. */
 static void print_hunks(struct printer *printer, const json_t *hunks)
 {
-    const json_t *hunk = NULL, *run = NULL;
-    size_t i = 0, k = 0;
-
-    json_array_foreach(hunks, i, hunk)
-    {
+    JSON_EACH (hunks, hunk) {
         long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
 
-        if (i > 0 && printer->run_rows == 0) say(printer, "", "...");
+        if (hunk_at > 0 && printer->run_rows == 0) say(printer, "", "...");
         if (json_object_get(hunk, "coarse") != NULL)
             say(printer, "", "these lines are shown as replaced, although some may be equal");
-        json_array_foreach(json_object_get(hunk, "runs"), k, run)
-        {
+        JSON_EACH (json_object_get(hunk, "runs"), run) {
             const char op = out_text_in(run, "op")[0];
             const long long count =
                 put_text(printer, op == '-' ? from : to, op, out_text_in(run, "text"), true);
@@ -373,49 +358,33 @@ static void print_metadata(struct printer *printer, const json_t *metadata)
     print_keys(printer, keys);
 }
 
-/* Describes a FORM, as in "UTF-8, LF line ends". Returns false if it leaves some out. */
-static bool describe_form(const json_t *form, size_t ends_max, struct text *text)
+/* Describes a FORM, as in "UTF-8, LF line ends". Returns whether its line ends are mixed. */
+static bool describe_form(const json_t *form, char to[DIFF_LINE_SIZE])
 {
     const json_t *ends = json_object_get(form, "line_ends");
-    long long line = 1;
+    const bool mixed = json_array_size(ends) > 1;
 
-    text_put(text, "%s%s%s", out_text_in(form, "encoding"),
-             out_is(form, "encoding", "Windows-1252") ? " (assumed)" : "",
-             json_is_true(json_object_get(form, "bom")) ? " with a byte order mark" : "");
-    JSON_EACH (ends, run) {
-        if (run_at == ends_max) return false;
-        text_put(text, ", %s line ends", out_text_in(run, "end"));
-        if (json_array_size(ends) > 1) text_put(text, " from line %lld", line);
-        line += out_number_in(run, "lines");
-    }
-    return true;
+    (void)snprintf(to, DIFF_LINE_SIZE, "%s%s%s, %s line ends", out_text_in(form, "encoding"),
+                   out_is(form, "encoding", "Windows-1252") ? " (assumed)" : "",
+                   out_true_in(form, "bom") ? " with a byte order mark" : "",
+                   mixed ? "mixed" : value_in(json_array_get(ends, 0), "end", "no"));
+    return mixed;
 }
 
 /* Says how the file is saved, unless both versions have the same ordinary form. */
-static void print_forms(struct printer *printer, const json_t *view)
+static void print_forms(struct printer *printer, const json_t *from, const json_t *to)
 {
-    const json_t *forms[2] = {json_object_get(view, "from"), json_object_get(view, "to")};
-    const size_t size = 64 * (2 + json_array_size(json_object_get(forms[0], "line_ends")) +
-                              json_array_size(json_object_get(forms[1], "line_ends")));
-    char *old = malloc(2 * size);
-    bool whole = old != NULL;
+    char old[DIFF_LINE_SIZE], new[DIFF_LINE_SIZE];
 
-    for (int i = 0; old != NULL && i < 2; i++) {
-        struct text text = text_begin(old + (size_t)i * size, size);
+    if (from == NULL && to == NULL) return;
+    (void)describe_form(from == NULL ? to : from, old);
+    const bool mixed = describe_form(to == NULL ? from : to, new);
 
-        whole &= describe_form(forms[i],
-                               printer->form == DIFF_REVIEW ? LINE_ENDS_MAX : SIZE_MAX, &text);
-    }
-    if (old != NULL) {
-        const char *new = old + size;
-
-        if (forms[0] != NULL && forms[1] != NULL && strcmp(old, new) != 0)
-            say(printer, "", "it is now saved as %s; before, as %s", new, old);
-        else if (forms[0] == NULL || forms[1] == NULL || !whole || !text_begins(new, "UTF-8"))
-            say(printer, "", "it is saved as %s", forms[1] == NULL ? old : new);
-    }
-    if (!whole) put_command(printer, "cut", "the line ends vary further; to see all", "");
-    free(old);
+    if (strcmp(old, new) != 0)
+        say(printer, "", "it is now saved as %s; before, as %s", new, old);
+    else if (from == NULL || to == NULL || mixed || !text_begins(new, "UTF-8"))
+        say(printer, "", "it is saved as %s", new);
+    if (mixed) put_command(printer, "", "to see the end of each line", " --json");
 }
 
 static bool fits(struct printer trial, const json_t *content, const json_t *metadata)
@@ -475,11 +444,15 @@ static void print_file(struct printer *printer, const json_t *file, size_t rows)
     else
         say(printer, change, "%s (%lld bytes)", path,
             out_number_in(to == NULL ? from : to, "size"));
+    if (renamed != NULL && hunks == NULL) {
+        say(printer, "", "its bytes are the same");
+        return;
+    }
     if (out_is(content, "reason", "binary") && json_object_get(content, "new_text") == NULL)
         say(printer, "", "cannot show the file, because it is not text");
     else if (out_is(content, "state", "unknown"))
         say_unknown(printer, "", "cannot show the file, because its content in", content);
-    if (json_object_get(file, "view") != NULL) print_forms(printer, content);
+    print_forms(printer, json_object_get(content, "from"), json_object_get(content, "to"));
     if (hunks != NULL && json_array_size(hunks) == 0 && !is_new && to != NULL)
         say(printer, "", "its text is the same");
     else if (printer->form == DIFF_REVIEW && is_new && hunks != NULL &&
@@ -503,7 +476,7 @@ static int priority_of(const json_t *file)
 /* Each file has an equal share of the rows, and may use what the earlier ones have left. */
 static void print_files(struct printer *printer, const json_t *files)
 {
-    const size_t count = json_array_size(files) - count_renamed(files);
+    const size_t count = count_of(files, "renamed_to", "");
     const bool too_many = printer->form == DIFF_REVIEW && count > FILES_MAX;
     const size_t share = ROWS_MAX / max_u64(count, 1);
     size_t done = 0;
@@ -531,9 +504,8 @@ static void put_form(struct text *text, const char *before, const json_t *form)
 
     if (form == NULL) return;
     text_put(text, "%s%.64s [", before, out_text_in(form, "dtype"));
-    for (size_t i = 0; i < json_array_size(shape); i++)
-        text_put(text, "%s%lld", i == 0 ? "" : ", ",
-                 (long long)json_integer_value(json_array_get(shape, i)));
+    JSON_EACH (shape, size)
+        text_put(text, "%s%lld", size_at == 0 ? "" : ", ", json_integer_value(size));
     text_put(text, "]");
 }
 
@@ -559,8 +531,8 @@ static void print_tensors(struct printer *printer, const json_t *tensors)
         say_unknown(printer, "tensors", "cannot compare them, because the list of", tensors);
         return;
     }
-    put_count(&counts, count_of(changes, "added"), "added");
-    put_count(&counts, count_of(changes, "removed"), "removed");
+    put_count(&counts, count_of(changes, "change", "added"), "added");
+    put_count(&counts, count_of(changes, "change", "removed"), "removed");
     put_count(&counts, count_differing(changes, "shape"), "reshaped");
     put_count(&counts, count_differing(changes, "dtype"), "with another precision");
     put_count(&counts, (size_t)out_number_in(tensors, "other_values"),
@@ -667,9 +639,9 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
 
 static void print_settings(struct output *output, const json_t *part)
 {
-    const json_t *keys = json_object_get(part, "keys");
-
-    JSON_EACH (keys, key) {
+    out_line(output, "", "the hyper-parameters differ%s%s",
+             out_is(part, "reason", "") ? ":" : " as files, but ", out_text_in(part, "reason"));
+    JSON_EACH (json_object_get(part, "keys"), key) {
         const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
                    *to = value_in(key, "to", "(absent)");
         const bool cut =
@@ -690,19 +662,13 @@ static const char *name_of(const json_t *part)
 
 static void print_part(struct output *output, const json_t *part)
 {
-    if (out_is(part, "state", "unknown")) {
-        out_line(output, "", "%s: %s -> %s", name_of(part),
-                 value_in(part, "from", "(not recorded)"),
-                 value_in(part, "to", "(not recorded)"));
-    } else if (out_is(part, "what", "hyper_parameters")) {
-        out_line(output, "", "the hyper-parameters differ%s%s",
-                 out_is(part, "reason", "") ? ":" : " as files, but ",
-                 out_text_in(part, "reason"));
+    const char *absent = out_is(part, "state", "unknown") ? "(not recorded)" : "(none)";
+
+    if (out_is(part, "what", "hyper_parameters") && !out_is(part, "state", "unknown"))
         print_settings(output, part);
-    } else {
-        out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", "(none)"),
-                 value_in(part, "to", "(none)"));
-    }
+    else
+        out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", absent),
+                 value_in(part, "to", absent));
 }
 
 /* The parts that are the same share one line, and so do those that neither run records. */
@@ -732,9 +698,7 @@ static void print_training(struct output *output, const json_t *training)
 {
     const json_t *from = json_object_get(training, "from"),
                  *to = json_object_get(training, "to");
-    const json_t *missing = json_object_get(training, "missing"),
-                 *reproduced = json_object_get(training, "reproduced"),
-                 *limits = json_object_get(training, "limits");
+    const json_t *missing = to == NULL ? NULL : json_object_get(training, "missing");
     char line[DIFF_LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
@@ -749,16 +713,16 @@ static void print_training(struct output *output, const json_t *training)
         out_line(output, "  training", "%s -> %s", out_text_in(from, "subject"),
                  out_text_in(to, "subject"));
     print_parts(output, training);
-    for (size_t i = 0; to != NULL && i < json_array_size(missing); i++)
-        text_put(&text, "%s%s", i == 0 ? "" : ", ",
-                 json_string_value(json_array_get(missing, i)));
+    JSON_EACH (missing, item)
+        text_put(&text, "%s%s", item_at == 0 ? "" : ", ", json_string_value(item));
     if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
-    JSON_EACH (reproduced, run) {
+    JSON_EACH (json_object_get(training, "reproduced"), run) {
         out_line(output, "  repeated",
                  "%s, who is not an author, recorded %s with the same inputs and weights at %s",
                  out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
     }
-    JSON_EACH (limits, item) out_line(output, "  note", "%s", json_string_value(item));
+    JSON_EACH (json_object_get(training, "limits"), item)
+        out_line(output, "  note", "%s", json_string_value(item));
 }
 
 void diff_print_origins(struct output *output, const json_t *diff)

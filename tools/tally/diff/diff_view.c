@@ -6,6 +6,8 @@
 #include "artifact/file_names.h"
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "crypto/hash.h"
 #include "diff/diff_work.h"
 
 /* The entries of all `line_ends` of a diff. A file that needs more has no view. */
@@ -13,7 +15,7 @@ enum { LINE_ENDS_MAX = 64 * 1024 };
 
 /* If only the old text is unknown, the new one is still worth reading. */
 json_t *diff_content(const struct version_pair *pair, const struct file_change *change,
-                     list_aligner *align)
+                     struct line_method lines)
 {
     const struct bytes old = change->texts[SIDE_FROM], new = change->texts[SIDE_TO];
     const bool in_both = change->files[SIDE_FROM] != NULL && change->files[SIDE_TO] != NULL;
@@ -25,11 +27,10 @@ json_t *diff_content(const struct version_pair *pair, const struct file_change *
             content_state_word(change->gap.state), "side", of_old ? "from" : "to", "new_text",
             in_both && of_old ? json_stringn((const char *)new.data, new.size) : NULL);
     json_t *content =
-        json_pack("{s:s, s:o}", "state", "shown", "hunks", diff_lines.hunks(NULL, old, new));
+        json_pack("{s:s, s:o}", "state", "shown", "hunks", lines.hunks(NULL, old, new));
 
     if (in_both && faults_ends(change->path, ".json"))
-        (void)json_object_update_new(content,
-                                     compare_json_aligned(old, new, diff_lines, align));
+        (void)json_object_update_new(content, compare_json(old, new, lines));
     return content;
 }
 
@@ -89,7 +90,8 @@ static enum content_state read_plain(struct contents *contents, struct view *vie
     return view->forms[side] == NULL ? CONTENT_TOO_LARGE : CONTENT_PRESENT;
 }
 
-/* Moves the old text of each renamed file to the view of its successor. */
+/* Moves the old text of each renamed file to the view of its successor. A file without a text
+ * is represented by its SHA-256, and is paired only with an equal one. */
 static bool find_renames(struct view *views, json_t *changes, struct arena *arena)
 {
     const size_t count = json_array_size(changes);
@@ -100,12 +102,12 @@ static bool find_renames(struct view *views, json_t *changes, struct arena *aren
         const struct file_change *plain = &views[i].plain;
         const int side = plain->files[SIDE_FROM] == NULL ? SIDE_TO : SIDE_FROM;
 
-        if (plain->files[!side] != NULL || plain->gap.state != CONTENT_PRESENT ||
-            plain->texts[side].size == 0)
-            continue;
+        if (plain->files[!side] != NULL || plain->files[side]->size == 0) continue;
         places[2 * json_array_size(texts[side]) + (size_t)side] = i;
-        (void)json_array_append_new(texts[side],
-                                    json_string_nocheck((const char *)plain->texts[side].data));
+        (void)json_array_append_new(
+            texts[side], json_string_nocheck(views[i].forms[side] == NULL
+                                                 ? OUT_HEX(plain->files[side]->digest.bytes)
+                                                 : (const char *)plain->texts[side].data));
     }
     const json_int_t *from = diff_match(texts[SIDE_FROM], texts[SIDE_TO], arena);
     bool good = places != NULL && from != NULL;
@@ -114,6 +116,10 @@ static bool find_renames(struct view *views, json_t *changes, struct arena *aren
         if (from[i] < 0) continue;
         struct view *old = &views[places[2 * from[i]]], *new = &views[places[2 * i + 1]];
 
+        if ((old->forms[SIDE_FROM] == NULL || new->forms[SIDE_TO] == NULL) &&
+            !hash_equal(&old->plain.files[SIDE_FROM]->digest,
+                        &new->plain.files[SIDE_TO]->digest))
+            continue;
         new->plain.files[SIDE_FROM] = old->plain.files[SIDE_FROM];
         new->plain.texts[SIDE_FROM] = old->plain.texts[SIDE_FROM];
         new->forms[SIDE_FROM] = json_incref(old->forms[SIDE_FROM]);
@@ -130,14 +136,15 @@ static bool find_renames(struct view *views, json_t *changes, struct arena *aren
 static bool add_view(const struct version_pair *pair, const struct view *view, json_t *file)
 {
     const struct tally_manifest_file *old = view->plain.files[SIDE_FROM];
-    const json_t *keys = json_object_get(json_object_get(file, "content"), "keys");
+    const json_t *content = json_object_get(file, "content");
 
-    if (!view->differs && json_object_get(json_object_get(file, "content"), "json") == NULL)
-        return true;
-    json_t *shown = diff_content(pair, &view->plain, diff_align_lists);
-    const json_t *aligned = json_object_get(shown, "keys");
+    if (!view->differs && out_is(content, "json", "")) return true;
+    json_t *shown = diff_content(
+        pair, &view->plain, (struct line_method){diff_lines.hunks, NULL, diff_align_lists});
+    const json_t *keys = json_object_get(shown, "keys");
 
-    if (!view->differs && (aligned == NULL || json_equal(aligned, keys))) {
+    if (!view->differs &&
+        (keys == NULL || json_equal(keys, json_object_get(content, "keys")))) {
         json_decref(shown);
         return true;
     }
@@ -162,11 +169,13 @@ bool diff_add_views(const struct version_pair *pair, json_t *changes)
 
         *plain = pair->changes[i];
         plain->gap.state = CONTENT_PRESENT;
-        for (int k = SIDE_TO; k >= SIDE_FROM && plain->gap.state == CONTENT_PRESENT; k--)
-            if (plain->files[k] != NULL)
-                plain->gap = (struct version_gap){
-                    read_plain(pair->sides[k].contents, &views[i], k, &room, arena),
-                    &pair->sides[k]};
+        for (int k = SIDE_TO; k >= SIDE_FROM && plain->gap.state == CONTENT_PRESENT; k--) {
+            if (plain->files[k] == NULL) continue;
+            plain->gap.state = read_plain(pair->sides[k].contents, &views[i], k, &room, arena);
+            plain->gap.side = &pair->sides[k];
+            pair->changes[i].utf16[k] =
+                text_begins(out_text_in(views[i].forms[k], "encoding"), "UTF-16");
+        }
         if (plain->gap.state == CONTENT_PRESENT) continue;
         /* Without the old text, a view is of use only if it decodes the new one. */
         views[i].differs = views[i].forms[SIDE_TO] != NULL &&

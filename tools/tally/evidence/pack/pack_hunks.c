@@ -67,7 +67,7 @@ static json_t *hunks_of(void *context, struct bytes from, struct bytes to)
 
 struct line_method pack_hunks_method(struct pack_hunks *hunks)
 {
-    return (struct line_method){hunks_of, hunks};
+    return (struct line_method){.hunks = hunks_of, .context = hunks};
 }
 
 enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct arena *arena,

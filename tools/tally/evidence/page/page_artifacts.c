@@ -523,7 +523,7 @@ static void put_comparison(struct page *page, struct version_pair *own,
                          of_sources = sources == SOURCES_COMPARED ? verdict_of(below) : verdict;
     struct view view = {.to = page->to,
                         .lines = page->pack->edition == 3
-                                     ? (struct line_method){hunks_by_table, NULL}
+                                     ? (struct line_method){.hunks = hunks_by_table}
                                      : pack_hunks_method(page->pack->hunks)};
 
     if (sources == SOURCES_SAME || sources == SOURCES_COMPARED) versions_keep_prompt_files(own);
