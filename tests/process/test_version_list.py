@@ -2,6 +2,7 @@
 """Goal: `request`, `approve` and `promote` with --list record exactly what their tables show, and
 all three say what the policy still needs. Method: lists of versions in a sandbox."""
 
+import json
 import os
 import pty
 import re
@@ -209,6 +210,17 @@ def waits():
         check(any(re.search(r"the wait ends in (1d|23h\d+m)$", need) for need in row["needs"]), row)
 
 
+def one_further_threshold():
+    metrics = [{"name": f"m{i}", "at_least": 1} for i in range(7)]
+    rule = {"id": 2904, "require": "seven", "events": ["stage.transitioned"]}
+    rule["clauses"] = [{"evidence": {"kind": "quality", "suite": "s", "metrics": metrics}}]
+    with open("policy.yaml", "a", encoding="utf-8") as policy:
+        policy.write(f"  - {json.dumps(rule)}\n")
+    tally("policy publish --key=alice --with=bob --policy=sandbox --file=policy.yaml")
+    shown = tally("request --key=alice --version=slow/1 --environment=production").text
+    check(re.search(r"1 more threshold\b", shown), shown)
+
+
 def mistyped_key():
     for line in "approve --version=a/1", "promote --list=list.csv", "pending":
         result = run(TALLY, *line.split(), "--key=bobb")
@@ -375,6 +387,7 @@ def main():
             warnings_at_a_decision()
             next_step()
             waits()
+            one_further_threshold()
             mistyped_key()
             unknown_environment()
         finally:

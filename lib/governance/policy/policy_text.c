@@ -219,6 +219,8 @@ static void put_age(struct text *text, uint64_t max_age_ms)
 
 /* ---- clauses --------------------------------------------------------------------------- */
 
+/* A client recognises this clause by its text (client/read/demands.c), also in the responses of
+ * released nodes. Its wording must therefore not change. */
 static void put_approvals(struct text *text, const struct policy *policy,
                           const struct policy_approvals *clause)
 {
@@ -244,7 +246,8 @@ static void put_thresholds(struct text *text, const struct thresholds *threshold
         text_put(text, "%s %s", i == 0 ? "" : " and",
                  threshold_text(&thresholds->items[i], one));
     if (thresholds->count > SHOWN_MAX)
-        text_put(text, " and meets %u more thresholds", thresholds->count - SHOWN_MAX);
+        text_put(text, " and meets %u more threshold%s", thresholds->count - SHOWN_MAX,
+                 thresholds->count == SHOWN_MAX + 1 ? "" : "s");
 }
 
 static void put_evidence(struct text *text, const struct policy *policy,
@@ -294,7 +297,7 @@ static void put_monitor(struct text *text, const struct policy_monitor *clause)
 {
     char threshold[THRESHOLD_TEXT_SIZE];
 
-    text_put(text, "a %s report to count as a breach unless it has",
+    text_put(text, "every %s report to count as a breach unless it has",
              policy_word_text(POLICY_WORD_MONITORING, clause->kind));
     for (uint32_t i = 0; i < clause->thresholds.count; i++)
         text_put(text, "%s %s", i == 0 ? "" : " and",
