@@ -108,13 +108,26 @@ def a_stop_goes_on_without_a_credential(client):
     check("comment" not in entry and entry in listed(client), entry)
 
 
+def only_a_named_report_is_stored(client, stop):
+    text = b"The minutes."
+    digest, report = hashlib.sha256(text).hexdigest(), {"content": base64.b64encode(text).decode()}
+    store = Path("state/documents")
+    post(client, note("unnamed"), 400, "does not commit to", report=report)
+    post(client, stop, report=report)  # a stop goes on without a report that cannot be stored
+    file = note("named", "--key=alice --with=bob.pub", annotation_added={"kind": "note", "digest": digest})
+    post(client, file, 400, "does not commit to", comment=report)
+    check(not list(store.rglob(f"*{digest[2:]}")), "a refused report is stored")
+    post(client, file, report=report)
+    check(list(store.rglob(f"*{digest[2:]}")), "the report is not stored")
+
+
 def the_number_is_limited(client):
     for number in range(PER_ACTOR):
         post(client, note(f"many{number}"))
     extra = note("extra")
     post(client, extra, 503, "which is the limit")
     post(client, note("by-carol", "--key=carol --with=bob.pub"))
-    path = FOLDER / (listed(client)[0]["event_hash"] + ".json")
+    path = FOLDER / (listed(client)[1]["event_hash"] + ".json")
     path.write_text(json.dumps(json.loads(path.read_bytes()) | {"expires_ms": 1}), encoding="utf-8")
     post(client, extra)
     check(not path.exists(), "an expired event is kept")
@@ -146,6 +159,7 @@ def main():
             check(listed(client) == [], "a recorded event is listed")
             post(client, base64.b64decode(three["pending"]), 409, "already recorded")
             a_stop_goes_on_without_a_credential(client)
+            only_a_named_report_is_stored(client, Path("stop.pending").read_bytes())
             record("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
             the_number_is_limited(client)
         check([one["id"] for one in told("carol")].count(message["id"]) == 1, "the restart repeated the message")

@@ -167,30 +167,37 @@ static enum tally_err check_time(struct call *call, const struct event *event)
                      SIGNATURE_REQUEST_DAYS);
 }
 
-/* Decodes the document in a member of the body. Without one, its data stays NULL. */
+/* Decodes the document in a member of the body. Only a comment has a salt. */
 static enum tally_err take_document(struct call *call, const struct event *event,
                                     const char *member, struct document *ret_document)
 {
-    const json_t *object = json_object_get(call->body, member);
-
-    if (object == NULL) return TALLY_OK;
     if (call->api->documents == NULL)
         return call_fail(call, TALLY_E_INVALID,
                          "the request has a '%s', but the server has no store; start it "
                          "with --documents=DIR",
                          member);
-    enum tally_err err = write_request_document(object, call->arena, ret_document, &call->diag);
+    const enum tally_err err = write_request_document(json_object_get(call->body, member),
+                                                      call->arena, ret_document, &call->diag);
+
+    if (err != TALLY_OK || (ret_document->id.salted == (strcmp(member, "comment") == 0) &&
+                            writer_commits_to(event, ret_document)))
+        return err;
+    return call_fail(call, TALLY_E_INVALID,
+                     "the event does not commit to '%s'; check the salt and the content",
+                     member);
+}
+
+static enum tally_err check_comment(struct call *call, const struct event *event)
+{
+    struct document comment = {0};
+
+    if (json_object_get(call->body, "comment") == NULL) return TALLY_OK;
+    enum tally_err err = take_document(call, event, "comment", &comment);
 
     if (err != TALLY_OK) return err;
-    if (ret_document->id.salted != (strcmp(member, "comment") == 0) ||
-        !writer_commits_to(event, ret_document))
-        return call_fail(call, TALLY_E_INVALID,
-                         "the event does not commit to '%s'; check the salt and the content",
-                         member);
-    err = writer_screen_document(call, ret_document);
+    err = writer_screen_document(call, &comment);
     if (err == TALLY_OK || !event_is_stop(event)) return err;
-    (void)json_object_del(call->body, member); /* the stop goes on without it */
-    ret_document->data = NULL;
+    (void)json_object_del(call->body, "comment"); /* the stop goes on without it */
     return TALLY_OK;
 }
 
@@ -199,13 +206,19 @@ static enum tally_err store_report(struct call *call, const struct event *event)
 {
     struct document report = {0};
     bool erased = false;
+
+    if (json_object_get(call->body, "report") == NULL) return TALLY_OK;
     enum tally_err err = take_document(call, event, "report", &report);
 
-    if (err != TALLY_OK || report.data == NULL) return err;
-    err = erased_find(call, &report.id, &erased);
-    if (err != TALLY_OK || erased) return err;
-    err = uploads_admit(call, uploads_cost(call, &report), false);
-    return err == TALLY_OK ? uploads_put(call, &report, &call->diag) : err;
+    if (err == TALLY_OK) err = erased_find(call, &report.id, &erased);
+    if (erased) return err;
+    if (err == TALLY_OK) err = writer_screen_document(call, &report);
+    if (err == TALLY_OK) err = uploads_admit(call, uploads_cost(call, &report), false);
+    if (err == TALLY_OK) err = uploads_put(call, &report, &call->diag);
+    if (err == TALLY_OK || !event_is_stop(event)) return err;
+    output_note(call->api->output, "a stop goes on without its report: %s", call->diag.text);
+    call->error_status = 0;
+    return TALLY_OK;
 }
 
 static enum tally_err check_request(struct call *call, struct pending *ret_pending)
@@ -224,8 +237,7 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
     if (err == TALLY_OK) err = check_time(call, &ret_pending->event);
     if (err == TALLY_OK && !event_is_stop(&ret_pending->event))
         err = event_screen(&ret_pending->event.bytes, call->arena, &call->diag);
-    if (err != TALLY_OK) return err;
-    return take_document(call, &ret_pending->event, "comment", &(struct document){0});
+    return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
 }
 
 /* Adds the owner of a key to a list of the entry. A key that the event itself enrols has no
