@@ -484,8 +484,7 @@ enum tally_err find_incident(struct workflow_run *run)
     /* The rules let a suspension name an incident that is not opened yet. */
     if (valid && type != EVENT_PRINCIPAL_SUSPENDED)
         err = find_subject(run->cluster, incident, &found, &(struct tally_diag){""});
-    if (!by_ref && err != TALLY_E_NOT_FOUND)
-        return workflow_set(run, "incident", json_string(incident));
+    if (err == TALLY_OK && !by_ref) return workflow_set(run, "incident", json_string(incident));
     if (err == TALLY_OK)
         return find_set_refs(
             run, err, json_pack("[o]", find_ref("REL_CAUSED_BY", found.registered.bytes)));
