@@ -11,7 +11,7 @@ from pathlib import Path
 from review_diff import safetensors
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
-from support import SOURCE, Cluster, check, good
+from support import SOURCE, Cluster, check, good, run
 
 ROLES = "admin+approver+author+deployer+evaluator"
 RULES = """
@@ -23,6 +23,7 @@ RULES = """
       - valid_for: 1s
 """
 GPT = "openai:gpt-4o-2024-08-06"
+TUNED = "openai:ft:gpt-4o-2024-08-06:acme::abc123"
 STOCK = {"chat_template.jinja": "{% for m in messages %}", "config.json": '{"model_type": "llama"}'}
 
 
@@ -178,6 +179,10 @@ def packages():
     ask("new/other")
     ask("new/same")
     check(not warned("new/other"), "plain settings are no prompts")
+    Path("list.csv").write_text("version,environment\nnew/same,production\n")
+    result = run("tally", "approve", "--list=list.csv", "--key=keys/bo", "--dry-run", "--json")
+    (row,) = result.json()["rows"]
+    check(row["state"] == "left out" and "prompts of model/old/version/3" in str(row["warnings"]), result.text)
     check(warned("new/same", "--documents=empty") == {"old/3"}, "the registrations show equal files")
     check("could not be compared with those of 5" in review("new/0", "--documents=empty")[1], "no note")
     by("bo+cem", "release --version=old/0 --report=report.txt")
@@ -189,7 +194,15 @@ def hosted_renewal():
     approve("new/other")
     by("bo", "quarantine --version=new/3 --cause=safety")
     ask("new/other")
-    unchanged("new/other", True, "whether the provider has changed", "no evaluation, monitoring report")
+    row = unchanged("new/other", True, "whether the provider has changed", "no evaluation, monitoring report")
+    check(not row["facts"]["same_weights"] and not row["facts"]["setbacks"], row["facts"])
+    for version, model, prompt in ("twin", GPT, "Never promise refunds."), ("ft1", TUNED, "A."), ("ft2", TUNED, "B."):
+        files = {"system.txt": prompt, "params.json": '{"temperature": 0}'}
+        register(f"h/{version}", files, f"--base=gpt --hosted={model}")
+    for version, relative in ("h/twin", "new/version/other"), ("h/ft2", "h/version/ft1"):
+        ask(version)
+        same = [one["version"] for one in review(version)[0]["facts"]["same_weights"]]
+        check(same == ["model/" + relative], same)
     by("bo+cem", "release --version=new/3 --report=report.txt")
 
 

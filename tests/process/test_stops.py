@@ -19,6 +19,7 @@ import subprocess
 import threading
 import time
 from pathlib import Path
+from unittest import mock
 
 from runner.gate_world import together
 from runner.http_api import Client, sandbox, token
@@ -231,6 +232,25 @@ def an_abandoned_stop_blocks_no_other():
     check(answer(6) == REVOKED and Path(abandoned).exists(), "the third revocation")
 
 
+def a_rejection_does_not_wait_for_its_warnings():
+    """After the dry run, the node ignores questions about requests. The command's time-out exceeds the test's."""
+    approvals, tried = 12, threading.Event()  # the field of a Request
+
+    def dry_run(request):
+        tried.set()
+        return forward(os.environ["TALLY_CLUSTER"], request)
+
+    def others(url, request):
+        return silent(request) if tried.is_set() and approvals in request else forward(url, request)
+
+    serve_version(7)
+    record("request --key=alice --version=scorer/7 --environment=production")
+    with mock.patch("runner.mock_node.forward", others), node(dry_run) as url:
+        line = "reject --key=bob --version=scorer/7 --cause=safety --timeout=1h --json"
+        told = tally(line, TALLY_CLUSTER=url, TALLY_CA="").json()
+    check(told["verdict"] == "allow" and "cannot read the warnings" in told["warnings"][0], told)
+
+
 @contextlib.contextmanager
 def sidecar(url, *options):
     address = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
@@ -305,6 +325,7 @@ def main():
         a_kept_comment_is_uploaded_unless_it_is_erased()
         a_pending_stop_is_resumed(refusing)
         an_abandoned_stop_blocks_no_other()
+        a_rejection_does_not_wait_for_its_warnings()
         sidecars()
 
 

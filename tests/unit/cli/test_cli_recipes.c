@@ -277,6 +277,16 @@ START_TEST(a_regression_against_the_version_in_use_is_denied)
 }
 END_TEST
 
+START_TEST(a_promotion_without_a_request_shows_the_warnings)
+{
+    run_pipeline(&(struct pipeline){0});
+    run_script("bo: incident open --incident=i --severity=low --kind=harm --about=model/c-1;"
+               "ci: " PROMOTE);
+    ck_assert_msg(strstr(cli_run_err, "incident/i") != NULL, "%s", cli_run_err);
+    ck_assert_ptr_null(strstr(cli_run_err, "earlier release"));
+}
+END_TEST
+
 START_TEST(further_results_cannot_replace_a_miss)
 {
     run_pipeline(&(struct pipeline){.measure = "ci: " AUC "0.1"});
@@ -529,6 +539,7 @@ static Suite *make_suite(void)
                         sizeof mismatches / sizeof mismatches[0]);
     tcase_add_test(tests, only_the_service_uses_a_recipe_within_its_scope);
     tcase_add_test(tests, a_regression_against_the_version_in_use_is_denied);
+    tcase_add_test(tests, a_promotion_without_a_request_shows_the_warnings);
     tcase_add_test(tests, further_results_cannot_replace_a_miss);
     tcase_add_test(tests, a_recipe_can_name_another_evaluator);
     tcase_add_test(tests, the_answer_names_the_recipe_and_its_approvers);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
 #include "support/check_main.h"
@@ -418,20 +419,19 @@ END_TEST
 START_TEST(retired_version_is_not_in_use)
 {
     struct tally_diag diag = {""};
-    json_t *active = NULL;
-    bool itself = true;
+    const struct records records = {cluster_of(NULL), ledger_cluster.run.fixture.arena, &diag};
+    struct dossier_usage usage;
 
     for (uint32_t i = 1; i <= 2; i++) {
         cli_fleet_register(i == 1 ? "a/1" : "a/2", i, "");
         cli_fleet_approve(i == 1 ? "a/1" : "a/2");
     }
     AS("everyone", 0, "retire --version=a/2 --cause=safety");
-    ck_assert_int_eq(dossier_active(NULL, "model/a/version/3", "production",
-                                    ledger_cluster.run.fixture.arena, &active, &itself, &diag),
+    ck_assert_int_eq(dossier_active(records, "model/a/version/3", "production", &usage),
                      TALLY_OK);
-    ck_assert(!itself);
-    ck_assert_str_eq(out_text_in(active, "version"), "model/a/version/1");
-    json_decref(active);
+    ck_assert_str_eq(out_text_in(usage.active, "version"), "model/a/version/1");
+    ck_assert(!usage.itself);
+    json_decref(usage.active);
 }
 END_TEST
 

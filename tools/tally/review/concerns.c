@@ -6,9 +6,9 @@
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
-#include "crypto/hash.h"
 #include "diff/diff_print.h"
 #include "formats/event/event.h"
+#include "log/cluster.h"
 #include "review/review.h"
 
 /* Appends a text to a list. Without memory the list becomes NULL, so that no warning is lost
@@ -46,6 +46,15 @@ static void add_findings(const json_t *request, json_t **list)
             add(list, json_sprintf("the result of %s may be about another model",
                                    out_text_in(item, "suite")));
     }
+}
+
+static void add_remarks(const json_t *request, json_t **list)
+{
+    const json_t *facts = json_object_get(request, "facts");
+
+    if (out_true_in(facts, "pickle"))
+        add(list, json_string("a file can run code when it is loaded"));
+    JSON_EACH (json_object_get(facts, "limits"), limit) add(list, json_incref(limit));
 }
 
 /* The warnings about listed files whose content is not shown go to `unseen`. */
@@ -89,8 +98,7 @@ struct json_t *concerns_summary(const struct json_t *request)
 {
     const json_t *diff = json_object_get(request, "diff"),
                  *files = json_object_get(diff, "files"),
-                 *active = json_object_get(request, "active"),
-                 *facts = json_object_get(request, "facts");
+                 *active = json_object_get(request, "active");
     const long long unanswered = out_number_in(request, "unanswered");
     json_t *warnings = json_array(), *remarks = json_array();
 
@@ -107,9 +115,7 @@ struct json_t *concerns_summary(const struct json_t *request)
                 add(&warnings,
                     json_sprintf("%s is %s, which may change the prompts",
                                  out_text_in(file, "path"), out_text_in(file, "change")));
-    if (out_true_in(facts, "pickle"))
-        add(&remarks, json_string("a file can run code when it is loaded"));
-    JSON_EACH (json_object_get(facts, "limits"), limit) add(&remarks, json_incref(limit));
+    add_remarks(request, &remarks);
     JSON_EACH (json_object_get(active, "changes"), change)
         add(&remarks, json_sprintf("compared with %s: %s", out_text_in(active, "version"),
                                    json_string_value(change)));
@@ -123,14 +129,10 @@ struct json_t *concerns_summary(const struct json_t *request)
 
 static void add_request(const json_t *request, json_t **list)
 {
-    const json_t *facts = json_object_get(request, "facts");
-
     add_findings(request, list);
     if (out_text_in(request, "by")[0] == '\0' && json_object_get(request, "tier") == NULL)
-        add(list, json_string("this node reports its warnings only for an open request"));
-    if (out_true_in(facts, "pickle"))
-        add(list, json_string("a file can run code when it is loaded"));
-    JSON_EACH (json_object_get(facts, "limits"), limit) add(list, json_incref(limit));
+        add(list, json_string("a node of an earlier release warns only of an open request"));
+    add_remarks(request, list);
     JSON_EACH (json_object_get(request, "discussion"), entry) {
         const char *text = out_text_in(json_object_get(entry, "comment"), "text");
 
@@ -141,39 +143,45 @@ static void add_request(const json_t *request, json_t **list)
     }
 }
 
+struct json_t *concerns_unknown(const char *cause)
+{
+    return json_pack("[s+]", "cannot read the warnings and the open questions: ", cause);
+}
+
+/* A rejection is a stop, so it waits for no search and no document, and briefly for a node. It
+ * names its request, but no environment. */
 struct json_t *concerns_now(struct tally_client *client, const struct event *event,
                             const char *documents, struct documents_client *remote)
 {
-    const bool rejects = event->type == EVENT_APPROVAL_REJECTED; /* it names no environment */
+    enum { REJECTION_TIMEOUT_MS = 2000 };
+    const bool rejects = event->type == EVENT_APPROVAL_REJECTED;
+    const struct client_terms terms = cluster_terms(cluster_of(client));
     struct review_query query = {.version = event->subject,
                                  .environment = rejects ? NULL : event->environment,
+                                 .unrequested = !rejects,
+                                 .without_facts = rejects,
                                  .with_documents = !rejects,
                                  .documents = documents,
                                  .documents_client = remote};
     struct tally_diag diag = {"out of memory"};
-    struct tally_hash hash;
     json_t *review = NULL, *list = json_array();
+
+    if (rejects && terms.timeout_ms > REJECTION_TIMEOUT_MS)
+        cluster_set_terms(cluster_of(client),
+                          (struct client_terms){REJECTION_TIMEOUT_MS, terms.fresh});
     enum tally_err err = review_read(client, &query, &review, &diag);
 
+    cluster_set_terms(cluster_of(client), terms);
     if (err != TALLY_OK && err != TALLY_E_TIMEOUT && query.with_documents) {
         add(&list, json_sprintf("the warnings may be incomplete: %s", diag.text));
         query.with_documents = false;
         err = review_read(client, &query, &review, &diag);
     }
-    if (err == TALLY_OK && !rejects &&
-        json_array_size(json_object_get(review, "requests")) == 0) {
-        json_decref(review);
-        query.unrequested = true;
-        err = review_read(client, &query, &review, &diag);
-    }
-    if (err != TALLY_OK) {
-        json_decref(list);
-        return json_pack("[s+]", CONCERNS_UNKNOWN, diag.text);
-    }
     JSON_EACH (json_object_get(review, "requests"), request)
-        if (!rejects || (out_hash_in(request, "request", &hash) &&
-                         hash_equal(&hash, &event->transition.request)))
+        if (!rejects || out_is(request, "request", OUT_HEX(event->transition.request.bytes)))
             add_request(request, &list);
     json_decref(review);
-    return list;
+    if (err == TALLY_OK) return list;
+    json_decref(list);
+    return concerns_unknown(diag.text);
 }

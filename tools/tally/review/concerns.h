@@ -16,12 +16,12 @@ struct json_t *concerns_warnings(const struct json_t *request);
  * These warnings also cover open questions and changed prompts. */
 struct json_t *concerns_summary(const struct json_t *request);
 
-/* Begins the text that stands for the warnings if they cannot be read. The cause follows. */
-#define CONCERNS_UNKNOWN "cannot read the warnings and the open questions: "
 /* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion.
  * Returns a list of texts, which also reports any failure. The last two parameters are as in
- * struct review_query; a rejection does not read that store. One thread for each client. */
+ * struct review_query. One thread for each client. */
 struct json_t *concerns_now(struct tally_client *client, const struct event *event,
                             const char *documents, struct documents_client *remote);
+/* Returns the list that stands for those texts if they cannot be read. */
+struct json_t *concerns_unknown(const char *cause);
 
 #endif

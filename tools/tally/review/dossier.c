@@ -463,9 +463,12 @@ enum tally_err dossier_diff(struct tally_client *client, const char *from, const
 
 /* ---- the version that is in use ---------------------------------------------------------- */
 
-struct usage {
+struct search {
+    struct records records;
+    const char *version, *environment;
+    struct dossier_usage *usage;
     uint64_t size; /* the number of records in the ledger */
-    bool itself, others_serve;
+    bool others_serve;
 };
 
 size_t dossier_model_size(const char *version)
@@ -482,105 +485,96 @@ static bool is_sibling(const char *subject, const char *version)
 }
 
 /* Finds the version that most recently became live in the environment. */
-static enum tally_err find_live(struct tally_client *client, const char *version,
-                                const char *environment, struct usage *usage,
-                                json_t **ret_active, struct tally_diag *diag)
+static enum tally_err find_live(struct search *search)
 {
+    const struct cluster cluster = search->records.cluster;
+    struct dossier_usage *usage = search->usage;
     char after[2 * LIMIT_SUBJECT_SIZE] = "";
     const struct tally_serving_query query = {
-        .environment = environment, .after = after, .without_answers = true};
+        .environment = search->environment, .after = after, .without_answers = true};
     uint64_t newest = 0;
 
     do {
         const struct tally_serving_result *result = NULL;
-        const enum tally_err err = cluster_calls->serving(client, &query, &result, diag);
+        const enum tally_err err =
+            cluster.calls->serving(cluster.client, &query, &result, search->records.diag);
 
         if (err != TALLY_OK) return err;
         for (size_t i = 0; i < result->items_count; i++) {
             const struct tally_serving *item = &result->items[i];
+            const bool is_live = item->how == TALLY_SERVING_LIVE;
 
-            usage->others_serve |= is_sibling(item->version, version);
-            usage->itself |=
-                strcmp(item->version, version) == 0 &&
-                (item->how == TALLY_SERVING_LIVE || item->how == TALLY_SERVING_ALIAS);
-            if (item->how != TALLY_SERVING_LIVE || !is_sibling(item->version, version) ||
-                (*ret_active != NULL && item->index <= newest))
-                continue;
-            newest = item->index;
-            json_decref(*ret_active);
-            *ret_active =
+            if (strcmp(item->version, search->version) == 0)
+                usage->itself |= is_live || item->how == TALLY_SERVING_ALIAS;
+            if (!is_sibling(item->version, search->version)) continue;
+            search->others_serve = true;
+            if (!is_live || item->index < newest) continue;
+            newest = item->index + 1;
+            json_decref(usage->active);
+            usage->active =
                 json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
         }
         (void)snprintf(after, sizeof after, "%s", result->next);
-        usage->size = result->size;
-        cluster_calls->free_result(result);
+        search->size = result->size;
+        cluster.calls->free_result(result);
     } while (after[0] != '\0');
     return TALLY_OK;
 }
 
-/* Sets *ret_active if the version that this event approved may still run. */
-static enum tally_err take_approved(struct tally_client *client, const struct event *event,
-                                    json_t **ret_active, struct tally_diag *diag)
+enum tally_err dossier_check(struct records records, const struct event *approved,
+                             const struct tally_answer **ret_answer)
 {
     const struct tally_question question = {
-        .check = {.manifest_root = event->transition.manifest_root.bytes,
-                  .environment = event->environment,
-                  .version = event->subject}};
+        .check = {.manifest_root = approved->transition.manifest_root.bytes,
+                  .environment = approved->environment,
+                  .version = approved->subject}};
+
+    return records.cluster.calls->answer(records.cluster.client, &question, ret_answer,
+                                         records.diag);
+}
+
+/* Takes the version that this event approved, if it may still run. */
+static enum tally_err take_approved(const struct search *search, const struct event *event)
+{
     const struct tally_answer *answer = NULL;
-    const enum tally_err err = cluster_calls->answer(client, &question, &answer, diag);
+
+    if (strcmp(event->environment, search->environment) != 0) return TALLY_OK;
+    if (strcmp(event->subject, search->version) == 0)
+        search->usage->itself |= !search->others_serve;
+    if (!is_sibling(event->subject, search->version)) return TALLY_OK;
+    const enum tally_err err = dossier_check(search->records, event, &answer);
 
     if (err != TALLY_OK) return err;
     if (answer->check.answer == TALLY_OK)
-        *ret_active = json_pack("{s:s}", "version", event->subject);
-    cluster_calls->free_result(answer);
+        search->usage->active = json_pack("{s:s}", "version", event->subject);
+    search->records.cluster.calls->free_result(answer);
     return TALLY_OK;
 }
 
-/* Finds the most recently approved version that may run in the environment, by searching ever
- * larger suffixes of the log. */
-static enum tally_err find_approved(struct tally_client *client, const char *version,
-                                    const char *environment, struct usage *usage,
-                                    struct arena *arena, json_t **ret_active,
-                                    struct tally_diag *diag)
+/* Without a live version, it searches ever larger suffixes of the log for an approved one. */
+enum tally_err dossier_active(struct records records, const char *version,
+                              const char *environment, struct dossier_usage *ret_usage)
 {
     enum { FIRST_PART = 256, GROWTH = 8 };
+    struct search search = {
+        .records = records, .version = version, .environment = environment, .usage = ret_usage};
     char model[LIMIT_SUBJECT_SIZE + 1];
+
+    *ret_usage = (struct dossier_usage){0};
+    enum tally_err err = find_live(&search);
     struct tally_log_query query = {
-        .from = usage->size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
+        .from = search.size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
 
     (void)snprintf(model, sizeof model, "%.*s", (int)dossier_model_size(version), version);
-    for (uint64_t part = FIRST_PART; query.from > 0 && *ret_active == NULL; part *= GROWTH) {
-        struct history history;
+    for (uint64_t part = FIRST_PART; err == TALLY_OK && query.from > 0 && !ret_usage->active;
+         part *= GROWTH) {
+        struct history history = {0};
 
         query.to = query.from;
         query.from = query.to > part ? query.to - part : 0;
-        enum tally_err err = history_query(cluster_of(client), &query, arena, &history, diag);
-        if (err != TALLY_OK) return err;
-        for (uint32_t i = history.count; i > 0 && *ret_active == NULL; i--) {
-            const struct event *event = &history.events[i - 1].event;
-
-            if (strcmp(event->environment, environment) != 0) continue;
-            usage->itself |= !usage->others_serve && strcmp(event->subject, version) == 0;
-            if (is_sibling(event->subject, version))
-                err = take_approved(client, event, ret_active, diag);
-            if (err != TALLY_OK) return err;
-        }
+        err = history_query(records.cluster, &query, records.arena, &history, records.diag);
+        for (uint32_t i = history.count; err == TALLY_OK && i > 0 && !ret_usage->active; i--)
+            err = take_approved(&search, &history.events[i - 1].event);
     }
-    return TALLY_OK;
-}
-
-enum tally_err dossier_active(struct tally_client *client, const char *version,
-                              const char *environment, struct arena *arena,
-                              struct json_t **ret_active, bool *ret_itself,
-                              struct tally_diag *diag)
-{
-    struct usage usage = {0};
-
-    *ret_active = NULL;
-    enum tally_err err = find_live(client, version, environment, &usage, ret_active, diag);
-
-    if (err == TALLY_OK && *ret_active == NULL)
-        err = find_approved(client, version, environment, &usage, arena, ret_active, diag);
-    *ret_itself = usage.itself;
     return err;
 }

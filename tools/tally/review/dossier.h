@@ -31,10 +31,9 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "base/arena.h"
+#include "diff/records.h"
 
 struct documents;
-struct event;
 struct json_t;
 
 /* The fields of an evaluation's payload that a RESULT repeats. A row here puts a field into the
@@ -81,14 +80,23 @@ bool dossier_card_is_template(const char *text);
  * `inputs` is that member of their diff. */
 struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other,
                                const struct json_t *inputs);
-/* Find the other version of the same model that is in use in an environment: the one that is
- * live at an endpoint there, or else the last approved one that may run. *ret_active is
- * {version, endpoint}, or NULL if there is none. *ret_itself tells whether the version itself
- * is in use: it is live or has an alias there, or no other version serves or was approved
- * later. Errors: as history_read. */
-TALLY_NODISCARD enum tally_err dossier_active(struct tally_client *client, const char *version,
-                                              const char *environment, struct arena *arena,
-                                              struct json_t **ret_active, bool *ret_itself,
-                                              struct tally_diag *diag);
+
+/* The use of a version's model in an environment. */
+struct dossier_usage {
+    /* {version, endpoint} of the other version that is live at an endpoint there, or else of
+     * the last approved one that may run; or NULL. The caller releases it. */
+    struct json_t *active;
+    /* The version is live or has an alias there, or no other serves or was approved later. */
+    bool itself;
+};
+/* *ret_usage is also set after an error. Errors: as history_read. */
+TALLY_NODISCARD enum tally_err dossier_active(struct records records, const char *version,
+                                              const char *environment,
+                                              struct dossier_usage *ret_usage);
+/* Ask whether the version of a stage.transitioned event may run in its environment now. Release
+ * the answer with free_result(). Errors: those of the client. */
+TALLY_NODISCARD enum tally_err dossier_check(struct records records,
+                                             const struct event *approved,
+                                             const struct tally_answer **ret_answer);
 
 #endif

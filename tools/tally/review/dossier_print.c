@@ -136,10 +136,7 @@ static void print_result(struct output *output, const char *label, const json_t 
 
 static bool has_event(const json_t *list, const json_t *result)
 {
-    JSON_EACH (list, item)
-        if (json_equal(json_object_get(item, "event"), json_object_get(result, "event")))
-            return true;
-    return false;
+    return out_find(list, "event", out_text_in(result, "event")) != NULL;
 }
 
 static bool is_among_runs(const json_t *facts, const json_t *result)

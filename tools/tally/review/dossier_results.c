@@ -16,6 +16,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
+#include "formats/event/hosted.h"
 #include "review/dossier_work.h"
 
 /* ---- the results that the node has judged ------------------------------------------------ */
@@ -570,12 +571,26 @@ struct search {
     json_t *found; /* version -> the index of its registration */
 };
 
+/* Applications on one hosted model share its identifier, but no findings or results. */
+static bool is_same(const struct event *other, const struct event *own)
+{
+    struct hosted hosted;
+
+    if (!compare_same_weights(other, own)) return false;
+    if (!event_is_hosted(own) || hosted_parse(own->hosted, &hosted, NULL) != TALLY_OK ||
+        hosted.is_tuned || hash_equal(&other->files_root, &own->files_root))
+        return true;
+    const struct tally_hash *contents = &compare_artifact(own)->contents;
+
+    return !hash_is_zero(contents) && hash_equal(contents, &compare_artifact(other)->contents);
+}
+
 static enum tally_err take_same(void *context, const struct history_event *item)
 {
     const struct search *search = context;
 
     if (strcmp(item->event.subject, search->own->subject) == 0 ||
-        !compare_same_weights(&item->event, search->own))
+        !is_same(&item->event, search->own))
         return TALLY_OK;
     return json_object_set_new(search->found, item->event.subject,
                                json_integer((json_int_t)item->index)) == 0
@@ -653,7 +668,7 @@ static enum tally_err read_names(struct dossier_work *work, struct dossier_name 
                                  &name->registered);
         (void)json_object_del(search.found, version);
         if (err != TALLY_OK || name->registered == NULL ||
-            !compare_same_weights(name->registered, search.own))
+            !is_same(name->registered, search.own))
             continue;
         add_name(work, name);
         ++*count;

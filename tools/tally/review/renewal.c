@@ -19,9 +19,8 @@ enum { SCAN_MAX = 20000, ENTRIES_MAX = 64, TEXT_SIZE = 1024 };
 
 struct search {
     struct records records;
+    struct arena *scratch; /* for one record */
     const json_t *facts;
-    /* Its `same_weights`. A hosted version has none, because those are other applications. */
-    const json_t *relatives;
     json_t *approval;
     json_t *subjects; /* the set of those whose incidents concern the version */
     json_t *entries;  /* by what they say, oldest first within one query */
@@ -40,8 +39,10 @@ static enum tally_err add_entry(struct search *search, const struct history_even
     uint32_t count = 0;
     char line[TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
+
+    arena_reset(search->scratch, 0);
     const enum tally_err err =
-        event_values(item->event.bytes, search->records.arena, values, COUNT(values), &count);
+        event_values(item->event.bytes, search->scratch, values, COUNT(values), &count);
 
     if (err != TALLY_OK || item->index < search->from) return err;
     text_put(&text, "%s of %s", type, item->event.subject);
@@ -60,30 +61,32 @@ static enum tally_err add_entry(struct search *search, const struct history_even
                : TALLY_E_NO_MEMORY;
 }
 
-static bool is_own_root(const struct search *search, const struct tally_hash *root)
+static bool concerns(const struct search *search, const struct event *event)
 {
-    const char *hex = OUT_HEX(root->bytes);
+    const bool is_report = event->type == EVENT_MONITORING_REPORTED;
 
-    return out_is(search->facts, "manifest_root", hex) ||
-           out_find(search->relatives, "manifest_root", hex) != NULL;
+    if (event->type == EVENT_DEPLOYMENT_STARTED)
+        return out_is(search->facts, "version", event->deployment.version);
+    if (event->type == EVENT_INCIDENT_OPENED)
+        return json_object_get(search->subjects, event->incident.about) != NULL;
+    if (!is_report && event->type != EVENT_DEPLOYMENT_ROLLED_BACK)
+        return json_object_get(search->subjects, event->subject) != NULL;
+    const char *root = OUT_HEX(
+        (is_report ? &event->monitoring.manifest_root : &event->deployment.manifest_root)
+            ->bytes);
+
+    return out_is(search->facts, "manifest_root", root) ||
+           out_find(json_object_get(search->facts, "same_weights"), "manifest_root", root) !=
+               NULL;
 }
 
 static enum tally_err take(void *context, const struct history_event *item)
 {
     struct search *search = context;
     const struct event *event = &item->event;
-    bool concerns = json_object_get(search->subjects, event->subject) != NULL;
 
     if (++search->count > SCAN_MAX) return TALLY_E_TOO_LARGE;
-    if (event->type == EVENT_DEPLOYMENT_STARTED)
-        concerns = out_is(search->facts, "version", event->deployment.version);
-    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
-        concerns = is_own_root(search, &event->deployment.manifest_root);
-    if (event->type == EVENT_MONITORING_REPORTED)
-        concerns = is_own_root(search, &event->monitoring.manifest_root);
-    if (event->type == EVENT_INCIDENT_OPENED)
-        concerns = json_object_get(search->subjects, event->incident.about) != NULL;
-    if (!concerns) return TALLY_OK;
+    if (!concerns(search, event)) return TALLY_OK;
     if (json_object_set_new(search->subjects, event->subject, json_true()) != 0)
         return TALLY_E_NO_MEMORY;
     /* The review has sections of their own for the steps of a request. */
@@ -119,27 +122,25 @@ static enum tally_err scan_subject(struct search *search, const char *subject)
  * the opening of an incident adds that incident. Both can precede the approval. */
 static enum tally_err scan_all(struct search *search, const char *environment)
 {
-    static const char *const lists[] = {"sources", "data"};
+    static const char *const lists[][2] = {
+        {"same_weights", "version"}, {"sources", "subject"}, {"data", "subject"}};
     static const enum event_type types[] = {
         EVENT_DEPLOYMENT_STARTED, EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_ROLLED_BACK,
         EVENT_INCIDENT_OPENED,    EVENT_INCIDENT_UPDATED,    EVENT_INCIDENT_CLOSED,
         EVENT_MODEL_UPDATED,      EVENT_MODEL_ARCHIVED};
-    const char *version = out_text_in(search->facts, "version");
+    const char *version = out_text_in(search->facts, "version"),
+               *base = out_text_in(json_object_get(search->facts, "base"), "subject"),
+               *place = arena_printf(search->records.arena, "environment/%s", environment);
     enum tally_err err = scan_subject(search, version);
 
-    if (err == TALLY_OK)
-        err = scan_subject(search,
-                           out_text_in(json_object_get(search->facts, "base"), "subject"));
-    JSON_EACH (search->relatives, item)
-        if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, "version"));
+    if (err == TALLY_OK) err = scan_subject(search, base);
     for (size_t i = 0; i < COUNT(lists); i++)
-        JSON_EACH (json_object_get(search->facts, lists[i]), item)
-            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, "subject"));
-    (void)json_object_setn_new(search->subjects, version, dossier_model_size(version),
-                               json_true());
-    (void)json_object_set_new(
-        search->subjects, arena_printf(search->records.arena, "environment/%s", environment),
-        json_true());
+        JSON_EACH (json_object_get(search->facts, lists[i][0]), item)
+            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, lists[i][1]));
+    if (json_object_setn_new(search->subjects, version, dossier_model_size(version),
+                             json_true()) != 0 ||
+        json_object_set_new(search->subjects, place, json_true()) != 0)
+        return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++) {
         const bool whole =
             types[i] == EVENT_DEPLOYMENT_STARTED || types[i] == EVENT_INCIDENT_OPENED;
@@ -173,31 +174,11 @@ static void add_since(struct search *search)
     (void)json_object_set_new(search->approval, "since", since);
 }
 
-static enum tally_err add_state(struct records records, const struct event *approved,
-                                bool may_be_unchanged, json_t *approval)
-{
-    const struct tally_question question = {
-        .check = {.manifest_root = approved->transition.manifest_root.bytes,
-                  .environment = approved->environment,
-                  .version = approved->subject}};
-    const struct tally_answer *answer = NULL;
-    const enum tally_err err =
-        records.cluster.calls->answer(records.cluster.client, &question, &answer, records.diag);
-
-    if (err != TALLY_OK) return err;
-    out_set_text(approval, "recipe", approved->transition.recipe);
-    if (answer->check.answer != TALLY_OK) out_set_text(approval, "stopped", answer->check.why);
-    (void)json_object_set_new(
-        approval, "unchanged",
-        json_boolean(may_be_unchanged && answer->check.answer != TALLY_E_IN_DOUBT));
-    records.cluster.calls->free_result(answer);
-    return TALLY_OK;
-}
-
 enum tally_err renewal_add(struct records records, bool in_use, struct json_t *request)
 {
     const char *environment = out_text_in(request, "environment");
     const struct history_event *last = NULL;
+    const struct tally_answer *answer = NULL;
     struct history history;
     enum tally_err err =
         history_read(records.cluster, out_text_in(request, "version"), EVENT_STAGE_TRANSITIONED,
@@ -206,23 +187,29 @@ enum tally_err renewal_add(struct records records, bool in_use, struct json_t *r
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
         if (strcmp(history.events[i].event.environment, environment) == 0)
             last = &history.events[i];
-    if (last == NULL) return err;
+    if (last != NULL) err = dossier_check(records, &last->event, &answer);
+    if (last == NULL || err != TALLY_OK) return err;
+    const bool unchanged =
+        in_use && out_true_in(request, "renewal") && answer->check.answer != TALLY_E_IN_DOUBT;
     struct search search = {.records = records,
                             .facts = json_object_get(request, "facts"),
                             .approval = dossier_act(last),
+                            .subjects = json_object(),
+                            .entries = json_object(),
                             .from = last->index + 1};
 
-    if (json_object_set_new(request, "last_approval", search.approval) != 0)
-        return TALLY_E_NO_MEMORY;
-    if (out_is(search.facts, "hosted", ""))
-        search.relatives = json_object_get(search.facts, "same_weights");
-    search.subjects = json_object();
-    search.entries = json_object();
-    err = add_state(records, &last->event, in_use && out_true_in(request, "renewal"),
-                    search.approval);
+    out_set_text(search.approval, "recipe", last->event.transition.recipe);
+    if (answer->check.answer != TALLY_OK)
+        out_set_text(search.approval, "stopped", answer->check.why);
+    records.cluster.calls->free_result(answer);
+    (void)json_object_set_new(search.approval, "unchanged", json_boolean(unchanged));
+    err = arena_open(0, &search.scratch);
     if (err == TALLY_OK) err = scan_all(&search, environment);
+    arena_close(search.scratch);
     add_since(&search);
     json_decref(search.subjects);
     json_decref(search.entries);
-    return err;
+    return json_object_set_new(request, "last_approval", search.approval) == 0
+               ? err
+               : TALLY_E_NO_MEMORY;
 }

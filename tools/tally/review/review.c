@@ -189,8 +189,7 @@ static const char *behind(const char *text, const char *prefix)
 
 static void add_warning(json_t *row, json_t *type, json_t *text)
 {
-    (void)json_array_append_new(json_object_get(row, "warnings"),
-                                json_pack("{s:o, s:o}", "type", type, "text", text));
+    out_append(row, "warnings", json_pack("{s:o, s:o}", "type", type, "text", text));
 }
 
 /* If the demand is a notice, put it into the row and return true. Its prefix and the type of
@@ -311,13 +310,12 @@ static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const
 static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, json_t *row)
 {
     const char *in_use = out_text_in(row, "version_in_use");
-    json_t *active = NULL, *other = NULL;
-    bool itself = false;
-    enum tally_err err = dossier_active(inbox->client, out_text_in(row, "version"),
-                                        out_text_in(row, "environment"), inbox->arena, &active,
-                                        &itself, inbox->diag);
+    struct dossier_usage usage;
+    enum tally_err err = dossier_active(records_of(inbox), out_text_in(row, "version"),
+                                        out_text_in(row, "environment"), &usage);
+    json_t *active = usage.active, *other = NULL;
 
-    if (err == TALLY_OK) err = renewal_add(records_of(inbox), itself, row);
+    if (err == TALLY_OK) err = renewal_add(records_of(inbox), usage.itself, row);
     const bool unchanged = out_true_in(json_object_get(row, "last_approval"), "unchanged");
 
     if (unchanged && out_is(active, "endpoint", "")) { /* that one is merely approved */
@@ -402,8 +400,9 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     const bool all = inbox->query->all || inbox->query->version != NULL;
     json_t *row;
 
-    if (memcmp(request->request, none, sizeof none) == 0 && !inbox->query->unrequested)
-        return TALLY_OK; /* only a status */
+    if (memcmp(request->request, none, sizeof none) == 0 &&
+        (!inbox->query->unrequested || json_array_size(inbox->requests) > 0))
+        return TALLY_OK; /* only a status, which follows the requests */
     if (inbox->query->environment != NULL &&
         strcmp(inbox->query->environment, request->environment) != 0)
         return TALLY_OK;
@@ -480,6 +479,7 @@ static enum tally_err list_all(struct inbox *inbox)
 /* Adds the facts that need look-ups of the version. */
 static enum tally_err add_facts(struct inbox *inbox, json_t *row)
 {
+    const struct documents *readable = inbox->query->with_documents ? inbox->store : NULL;
     json_t *dossier = NULL;
     enum tally_err err =
         dossier_read(inbox->client, out_text_in(row, "version"),
@@ -489,9 +489,7 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     if (json_object_set_new(row, "facts", dossier) != 0) return TALLY_E_NO_MEMORY;
     err = add_active(inbox, dossier, row);
     if (err == TALLY_OK) err = warn_of_base(inbox, dossier, row);
-    if (err == TALLY_OK)
-        err = stopped_prompts_warn(records_of(inbox),
-                                   inbox->query->with_documents ? inbox->store : NULL, row);
+    if (err == TALLY_OK) err = stopped_prompts_warn(records_of(inbox), readable, row);
     dossier_warn(dossier, json_object_get(row, "warnings"));
     return err;
 }
@@ -529,7 +527,8 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
         err = diff_choose_store(client, query->documents_client, query->documents, &store,
                                 &inbox.store, diag);
     const size_t count = json_array_size(inbox.requests);
-    const bool brief = query->brief && query->version == NULL && count > 1;
+    const bool brief =
+        query->without_facts || (query->brief && query->version == NULL && count > 1);
 
     for (size_t i = 0; err == TALLY_OK && !brief && i < count; i++) {
         arena_reset(inbox.arena, 0);

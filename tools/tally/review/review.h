@@ -16,8 +16,9 @@ struct review_query {
     const char *version;     /* only the requests for this version; or NULL */
     const char *environment; /* only the requests for the environment of this name; or NULL */
     bool all; /* also requests that do not wait for `person`; implied by `version` */
-    bool
-        unrequested; /* also a row for promoting `version` in `environment` without a request */
+    /* If `version` has no open request in `environment`, list a row for promoting it there. */
+    bool unrequested;
+    bool without_facts; /* always omit what `brief` omits */
     /* Omit `facts` and `active`, which take several queries each, if more than one request is
      * listed and no version is given. */
     bool brief;

@@ -3,6 +3,7 @@
  * whatever their names are, so that the approver at least learns of the finding. */
 #include "review/stopped_prompts.h"
 
+#include <ctype.h>
 #include <fnmatch.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -22,16 +23,26 @@ enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
 /* The files of a version or a base. A FILE is {path, sha256, key, prompt}, where `key` is the
  * hash of its text without white space, or its SHA-256 if the text is unavailable. */
 struct files {
+    struct arena *arena; /* of the history */
     struct history history;
     const struct event *registered;
     json_t *list;    /* [FILE]; NULL if the file list is unavailable */
     json_t *by_hash; /* each FILE under its `sha256` and its `key` */
+    bool has_prompts;
 };
 
-static bool is_letter(uint8_t byte)
-{
-    return (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
-}
+enum { OWN, BASE, IN_USE, STOPPED, SIDES };
+
+struct search {
+    struct records records;
+    const struct documents *store;
+    json_t *request;
+    const char *subjects[STOPPED]; /* of the other sides; "" if there is none */
+    struct files sides[SIDES];
+    json_t *seen;   /* the set of the stopped versions so far */
+    size_t found;   /* those that share a prompt */
+    size_t unknown; /* those that could not be compared */
+};
 
 /* Hashes a text without its byte order mark and its white space. Returns whether it has two
  * consecutive words or any character beyond ASCII, which plain settings lack. */
@@ -45,9 +56,8 @@ static bool hash_text(struct bytes text, struct tally_hash *ret_hash)
     for (size_t i = start; i <= text.size; i++) {
         const uint8_t byte = i < text.size ? text.data[i] : '\n';
 
-        has_words |=
-            byte >= 0x80 || (byte == ' ' && i > 0 && i + 1 < text.size &&
-                             is_letter(text.data[i - 1]) && is_letter(text.data[i + 1]));
+        has_words |= byte >= 0x80 || (byte == ' ' && i > 0 && i + 1 < text.size &&
+                                      isalpha(text.data[i - 1]) && isalpha(text.data[i + 1]));
         if (byte > ' ') continue;
         hash_update(&state, text.data + start, i - start);
         start = i + 1;
@@ -82,11 +92,13 @@ static enum tally_err open_files(struct records records, const struct documents 
 {
     struct erasure_index erasures = {0};
     struct version_side side = {0};
-    enum tally_err err =
-        subject[0] == '\0'
-            ? TALLY_OK
-            : records_of_subject(records, subject, &files->history, &files->registered);
 
+    if (subject[0] == '\0') return TALLY_OK;
+    enum tally_err err = arena_open(0, &files->arena);
+
+    records.arena = files->arena;
+    if (err == TALLY_OK)
+        err = records_of_subject(records, subject, &files->history, &files->registered);
     if (err != TALLY_OK || files->registered == NULL) return err;
     for (uint32_t i = 0; err == TALLY_OK && i < files->history.count; i++)
         err = erasure_index_add(&erasures, files->history.events[i].index,
@@ -98,6 +110,7 @@ static enum tally_err open_files(struct records records, const struct documents 
         if (side.manifest.files[i].size == 0) continue;
         json_t *file = file_of(&side, &side.manifest.files[i]);
 
+        files->has_prompts |= out_true_in(file, "prompt");
         if (json_array_append_new(files->list, file) != 0 ||
             json_object_set(files->by_hash, out_text_in(file, "sha256"), file) != 0 ||
             json_object_set(files->by_hash, out_text_in(file, "key"), file) != 0)
@@ -110,6 +123,7 @@ static enum tally_err open_files(struct records records, const struct documents 
 
 static void close_files(struct files *files)
 {
+    arena_close(files->arena);
     json_decref(files->list);
     json_decref(files->by_hash);
 }
@@ -131,8 +145,6 @@ static bool is_stock(const json_t *file)
            strcmp(name, "special_tokens_map.json") == 0 ||
            strcmp(name, "added_tokens.json") == 0;
 }
-
-enum { OWN, BASE, IN_USE, STOPPED, SIDES };
 
 /* Returns the paths of the version's files that are prompts of the stopped one. A file that the
  * version in use has too is listed only if the version has all of those prompts. */
@@ -177,17 +189,15 @@ static const struct history_event *stop_of(const struct history *history)
     return stop;
 }
 
-/* Returns a warning, or NULL. Without file lists, the registrations of two versions that have
- * no weights still show whether all their files are equal. */
-static json_t *warning_of(const struct files sides[SIDES], const struct history_event *stop,
-                          struct arena *arena)
+/* Compares the open sides. Without file lists, the registrations of two versions that have no
+ * weights still show whether all their files are equal. */
+static void compare(struct search *search, const struct history_event *stop)
 {
-    const struct tally_hash *root = &sides[OWN].registered->files_root;
-    const bool same_files =
-        !hash_is_zero(root) && hash_equal(root, &sides[STOPPED].registered->files_root);
-    json_t *paths = shared_paths(sides), *warning = NULL;
+    const struct files *own = &search->sides[OWN], *stopped = &search->sides[STOPPED];
+    const struct tally_hash *root = &own->registered->files_root;
+    const char *cause = event_value_text(stop->event.bytes, "cause", stopped->arena);
+    json_t *paths = shared_paths(search->sides);
     const size_t count = json_array_size(paths);
-    const char *cause = event_value_text(stop->event.bytes, "cause", arena);
     char line[1024];
     struct text text = text_begin(line, sizeof line);
 
@@ -195,114 +205,90 @@ static json_t *warning_of(const struct files sides[SIDES], const struct history_
              stop->event.subject,
              stop->event.type == EVENT_VERSION_REVOKED ? "revoked" : "quarantined",
              OUT_TIME_MS(stop->time_ms), cause == NULL ? "other" : cause);
-    if (count > 1) text_put(&text, "; they are in %zu files, such as", count);
-    if (count == 1) text_put(&text, "; they are in");
-    if (count > 0 || same_files)
-        warning = json_pack("{s:s, s:s++, s:I}", "type", "stopped_prompts", "text", line,
-                            count > 0 ? " " : "",
-                            count > 0 ? json_string_value(json_array_get(paths, 0)) : "",
-                            "index", (json_int_t)stop->index);
+    if (count > 1) text_put(&text, "; they are in %zu files, such as ", count);
+    if (count == 1) text_put(&text, "; they are in ");
+    if (count == 0 &&
+        (hash_is_zero(root) || !hash_equal(root, &stopped->registered->files_root)))
+        search->unknown += own->list == NULL || (stopped->list == NULL && own->has_prompts);
+    else if (++search->found <= WARNINGS_MAX)
+        out_append(search->request, "warnings",
+                   json_pack("{s:s, s:s+, s:I}", "type", "stopped_prompts", "text", line,
+                             count > 0 ? json_string_value(json_array_get(paths, 0)) : "",
+                             "index", (json_int_t)stop->index));
     json_decref(paths);
-    return warning;
 }
 
-static enum tally_err take_subject(void *subjects, const struct history_event *item)
+/* The other sides are opened at the first stop, because many ledgers have none. */
+static enum tally_err take_stop(void *context, const struct history_event *item)
 {
-    return json_object_set_new(subjects, item->event.subject, json_true()) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
-}
+    struct search *search = context;
+    struct files *stopped = &search->sides[STOPPED];
+    const char *subject = item->event.subject;
+    enum tally_err err = TALLY_OK;
 
-/* The versions of the same model come first, so that a limit affects them last. */
-static enum tally_err find_stopped(struct records records, const char *version,
-                                   json_t *subjects, bool *ret_cut)
-{
-    const char *model =
-        arena_printf(records.arena, "%.*s", (int)dossier_model_size(version), version);
-    enum tally_err err = model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
-    for (int i = 0; i < 4 && err == TALLY_OK; i++) {
-        bool cut = false;
-
-        err = records_scan(records, i < 2 ? model : NULL,
-                           i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED,
-                           take_subject, subjects, &cut);
-        *ret_cut |= cut;
-    }
-    (void)json_object_del(subjects, version);
-    *ret_cut |= json_object_size(subjects) > VERSIONS_MAX;
+    if (text_same(subject, search->subjects[OWN]) || json_object_get(search->seen, subject))
+        return TALLY_OK;
+    if (json_object_set_new(search->seen, subject, json_true()) != 0) return TALLY_E_NO_MEMORY;
+    if (json_object_size(search->seen) > VERSIONS_MAX) return TALLY_OK;
+    for (int i = OWN; i < STOPPED && err == TALLY_OK && json_object_size(search->seen) == 1;
+         i++)
+        err =
+            open_files(search->records, search->store, search->subjects[i], &search->sides[i]);
+    *stopped = (struct files){0};
+    if (err == TALLY_OK) err = open_files(search->records, search->store, subject, stopped);
+    if (err == TALLY_OK && stopped->registered != NULL &&
+        search->sides[OWN].registered != NULL && stop_of(&stopped->history) != NULL)
+        compare(search, stop_of(&stopped->history));
+    close_files(stopped);
     return err;
 }
 
-static bool may_have_prompts(const struct files *files)
+static void add_limits(const struct search *search, bool cut, json_t *facts)
 {
-    JSON_EACH (files->list, file)
-        if (out_true_in(file, "prompt")) return true;
-    return files->list == NULL;
-}
-
-static enum tally_err compare_all(struct records records, const struct documents *store,
-                                  json_t *subjects, struct files sides[SIDES], json_t *request)
-{
-    json_t *facts = json_object_get(request, "facts");
-    size_t read = 0, found = 0, unknown = 0;
-    enum tally_err err = TALLY_OK;
-
-    for (void *at = json_object_iter(subjects); at && err == TALLY_OK && read++ < VERSIONS_MAX;
-         at = json_object_iter_next(subjects, at)) {
-        sides[STOPPED] = (struct files){0};
-        err = open_files(records, store, json_object_iter_key(at), &sides[STOPPED]);
-        const struct history_event *stop = err == TALLY_OK && sides[STOPPED].registered != NULL
-                                               ? stop_of(&sides[STOPPED].history)
-                                               : NULL;
-        json_t *warning = stop == NULL ? NULL : warning_of(sides, stop, records.arena);
-
-        unknown += stop != NULL && warning == NULL &&
-                   (sides[OWN].list == NULL || sides[STOPPED].list == NULL);
-        if (warning != NULL && ++found <= WARNINGS_MAX)
-            out_append(request, "warnings", json_incref(warning));
-        json_decref(warning);
-        close_files(&sides[STOPPED]);
-    }
-    if (found > WARNINGS_MAX)
+    if (search->found > WARNINGS_MAX)
         out_append(facts, "limits",
                    json_sprintf("only %d of the %zu revoked or quarantined versions with these "
                                 "prompts are named",
-                                WARNINGS_MAX, found));
-    if (unknown > 0 && may_have_prompts(&sides[OWN]))
+                                WARNINGS_MAX, search->found));
+    if (search->unknown > 0)
         out_append(
             facts, "limits",
             json_sprintf("the prompts could not be compared with those of %zu revoked or "
                          "quarantined version%s, because a file list is unavailable",
-                         unknown, unknown == 1 ? "" : "s"));
-    return err;
+                         search->unknown, search->unknown == 1 ? "" : "s"));
+    if (cut || json_object_size(search->seen) > VERSIONS_MAX)
+        out_append(facts, "limits",
+                   json_sprintf("the prompts were compared with at most %d revoked or "
+                                "quarantined versions, and the ledger may have more",
+                                VERSIONS_MAX));
 }
 
 enum tally_err stopped_prompts_warn(struct records records, const struct documents *store,
                                     struct json_t *request)
 {
-    json_t *facts = json_object_get(request, "facts"), *subjects = json_object();
-    const char *version = out_text_in(request, "version");
+    json_t *facts = json_object_get(request, "facts");
     const bool renews = out_true_in(json_object_get(request, "last_approval"), "unchanged");
-    const char *const names[] = {
-        [OWN] = version,
-        [BASE] = out_text_in(json_object_get(facts, "base"), "subject"),
-        [IN_USE] =
-            renews ? version : out_text_in(json_object_get(request, "active"), "version")};
-    struct files sides[SIDES] = {0};
-    bool cut = false;
-    enum tally_err err = find_stopped(records, version, subjects, &cut);
+    const char *version = out_text_in(request, "version"),
+               *base = out_text_in(json_object_get(facts, "base"), "subject"),
+               *active = out_text_in(json_object_get(request, "active"), "version");
+    struct search search = {
+        .records = records,
+        .store = store,
+        .request = request,
+        .subjects = {[OWN] = version, [BASE] = base, [IN_USE] = renews ? version : active},
+        .seen = json_object()};
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+    bool cut[4] = {false};
 
-    for (int i = OWN; i < STOPPED && err == TALLY_OK && json_object_size(subjects) > 0; i++)
-        err = open_files(records, store, names[i], &sides[i]);
-    if (err == TALLY_OK && sides[OWN].registered != NULL)
-        err = compare_all(records, store, subjects, sides, request);
-    if (cut)
-        out_append(facts, "limits",
-                   json_sprintf("the prompts were compared with at most %d revoked or "
-                                "quarantined versions, and the ledger may have more",
-                                VERSIONS_MAX));
-    for (int i = OWN; i < STOPPED; i++) close_files(&sides[i]);
-    json_decref(subjects);
+    (void)snprintf(model, sizeof model, "%.*s", (int)dossier_model_size(version), version);
+    /* The versions of the same model come first, so that a limit affects them last. */
+    for (int i = 0; i < 4 && err == TALLY_OK; i++)
+        err = records_scan(records, i < 2 ? model : NULL,
+                           i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED,
+                           take_stop, &search, &cut[i]);
+    add_limits(&search, cut[2] || cut[3], facts); /* these two searches include the others */
+    for (int i = OWN; i < STOPPED; i++) close_files(&search.sides[i]);
+    json_decref(search.seen);
     return err;
 }

@@ -57,7 +57,7 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
     if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
         event->type != EVENT_STAGE_TRANSITIONED)
         return NULL;
-    json_t *warnings = failure != NULL ? json_pack("[s+]", CONCERNS_UNKNOWN, failure)
+    json_t *warnings = failure != NULL ? concerns_unknown(failure)
                                        : concerns_now(client, event, documents, remote);
 
     if (warnings == NULL)
