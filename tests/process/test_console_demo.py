@@ -196,7 +196,7 @@ def verified_once(browser):
     browser.wait("document.querySelector('#review-status .proven')")
     for page in (review, "review/dispute-assistant/2/production", "", "model/credit-scorer/version/2",
                  "model/credit-scorer/history", "ledger"):
-        text = read_page(browser, page, "#diff-status .proven" if "review" in page else "a.mark.proven")
+        text = read_page(browser, page, "#diff-status:empty" if "review" in page else "a.mark.proven")
         check(len(re.findall(r"(?i)\bverified\b", text)) == 1, f"#/{page} does not say 'verified' once:\n{text}")
         links = browser.ask("[...document.querySelectorAll('main a.mark.proven')].map((one) => one.hash)")
         check(links and all(re.match("#/(record|event)/", link) for link in links), f"#/{page} has the proofs {links}")

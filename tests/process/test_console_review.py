@@ -300,6 +300,9 @@ def lies(browser):
     def replace(old, new):
         return lambda body: body.replace(old, new)
 
+    def in_diffs(change):  # of the review, and of the query that repeats a contradicted diff
+        return lambda body: change(body) if b'"changes"' in body else body
+
     facts = good("tally", "pending", "--json", "--version=scorer/2").json()["requests"][0]
     root, vote = facts["facts"]["manifest_root"].encode(), facts["approvals"][0]["event"].encode()
     for change, message in (
@@ -314,7 +317,7 @@ def lies(browser):
     for route, change, message in (
         ("api/review", replace(root, b"0" * 64), "another artifact"),
         ("api/review", replace(vote, b"0" * 64), "an approval that no record has"),
-        ("api/diff", replace(b"adapter_config.json", b"other.json"), "omitted the changed file adapter_config.json"),
+        ("api/", in_diffs(replace(b"adapter_config.json", b"other.json")), "the changed file adapter_config.json"),
         ("api/fresh-log", replace(b'"value":{"value":1}', b'"value":{"value":2}'), "differs from the signed record"),
         (
             "api/fresh-log",

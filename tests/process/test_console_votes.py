@@ -5,6 +5,7 @@ test_console_votes.py [FOLDER]: keep pictures there"""
 
 import os
 import random
+import re
 import sys
 from pathlib import Path
 
@@ -20,10 +21,20 @@ HOST = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}.9"
 URL = "http://localhost:7700/"
 REVIEW, VERSION = "review/scorer/1/production", "subject/model%2Fscorer%2Fversion%2F1"
 ROLE = "--key=alice --with=bob --principal=officer --role="
+PERMIT = """
+  - id: 3999
+    permit: privacy_stops
+    events: [dataset.quarantined]
+    clauses:
+      - actor_role: [deployer]
+      - field: {name: cause, one_of: [privacy]}
+"""
 # Makes the requests whose address contains window.broken fail, and those with window.stalled hang.
 FAULTS = """{
     const send = fetch;
-    window.fetch = (url, options) => String(url).includes(window.stalled) ? new Promise(() => {})
+    window.asked = [];
+    window.fetch = (url, options) => asked.push(String(url)) && String(url).includes(window.stalled)
+        ? new Promise(() => {})
         : String(url).includes(window.broken) ? Promise.resolve(new Response('busy', {status: 503}))
         : send(url, options);
 }"""
@@ -48,6 +59,8 @@ def without_a_role(person):
     offers(person, "subject/model%2Fscorer%2Fversion%2F2", withheld=("release",))
     offers(person, VERSION, withheld=("quarantine", "revoke", "assess", "incident-open"))
     person.sees("main", "version", "Quarantine: needs the role approver")
+    with person.browser.spoilt("v1/drafts", lambda body: re.sub(rb'"why": ?"', b'"why":"' + b"x; " * 700, body)):
+        offers(person, VERSION, buttons=("quarantine",))  # the rule that permits it may have been cut off
     for fault in "broken", "stalled":
         person.browser.ask(f"window.{fault} = 'v1/drafts'")
         offers(person, VERSION, buttons=("quarantine", "revoke"))
@@ -60,6 +73,11 @@ def without_a_role(person):
 def change_first(person):
     offers(person, REVIEW, buttons=("approve", "reject", "ask"))
     person.sees("#diff", "review", "adapter_config.json")
+    check(not person.browser.ask("window.asked.some((url) => url.startsWith('api/diff'))"), "a second diff is computed")
+    person.browser.shows("States, warnings and lists are as the server reports them", within="#marks")
+    warning = person.browser.ask(r"""import('./ui/state.js').then(({warningList}) => warningList(
+        ['other_base', 'incident'].map((type) => ({type, text: '<i>a\u202eb'}))).textContent)""")
+    check(warning.count("<i>a\ufffdb") == 2, f"a user's text can reorder a warning: {warning!r}")
 
     def top(selector):
         return person.browser.ask(f"document.querySelector('{selector}').getBoundingClientRect().top")
@@ -95,6 +113,14 @@ def fresh_concerns(person):
     person.step("confirm", *texts)
 
 
+def one_permit_is_enough(person):
+    """She lacks the role of one rule, but another rule lets her stop the data for a cause that the form asks for."""
+    offers(person, "subject/dataset%2Floans", withheld=("dataset-quarantine",))
+    Path("wider.yaml").write_text(Path("policy.yaml").read_text(encoding="utf-8") + PERMIT, encoding="utf-8")
+    record("policy publish --key=alice --with=bob --policy=sandbox --file=wider.yaml")
+    offers(person, "subject/dataset%2Floans", buttons=("quarantine-data",), withheld=("dataset-withdraw",))
+
+
 def main():
     if CHROMIUM is None:
         print("skipped: there is no Chromium")
@@ -128,6 +154,7 @@ def main():
         offers(person, VERSION, buttons=("quarantine", "revoke"), withheld=("assess",))  # revoking needs two
         change_first(person)
         fresh_concerns(person)
+        one_permit_is_enough(person)
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]
         check(not thrown, f"the browser complains: {thrown}")
 

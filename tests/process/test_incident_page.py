@@ -113,8 +113,12 @@ def open_and_contain(person):
     act(person, "[data-action=roll-back]", "replaces scorer 2 with scorer 1", cause="safety", reason="Back to 1.")
     check("version/1" in good("tally", "status").out, "the rollback has not happened")
     act(person, "[data-action=quarantine-data]", "quarantine the data set loans", "inc-2026-0042", cause="privacy")
-    act(person, "[data-action=update-incident]", '"contained" and serious', status="contained", severity="serious")
-    act(person, "[data-action=attach-report]", "attach a report", '"contained" and serious', report="cause")
+    act(person, "[data-action=update-incident]", '"contained" and low', status="contained", severity="low")
+    person.visit(PAGE, ".page-header a.mark.proven")
+    person.wait("#data-sets td .mark.proven, #data-sets td .mark.checking")
+    check(not person.browser.ask("document.querySelectorAll('td [data-action=quarantine-data]').length"), "it repeats")
+    record("incident update --key=bob --incident=inc-2026-0042 --severity=serious --status=contained")  # unseen
+    sign(person, "[data-action=attach-report]", "attach a report", '"contained" and serious', report="cause")
     check(is_stored(REPORTS["cause"]), "the attached report is not stored")
 
 
@@ -150,7 +154,7 @@ def close(person):
     act(person, "[data-action=close-incident]", "close the incident", resolution="rolled back", report="closure")
     person.visit(PAGE, "#timeline li")
     deeds = person.browser.ask("[...document.querySelectorAll('#timeline li b')].map((one) => one.textContent)")
-    expected = "opened,quarantined,rolled back,quarantined,updated,updated,released,released,closed"
+    expected = "opened,quarantined,rolled back,quarantined,updated,updated,updated,released,released,closed"
     check(deeds == expected.split(","), f"the timeline is {deeds}")
     text = person.browser.ask("document.querySelector('main').innerText")
     check("does not name" not in text and "north from scorer 2 to scorer 1" in text, text)
@@ -169,6 +173,15 @@ def every_subject_shows_its_incidents(person):
         person.browser.shows(f"case-{number}", within="main > .callout.warning, #open-incidents")
     person.visit("subject/dataset%2Fcopy", "#open-incidents")
     person.browser.shows("An incident is open", "case-2", "about loans", within="#open-incidents")
+    record("incident update --key=bob --incident=case-2 --severity=high --status=contained")
+    person.visit("subject/dataset%2Fcopy", "#open-incidents .mark.proven ~ .mark.proven")  # the severity has a proof
+
+
+def an_overridden_quarantine_can_be_repeated(person):
+    record("dataset quarantine --dataset=loans --key=alice --cause=safety")
+    record("override --subject=dataset/loans --key=bob --with=carol --file=cause.txt")
+    person.visit("subject/dataset%2Floans", "[data-action=quarantine-data]")
+    sign(person, "[data-action=quarantine-data]", "quarantine the data set loans", cause="privacy")
 
 
 def a_stop_survives_its_incident_id():
@@ -227,6 +240,7 @@ def main():
         close(person)
         every_subject_shows_its_incidents(person)
         a_stop_survives_its_incident_id()
+        an_overridden_quarantine_can_be_repeated(person)
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]
         check(not thrown, f"the browser complains: {thrown}")
 

@@ -237,6 +237,7 @@ def page(cluster):
         browser.load(f"http://{address}/#/review/m/1/production")
         browser.click("#use-local")
         text = visit("m/1/production", "Nothing has changed", "The server counts 3 such records")
+        browser.shows("unverified", "no other version has replaced this one", within="#diff .source")
         check("New weights" not in text and "elsewhere" not in text, text)
         visit("r/1/staging", "Nothing has changed", "expired")
         check("Nothing has changed" not in visit("r/2/production", "That approval was withdrawn", "The prompt 1"), "")

@@ -49,11 +49,12 @@ function contentsOf(registered, faults) {
   });
 }
 
-/** @param {Row | undefined} from @param {Row} to @returns {Promise<Checked>} */
-async function read(from, to) {
+/** @param {Row | undefined} from @param {Row} to @param {any} [known] As for compare(). @returns {Promise<Checked>} */
+async function read(from, to, known) {
   const altered = new Set();
+  const isKnown = known?.to?.version === to.subject && known.from?.version === from?.subject;
   const [told, before, after, oldInputs, newInputs] = await Promise.all([
-    askJson('diff', { from: from?.subject, to: to.subject }).catch(() => undefined),
+    isKnown ? known : askJson('diff', { from: from?.subject, to: to.subject }).catch(() => undefined),
     from && contentsOf(from, altered),
     contentsOf(to, altered),
     from && findInputs(from, RECORDS),
@@ -72,10 +73,15 @@ async function read(from, to) {
   return { ...diff, inputs, rows, told, runsOn, sources, otherSource: hasPrompts && !same, faults: all };
 }
 
-/** Starts to compare two registrations. @param {Row | undefined} from @param {Row} to @returns {Comparison} */
-export function compare(from, to) {
+/**
+ * Starts to compare two registrations.
+ * @param {Row | undefined} from @param {Row} to
+ * @param {any} [known] A diff that the server has already sent. It saves a query if it is that of these versions.
+ * @returns {Comparison}
+ */
+export function compare(from, to, known) {
   // A document that is uploaded or erased between two requests also makes their answers differ.
-  const checked = read(from, to).then((first) => (first.faults.length > 0 ? read(from, to) : first));
+  const checked = read(from, to, known).then((first) => (first.faults.length > 0 ? read(from, to) : first));
   checked.catch(() => {}); // its readers report a failure
   return { from, to, checked };
 }

@@ -5,8 +5,9 @@ import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '.
 import { every } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
-import { mirrored, sourceNote } from '../ui/mirrored.js';
+import { mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js';
 import { prose, subjectLink, subjectName } from '../ui/names.js';
+import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
 import { servedPlace } from './serving.js';
 import { stateBadge } from '../ui/state.js';
@@ -18,18 +19,20 @@ import { badge, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
 const PAGE = 20;
 const HEADINGS = ['Version', 'State', 'Actions'];
 
+/** @param {any} row A quarantine or a revocation. */
+const findingBadge = (row) => [badge('danger', row.type === 'version.revoked' ? 'Revoked' : 'Quarantine recorded'), ' ', rowMark(row)];
+
 /** @param {Incident} incident @param {Affected} affected */
 function versionRow({ id, closed, stops }, { version, why, places }) {
-  const revoked = stops.some((row) => row.subject === version && row.type === 'version.revoked');
-  const quarantined = quarantinesOf(version, stops).length > 0;
-  const runs = places.some((row) => row.may_run); // a quarantine does not reach every environment
+  const revoked = stops.find((row) => row.subject === version && row.type === 'version.revoked');
+  const [quarantined] = quarantinesOf(version, stops);
   const state = [
-    (revoked || quarantined) && h.li(badge('danger', revoked ? 'Revoked' : 'Quarantine recorded')),
+    (revoked || quarantined) && h.li(findingBadge(revoked ?? quarantined)),
     places.map((row) => h.li(stateBadge(row, { serving: true, rolledBack: row.rolledBack }), h.div({ class: 'note' }, servedPlace(row)))),
     places.length === 0 && h.li({ class: 'quiet' }, 'Not serving'),
   ];
   const actions = [
-    !closed && !revoked && (!quarantined || runs) && quarantineVersionButton(version, id),
+    !closed && !revoked && quarantineVersionButton(version, id),
     !closed && places.filter((row) => row.how === 'live').map((row) => rollBackButton(row.endpoint, version, id)),
     !revoked && releaseButton(version, stops),
   ];
@@ -73,7 +76,7 @@ export function versionsCard(incident, serving) {
     !closed && h.p({ class: 'note' }, `To stop another version, quarantine it on its own page with the incident id ${id}.`),
     hasImpact
       ? mirrored("The versions that use the incident's subject", () => query(), addUsers)
-      : h.p({ class: 'note source' }, h.span({ class: 'mark said' }, 'unverified'), ' This list and the states come from the responses of a node.'),
+      : unverifiedNote('This list and the states come from the responses of a node.'),
   );
 }
 
@@ -81,10 +84,14 @@ export function versionsCard(incident, serving) {
 export function dataCard({ about, closed, id, responses, stops }) {
   const listed = [...new Set([about, ...responses.map((row) => row.subject)])].filter((one) => /^dataset\/[^/]+$/.test(one));
   if (closed && listed.length === 0) return null;
-  const cells = (/** @type {string} */ subject) =>
-    quarantinesOf(subject, stops).length > 0
-      ? [subjectLink(subject), badge('danger', 'Quarantine recorded'), releaseButton(subject, stops)]
-      : [subjectLink(subject), h.span({ class: 'quiet' }, 'No quarantine of its own'), !closed && quarantineDataButton(subject, id)];
+  function cells(/** @type {string} */ subject) {
+    const [quarantine] = quarantinesOf(subject, stops);
+    return [
+      subjectLink(subject),
+      quarantine ? findingBadge(quarantine) : h.span({ class: 'quiet' }, 'No quarantine of its own'),
+      h.div({ class: 'row' }, !closed && quarantineDataButton(subject, id), releaseButton(subject, stops)),
+    ];
+  }
   async function others() {
     const names = (await every({ type: 'dataset.registered' })).filter((row) => row.allowed).map((row) => row.subject);
     const rest = names.filter((name) => !listed.includes(name)).sort();

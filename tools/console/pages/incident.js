@@ -6,7 +6,8 @@ import { later } from '../ui/dom.js';
 import { me } from '../sign/identity.js';
 import { dataCard, versionsCard } from './incident-affected.js';
 import { readIncident } from './incident-data.js';
-import { incidentButtons } from '../sign/incidents.js';
+import { incidentButtons, newestRating } from '../sign/incidents.js';
+import { unverifiedNote } from '../ui/mirrored.js';
 import { person, personLink, rootLink, subjectLink } from '../ui/names.js';
 import { deferred, pagedList } from '../ui/paging.js';
 import { rowMark } from '../ui/records.js';
@@ -127,7 +128,7 @@ async function waitingCard({ subject, about, opened, responses, versions }) {
       card(
         { title: 'Waiting for a signature', tone: 'info', id: 'waiting' },
         own.map(waitingItem),
-        h.p({ class: 'note source' }, h.span({ class: 'mark said' }, 'unverified'), ' Your browser verifies the signatures on the next page.'),
+        unverifiedNote('Your browser verifies the signatures on the next page.'),
       ),
   ];
 }
@@ -162,13 +163,15 @@ function descriptionCard({ opened, closed, about }) {
 export async function incidentPage(subject, rows, serving, completeness) {
   const incident = await readIncident(subject, rows, serving);
   const { closed, id, responses } = incident;
-  const { severity, status } = rows.find((row) => row.allowed && row.payload.severity).payload;
+  const rated = newestRating(rows);
+  const { severity, status } = rated.payload;
   const badges = [
     closed ? badge('neutral', 'Closed') : badge('danger', status ? `Open \u00b7 ${word(status)}` : 'Open'),
     badge(closed || severity === 'SEVERITY_LOW' ? 'neutral' : 'warning', `${capitalised(word(severity))} severity`),
+    rowMark(closed ?? rated),
   ];
   return [
-    pageHeader(id, { subtitle: 'Incident', badges, actions: !closed && incidentButtons(subject, { severity, status }) }),
+    pageHeader(id, { subtitle: 'Incident', badges, actions: !closed && incidentButtons(subject, severity) }),
     later(waitingCard(incident)),
     descriptionCard(incident),
     versionsCard(incident, serving),

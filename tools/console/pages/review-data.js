@@ -294,8 +294,7 @@ export async function verifyReview(review, diff) {
   const compared = diff.catch(note);
   const { stated } = await purpose;
   const rows = [
-    ...new Set([...history, ...evidence, ...related]),
-    ...(last?.since ?? []).filter(({ subject }) => subject !== version),
+    ...new Set([...history, ...evidence, ...related, ...(last?.since ?? [])]),
     ...modelRows,
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
     ...[stated, change].filter(Boolean),

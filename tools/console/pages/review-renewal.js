@@ -2,6 +2,7 @@
 // about other subjects, and says which version is in use. The browser verifies the approval and each listed record.
 import { historyItem } from './history.js';
 import { inert } from '../ui/inert.js';
+import { unverifiedNote } from '../ui/mirrored.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { valueWord } from './sentences.js';
@@ -85,5 +86,9 @@ export function renewalCard(review) {
       ? h.ol({ class: 'history' }, since.map(item))
       : h.p({ class: 'quiet' }, 'The server found no evaluation, monitoring report, incident or finding.'),
     limits.map((/** @type {string} */ text) => h.p({ class: 'note' }, `${capitalised(inert(text))}.`)),
+    unverifiedNote(
+      unchanged && 'Only the server says that no other version has replaced this one. ',
+      'The server selects the records about other subjects, such as incidents.',
+    ),
   );
 }

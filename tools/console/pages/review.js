@@ -20,11 +20,12 @@ import { discussion, unansweredCallout } from './review-discussion.js';
 import { missesCallout, runsView, setbacksCallout } from './review-history.js';
 import { renewalCard } from './review-renewal.js';
 import { timeline } from './review-timeline.js';
+import { warningList } from '../ui/state.js';
 import { recoveryWarnings } from './subject.js';
 import { reportFailure } from '../ui/trust.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
 import { artifactOf } from './version-facts.js';
-import { ago, counted, moment, warningList, word } from '../ui/words.js';
+import { ago, counted, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('./evaluations.js').Evaluation} Evaluation */
@@ -348,7 +349,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
   const modelCard = named && loadDocument(named);
   const status = h.p({ class: 'note', id: 'review-status', role: 'status' });
   const earlier = review.other?.rows.find((row) => row.type === 'version.registered');
-  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered);
+  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered, review.open?.diff);
   const verifyPage = async () => {
     if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
     return verifyReview(review, verifyComparison(comparison));

@@ -6,7 +6,8 @@ import { readChosen, readDrop, weightsName } from '../verify/manifest.js';
 import { person, prose, subjectLink } from '../ui/names.js';
 import { recordList } from '../ui/records.js';
 import { badge, callout, card, dataTable, h, pageHeader } from '../ui/ui.js';
-import { hash, warningList } from '../ui/words.js';
+import { warningList } from '../ui/state.js';
+import { hash } from '../ui/words.js';
 
 const ABSENT = 23; // the exit status for an artifact that was never registered
 const LISTED_MAX = 50;

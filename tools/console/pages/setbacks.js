@@ -1,6 +1,7 @@
 // The incidents and rollbacks of a model or a version, with their reasons.
 import { historyItem } from './history.js';
 import { subjectLink } from '../ui/names.js';
+import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
 import { otherSubject, valueWord, versionLink } from './sentences.js';
 import { badge, callout, card, h } from '../ui/ui.js';
@@ -58,7 +59,7 @@ export function openIncidents({ incidents }, href) {
     return h.p(
       [subjectLink(subject), `: ${valueWord(payload.kind)}, ${severityOf(incident)}, about `],
       otherSubject(incident.opened) ?? (isVersion(concerns) ? versionLink(concerns) : 'the model'),
-      [', opened ', ago(time), '.'],
+      [', opened ', ago(time), '. ', rowMark(incident.opened)],
     );
   };
   return (

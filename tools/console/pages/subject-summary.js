@@ -1,6 +1,6 @@
-// The top of the page of a subject that is not a model, a version or an incident: what it is, what was recorded against it, and
-// which serving versions it concerns.
-import { quarantinesOf, releaseButton } from '../sign/assessments.js';
+// The top of the page of a subject that is not a model, a version or an incident: what it is, what was recorded against
+// it, and which serving versions it concerns.
+import { releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
 import { quarantineDataButton } from '../sign/containment.js';
 import { hasUsers } from './impact.js';
@@ -86,10 +86,7 @@ function decisions(subject, rows) {
   const [kind] = subject.split('/');
   return [
     ['base', 'code', 'dataset', 'endpoint', 'environment'].includes(kind) && openIncidentButton(subject),
-    kind === 'dataset' && [
-      quarantinesOf(subject, rows).length > 0 ? releaseButton(subject, rows) : quarantineDataButton(subject),
-      withdrawDataButton(subject),
-    ],
+    kind === 'dataset' && [quarantineDataButton(subject), releaseButton(subject, rows), withdrawDataButton(subject)],
   ];
 }
 

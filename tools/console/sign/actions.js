@@ -133,8 +133,6 @@ export const optionWord = (value) => word(value).replaceAll(' ', '-');
 /** A version as a command takes it. @param {string} subject */
 export const versionOption = (subject) => `--version=${subjectName(subject).replace(' ', '/')}`;
 
-export { incidentBox };
-
 /**
  * Returns the button for a decision, or a note if the ledger would deny the decision to this person.
  * @param {string} action

@@ -1,5 +1,6 @@
 // The two decisions about authority that a passkey can sign: approving a recipe, and suspending a person.
-import { commandOf, decide, enumSelection, fillIn, incidentBox, labelled } from './actions.js';
+import { commandOf, decide, enumSelection, fillIn, labelled } from './actions.js';
+import { incidentBox } from './incident-box.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { subjectName } from '../ui/names.js';

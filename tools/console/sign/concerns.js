@@ -8,8 +8,9 @@ import { later } from '../ui/dom.js';
 import { inert } from '../ui/inert.js';
 import { person } from '../ui/names.js';
 import { checkRow } from '../receipts.js';
+import { warningList } from '../ui/state.js';
 import { callout, capitalised, h } from '../ui/ui.js';
-import { counted, policyText, said, shortfalls, warningList } from '../ui/words.js';
+import { counted, policyText, said, shortfalls } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 
@@ -36,6 +37,7 @@ async function read({ subject: version, chosen, ...event }) {
 
 /** The author and the text come from the verified record. @param {string} hash @param {string} subject */
 async function question(hash, subject) {
+  /** @type {any} */
   const row = rowOf(await askJson('record', { event: hash }));
   await checkRow(row);
   if (!row.allowed || row.type !== 'approval.commented' || row.subject !== subject)

@@ -1,8 +1,9 @@
 // The decisions that contain an incident: quarantining a version or a data set, and rolling an endpoint back. A payload
 // that has no field for the incident names the incident's opening as its cause.
-import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord, selection, versionOption } from './actions.js';
+import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { askJson, every } from '../api.js';
 import { equal, hex } from '../verify/bytes.js';
+import { incidentBox } from './incident-box.js';
 import { finding } from './intents.js';
 import { subjectName } from '../ui/names.js';
 import { contradicted, provenEvent, provenVersion } from './proven.js';

@@ -1,5 +1,7 @@
 // Opening, updating and closing an incident.
-import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord } from './actions.js';
+import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord } from './actions.js';
+import { forwards } from '../api.js';
+import { incidentBox } from './incident-box.js';
 import { subjectName } from '../ui/names.js';
 import { ANY_FILE } from './offer.js';
 import { reportField } from './report.js';
@@ -27,18 +29,22 @@ function open(about) {
   });
 }
 
+/** The record that gave an incident its severity and status. @param {any[]} rows Its records, newest first. */
+export const newestRating = (rows) => rows.find((row) => row.allowed && row.payload.severity);
+
 /**
- * An update must state a severity and a status, so an attached report repeats the present ones.
+ * An update must state a severity and a status. The form begins with those of this moment, so that a page that was
+ * loaded earlier does not undo a colleague's update.
  * @param {string} subject
- * @param {{severity: string, status?: string}} present
  * @param {boolean} attaches Whether the update has a report.
  */
-function update(subject, present, attaches) {
+function update(subject, attaches) {
   const [report, comment] = [attaches ? reportField() : undefined, commentBox('reason')];
   const options = `--incident=${subjectName(subject)} --severity=SEVERITY --status=STATUS${report ? ' --report=FILE' : ''}`;
   const title = `${report ? 'Attach a report to' : 'Update'} the incident ${subjectName(subject)}`;
   return decide(title, commandOf('incident update', options), async (steps) => {
     const [severity, status] = [enumSelection('severity', 'Severity'), enumSelection('status', 'IncidentStatus')];
+    const present = newestRating((await forwards({ subject })).reverse()).payload;
     severity.value = present.severity;
     status.value = present.status ?? 'INCIDENT_STATUS_INVESTIGATED';
     const controls = [report?.control, labelled('Status', status), labelled('Severity', severity)];
@@ -83,13 +89,13 @@ export const openIncidentButton = (about) =>
     stop: true,
   });
 
-/** @param {string} subject An open incident. @param {{severity: string, status?: string}} present */
-export function incidentButtons(subject, present) {
-  const updating = { command: 'incident-update', options: { incident: subject, severity: optionWord(present.severity), status: 'contained' } };
+/** @param {string} subject An open incident. @param {string} severity */
+export function incidentButtons(subject, severity) {
+  const updating = { command: 'incident-update', options: { incident: subject, severity: optionWord(severity), status: 'contained' } };
   const closing = { command: 'incident-close', options: { incident: subject, resolution: 'fixed', report: ANY_FILE } };
   return [
-    actionButton('update-incident', 'Update', () => update(subject, present, false), '', updating),
-    actionButton('attach-report', 'Attach a report', () => update(subject, present, true), '', updating),
+    actionButton('update-incident', 'Update', () => update(subject, false), '', updating),
+    actionButton('attach-report', 'Attach a report', () => update(subject, true), '', updating),
     actionButton('close-incident', 'Close the incident', () => close(subject), '', closing),
   ];
 }

@@ -3,6 +3,7 @@
 // The answer is a dry run on one node. It only shapes the page: the dialog makes its own dry run, and the ledger
 // decides. A control therefore stays unless the denial is certainly about the person. It stays if nobody is identified,
 // if no answer arrives, and if the denial is about the subject's state, a form's values or a missing second signature.
+// One state is an exception: only the ledger knows whether a recorded quarantine still prevents another one.
 import { hex } from '../verify/bytes.js';
 import { me } from './identity.js';
 import { inert } from '../ui/inert.js';
@@ -24,6 +25,7 @@ import { h } from '../ui/ui.js';
 export const ANY_FILE = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';
 
 const PATIENCE_MS = 1500; // after which a control appears without an answer
+const WHY_CUT = 2000; // characters, from which a node may have cut the list of unmet clauses
 const ROLE = 'an actor with role ';
 
 /** Who can act, by the built-in rule that denies a person. */
@@ -46,16 +48,13 @@ function forRoles(clauses) {
 }
 
 /**
- * A node lists the unmet clauses of the rules that could permit an event (lib/ledger/answers/ask.c).
- * @param {string} why
- * @param {boolean} stop
+ * Returns who can act if the actor lacks a role for every rule that could permit an event, and otherwise null.
+ * @param {string[][]} unmet The name of such a rule with one of its unmet clauses.
  */
-function permitted(why, stop) {
-  const unmet = [...why.matchAll(/([^ ;]+) would permit it with ([^;]+)/g)];
-  if (unmet.length === 0) return stop ? null : 'only for people whom the policy permits to do this';
-  const roles = unmet.filter(([, , clause]) => clause.startsWith(ROLE));
-  const lacksRole = unmet.every(([, rule]) => roles.some((one) => one[1] === rule));
-  return lacksRole ? forRoles(roles.map((one) => one[2])) : null;
+function permitted(unmet) {
+  const roles = unmet.filter(([, clause]) => clause.startsWith(ROLE));
+  const lacksRole = unmet.every(([rule]) => roles.some(([other]) => other === rule));
+  return lacksRole ? forRoles(roles.map(([, clause]) => clause)) : null;
 }
 
 /**
@@ -65,12 +64,18 @@ function permitted(why, stop) {
  * @returns {string | null}
  */
 function whoElse({ failed_rules: rules = [], why = '' }, stop) {
+  // A failed `permit` has the same text as a failed `require`, but is only one of several alternatives. `why` tells them
+  // apart (lib/ledger/answers/ask.c), unless it was cut or comes from an older node.
+  const unmet = [...why.matchAll(/([^ ;]+) would permit it with ([^;]+)/g)].map((found) => found.slice(1));
+  const ofPolicy = rules.filter((/** @type {Message} */ { id }) => id >= 1024);
+  const isClear = why.length < WHY_CUT && (unmet.length > 0 || ofPolicy.length === 1);
   /** @param {Message} rule */
   function others({ id, name, text }) {
-    if (name === 'policy_permits_not') return permitted(why, stop);
+    if (name === 'policy_permits_not') return stop ? null : 'only for people whom the policy permits to do this';
     if (id < 1024) return OTHERS.get(name);
+    if (unmet.some(([rule]) => rule === name)) return isClear ? permitted(unmet) : null;
     const required = new RegExp(`^the policy requires (${ROLE}[^;]+)$`).exec(text);
-    if (required) return forRoles([required[1]]);
+    if (required) return isClear ? forRoles([required[1]]) : null;
     const forbidden = new RegExp(`^the policy forbids it(?: when there is ${ROLE}([^;]+))?$`).exec(text);
     return forbidden && (forbidden[1] ? `not for the role ${forbidden[1]}` : `the rule ${name} forbids it`);
   }
@@ -82,15 +87,15 @@ function whoElse({ failed_rules: rules = [], why = '' }, stop) {
 /** @type {ReturnType<typeof ledgerKeys> | undefined} The controls of a page share one query. */
 let keys;
 
-/** @param {string} actor @param {Trial} trial */
-async function tryOut(actor, { command, options, stop = false }) {
+/** Returns the denial of a dry run, if there is one. @param {string} actor @param {Trial} trial */
+async function tryOut(actor, { command, options }) {
   keys ??= ledgerKeys().finally(() => (keys = undefined));
   const own = (await keys).filter((key) => key.principal === actor && !key.revoked);
-  const key = own.findLast((one) => passkeyOrigin(one.publicKey) === location.origin) ?? own.at(-1);
+  const key = own.filter((one) => passkeyOrigin(one.publicKey) === location.origin).at(-1) ?? own.at(-1);
   if (!key) return null;
   const signers = [{ public_key: hex(key.publicKey) }];
   const { status, body } = await post('drafts', { command, options, actor, signers, skip_effects: true });
-  return status === 200 && body.expected?.verdict === 'deny' ? whoElse(body.expected, stop) : null;
+  return status === 200 && body.expected?.verdict === 'deny' ? body.expected : null;
 }
 
 /**
@@ -106,8 +111,11 @@ export function offer(control, name, trial) {
   setTimeout(show, PATIENCE_MS);
   tryOut(me(), trial)
     .catch(() => null)
-    .then((others) => {
-      if (others)
+    .then((denial) => {
+      const others = denial && whoElse(denial, trial.stop ?? false);
+      const isRepeated = denial?.failed_rules?.some((/** @type {Message} */ rule) => rule.name === 'bytes_quarantined');
+      if (isRepeated && trial.command.endsWith('quarantine')) place.replaceChildren();
+      else if (others)
         place.replaceChildren(h.span({ class: 'note withheld', 'data-withheld': trial.command }, h.b(name), `: ${inert(others)}.`));
       show();
     });

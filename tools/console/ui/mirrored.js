@@ -98,10 +98,10 @@ export function cursorList(first, load, { list, body = list, view, more }) {
   return h.div({ class: 'paged' }, list, h.div({ class: 'row' }, next, status));
 }
 
+/** Marks a part of a page that the browser cannot verify. @param {unknown[]} text */
+export const unverifiedNote = (...text) =>
+  h.p({ class: 'note source' }, h.span({ class: 'mark said' }, 'unverified'), ' ', text);
+
 /** Says what a list rests on. @param {List} list */
 export const sourceNote = ({ size, time }) =>
-  h.p(
-    { class: 'note source' },
-    h.span({ class: 'mark said' }, 'unverified'),
-    [` The server derived this from the ledger up to record ${size - 1}, as of `, moment(time), ' UTC.'],
-  );
+  unverifiedNote(`The server derived this from the ledger up to record ${size - 1}, as of `, moment(time), ' UTC.');

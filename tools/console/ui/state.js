@@ -3,8 +3,9 @@
 // 1. A version with an open incident, a rollback, a quarantine or a revocation never appears as a plain green
 //    "Approved". Green requires a yes without any warning, including warnings of a type that is unknown here.
 // 2. A version that may not run is always red, and never grey.
-import { badge } from './ui.js';
-import { counted } from './words.js';
+import { inert } from './inert.js';
+import { badge, h } from './ui.js';
+import { counted, said, word } from './words.js';
 
 /**
  * The output of `tally check --json`, or a row of `tally status --json`.
@@ -83,4 +84,20 @@ export function versionState(answer, { serving = false, rolledBack = false } = {
 export function stateBadge(answer, context) {
   const { tone, label, variant } = versionState(answer, context);
   return badge(tone, label, { variant });
+}
+
+/** The warnings that name a hosted model, a file or a base, whose underscores and slashes must stay. */
+const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base']);
+
+/** Returns false if there is no warning. @param {{type: string, text: string, index?: number}[]} warnings */
+export function warningList(warnings) {
+  const lines = warnings.map(({ type, text, index }) =>
+    h.li(
+      h.b(word(type)),
+      ': ',
+      VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text)),
+      Boolean(index) && [' ', h.a({ href: `#/record/${index}` }, 'Show record')],
+    ),
+  );
+  return lines.length > 0 && h.ul({ class: 'warnings' }, lines);
 }

@@ -20,6 +20,7 @@ import { ago, counted, moment } from './words.js';
 // Consoles under different paths of one host share the browser's storage.
 const FAILURE = `tally.failure${location.pathname.replace(/\/[^/]*$/, '')}`;
 const ORIGIN_SUFFIX_SIZE = 24; // the characters of a checkpoint's origin that identify the ledger by a hash
+const REPORTED = 'States, warnings and lists are as the server reports them.';
 const HISTORY_CHANGED = 'The history of this ledger was changed.';
 
 const failureBox = h.div({ id: 'failure', role: 'alert' });
@@ -75,7 +76,7 @@ watchMarks((/** @type {{proven: number, bad: number}} */ { proven, bad }) => {
     marks.textContent = `${bad} of ${counted(proven + bad, 'record')} failed verification.`;
     reportFailure('A record had an invalid receipt, or differed from what the page showed.');
   } else {
-    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any other is marked.`;
+    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any other is marked. ${REPORTED}`;
   }
 });
 

@@ -90,16 +90,6 @@ export const policyText = (text) =>
 export const shortfalls = ({ policy_asks: asks = [], policy_lacks: lacks = [] }) =>
   lacks.filter((/** @type {string} */ text, /** @type {number} */ i) => text && !/^\d+ approvals? /.test(asks[i]));
 
-// Typed warnings as a list; false if there is none.
-export function warningList(warnings) {
-  // The identifier of a hosted model keeps its underscores, as do the names of files and bases.
-  const verbatim = ['hosted', 'movable_identifier', 'stopped_prompts', 'other_base'];
-  const words = (type, text) => (verbatim.includes(type) ? h.bdi(text) : said(text));
-  const line = ({ type, text, index }) =>
-    h.li(h.b(word(type)), ': ', words(type, text), index > 0 && [' ', h.a({ href: `#/record/${index}` }, 'Show record')]);
-  return warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(line));
-}
-
 // Where a row of `tally status` serves: "north", "north (replica gpu-1)", or "alias champion".
 export const placeName = (row) =>
   row.alias
