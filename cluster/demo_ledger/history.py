@@ -118,7 +118,8 @@ def validate(version: Version, auc: float, calibration: float, approved: list[fl
         tested_on="loans-holdout",
     )
     version.evaluate("safety", "sample-stress", {"stable_decisions": round(auc + 0.115, 3)}, result="passed")
-    version.evaluate("security", "sample-manipulation", {"attack_success_rate": round((1 - auc) / 10, 4)}, result="passed")
+    attacks = round((1 - auc) / 10, 4)
+    version.evaluate("security", "sample-manipulation", {"attack_success_rate": attacks}, result="passed")
     version.assess(
         "The model affects access to credit, so it stays in the high tier. The main risk is unequal treatment "
         "of age groups. The fairness suite measures it, and an analyst reviews every rejection."
