@@ -25,7 +25,7 @@ BUILDERS = "server/console/*.c cluster/*.c explain/*.c status/deadlines.c ../../
 # These files read decoded protocol buffers, or the tokens of the Markdown parser.
 OTHER_DATA = ("verify/", "ui/markdown.js")
 # Properties of the browser's objects and of the OpenAPI description, and the end of an event type in a template.
-NOT_KEYS = """aborted children clipboard credentials del hostname iterator ok pathname port response span style
+NOT_KEYS = """aborted children clipboard credentials del hostname iterator ok pathname port raw response span style
     paths rolled_back"""
 
 ARGUMENT = r'(?:[^(),"]|\((?:[^()]|\([^()]*\))*\))+'
