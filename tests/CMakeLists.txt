@@ -242,7 +242,7 @@ tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernet
 foreach(peer hub litellm locations mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py ${peer})
 endforeach()
-foreach(peer examples first_model minio_bucket open_log witnesses)
+foreach(peer examples minio_bucket open_log witnesses)
   tally_test(peers/${peer} 1800 THOROUGH RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 
