@@ -51,14 +51,14 @@ def offers(person, page, buttons=(), withheld=()):
 
 def without_a_role(person):
     offers(person, REVIEW, withheld=("approve", "reject", "withdraw", "ask"))
-    person.sees("#decision", "no-role", "Approve: needs the role approver")
+    person.sees("#decision", "no-role", "Approve: only for people who have the approver")
     check(person.browser.ask("!document.querySelector('main form, #decision [data-action]')"), "a button is left")
     offers(person, "subject/dataset%2Floans", withheld=("dataset-withdraw", "incident-open"))
     offers(person, "subject/incident%2Fi", withheld=("incident-close",))
     offers(person, "subject/principal%2Fcarol", withheld=("principal-suspend",))
     offers(person, "subject/model%2Fscorer%2Fversion%2F2", withheld=("release",))
     offers(person, VERSION, withheld=("quarantine", "revoke", "assess", "incident-open"))
-    person.sees("main", "version", "Quarantine: needs the role approver")
+    person.sees("main", "version", "Quarantine: only for people who have the approver")
     with person.browser.spoilt("v1/drafts", lambda body: re.sub(rb'"why": ?"', b'"why":"' + b"x; " * 700, body)):
         offers(person, VERSION, buttons=("quarantine",))  # the rule that permits it may have been cut off
     for fault in "broken", "stalled":

@@ -113,12 +113,12 @@ def open_and_contain(person):
     act(person, "[data-action=roll-back]", "replaces scorer 2 with scorer 1", cause="safety", reason="Back to 1.")
     check("version/1" in good("tally", "status").out, "the rollback has not happened")
     act(person, "[data-action=quarantine-data]", "quarantine the data set loans", "inc-2026-0042", cause="privacy")
-    act(person, "[data-action=update-incident]", '"contained" and low', status="contained", severity="low")
+    act(person, "[data-action=update-incident]", 'the severity "low"', status="contained", severity="low")
     person.visit(PAGE, ".page-header a.mark.proven")
     person.wait("#data-sets td .mark.proven, #data-sets td .mark.checking")
     check(not person.browser.ask("document.querySelectorAll('td [data-action=quarantine-data]').length"), "it repeats")
     record("incident update --key=bob --incident=inc-2026-0042 --severity=serious --status=contained")  # unseen
-    sign(person, "[data-action=attach-report]", "attach a report", '"contained" and serious', report="cause")
+    sign(person, "[data-action=attach-report]", "attach a report", '"contained" and the severity "serious"', report="cause")
     check(is_stored(REPORTS["cause"]), "the attached report is not stored")
 
 
@@ -154,7 +154,7 @@ def close(person):
     act(person, "[data-action=close-incident]", "close the incident", resolution="rolled back", report="closure")
     person.visit(PAGE, "#timeline li")
     deeds = person.browser.ask("[...document.querySelectorAll('#timeline li b')].map((one) => one.textContent)")
-    expected = "opened,quarantined,rolled back,quarantined,updated,updated,updated,released,released,closed"
+    expected = "opened,quarantined,rolled back,quarantined,updated,updated,attached,released,released,closed"
     check(deeds == expected.split(","), f"the timeline is {deeds}")
     text = person.browser.ask("document.querySelector('main').innerText")
     check("does not name" not in text and "north from scorer 2 to scorer 1" in text, text)
@@ -182,6 +182,32 @@ def an_overridden_quarantine_can_be_repeated(person):
     record("override --subject=dataset/loans --key=bob --with=carol --file=cause.txt")
     person.visit("subject/dataset%2Floans", "[data-action=quarantine-data]")
     sign(person, "[data-action=quarantine-data]", "quarantine the data set loans", cause="privacy")
+
+
+def states_and_effects(person):
+    """Version 3 is the first at its endpoint, version 4 is only approved, and version 5 has the weights of 4."""
+    serve_version(3, "south")
+    serve_version(4)
+    Path("v4/README.md").write_text("Another card.\n", encoding="utf-8")
+    record("register --key=alice --model=scorer --version=5 --base=tiny-llama v4")
+    record("incident open --key=bob --incident=all --severity=high --kind=harm --about=model/scorer")
+    first, approved, copy = (f"[data-version='model/scorer/version/{number}']" for number in "345")
+    person.visit("subject/incident%2Fall", first + " [data-no-rollback]")
+    check(not person.browser.ask(f'document.querySelectorAll("{first} [data-action=roll-back]").length'), "a button")
+    person.browser.shows("Approved", "Not serving in production", within=approved)
+    person.browser.shows("Not approved", within=copy)
+    look(person, "states")
+    person.click(approved + " [data-action=quarantine]")
+    person.step("form")
+    person.select("#cause", "safety")
+    person.click("#continue")
+    person.step("confirm", "Effects on approved or requested versions", "scorer 4 is approved for production")
+    text = person.browser.ask("document.querySelector('dialog .effects').innerText")
+    check("what you intend" not in text and "model/scorer" not in text, text)
+    person.click("#sign")
+    person.step("allowed")
+    person.visit("subject/incident%2Fall", copy)
+    person.browser.shows("Quarantined", within=copy)
 
 
 def a_stop_survives_its_incident_id():
@@ -238,6 +264,8 @@ def main():
         release(person, "#data-sets", "data", "release the data set loans")
         check(reason() not in {"quarantined", "data_quarantined"}, reason())
         close(person)
+        states_and_effects(person)
+        record("incident close --key=bob --with=carol --incident=all --resolution=fixed --report=cause.txt")
         every_subject_shows_its_incidents(person)
         a_stop_survives_its_incident_id()
         an_overridden_quarantine_can_be_repeated(person)

@@ -81,7 +81,7 @@ def assess_approve_and_promote(person):
 
 
 def handle_an_incident(person):
-    texts = "open the incident 2026-17 about dataset/loans", "high severity", "A complaint."
+    texts = "open the incident 2026-17 about dataset/loans", 'severity "high"', "A complaint."
     form = {"incident": "2026-17", "severity": "high", "kind": "privacy", "reason": "A complaint."}
     decide(person, DATA, "open-incident", *texts, **form)
     check(newest("incident.opened")["kind"] == "INCIDENT_KIND_PRIVACY", "the incident has another kind")

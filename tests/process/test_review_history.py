@@ -21,6 +21,8 @@ RULES = """
     environments: [staging]
     clauses:
       - valid_for: 1s
+  - {id: 3001, require: fair, events: [monitoring.reported],
+     clauses: [{monitor: {kind: fairness, metrics: [{name: gap, at_most: 0.2}]}}]}
 """
 GPT = "openai:gpt-4o-2024-08-06"
 TUNED = "openai:ft:gpt-4o-2024-08-06:acme::abc123"
@@ -115,12 +117,26 @@ def since():
     by("bo+cem", "release --version=m/1 --report=report.txt")
     by("ada", "dataset quarantine --dataset=loans --cause=safety")
     by("ada+bo", "dataset release --dataset=loans --report=report.txt")
-    row = unchanged("m/1", True, "suite after", "outcome breach", "the newest of 3 such records")
+    row = unchanged("m/1", True, "safety; released by", "suite after", "outcome breach", "the newest of 3 such records")
     listed = [(entry["type"], entry["subject"].split("/")[1]) for entry in row["last_approval"]["since"]]
     check(listed == [("evaluation.recorded", "m"), ("monitoring.reported", "one"), ("monitoring.reported", "one"),
                      ("incident.opened", "here"), ("incident.opened", "data"), ("incident.closed", "here"),
                      ("version.quarantined", "m"), ("version.released", "m"), ("dataset.quarantined", "loans"),
                      ("dataset.released", "loans")], listed)  # fmt: skip
+    by("ada", "monitor --endpoint=one --kind=fairness --metrics=gap=0.5 --report=report.txt --from=-1d")
+    unchanged("m/1", True, "outcome measured, a breach that has not ended")
+    change_comes_first()
+
+
+def change_comes_first():
+    for number, word in ("1", "Never"), ("2", "Always"):
+        register(f"o/{number}", {"README.md": f"Card {number}\n", "a.py": word, "system.txt": f"{word} refund.\n"})
+        ask(f"o/{number}")
+        if number == "1":
+            approve("o/1")
+    text = review("o/2")[1]
+    places = [text.index(part) for part in ("  reason", "Always refund.", "a.py", "README.md", "  card", "  base")]
+    check(places == sorted(places), text)
 
 
 def renewals():
@@ -252,6 +268,12 @@ def page(cluster):
         text = visit("m/1/production", "Nothing has changed", "The server counts 3 such records")
         browser.shows("unverified", "no other version has replaced this one", within="#diff .source")
         check("New weights" not in text and "elsewhere" not in text, text)
+        browser.shows("released it from that quarantine", within=".review-concerns")
+        browser.shows("reported a breach in the drift monitoring of one", within="#diff")
+        browser.shows("reported a breach in the fairness monitoring of one", within="#diff")
+        visit("o/2/production", "Always refund.")
+        paths = browser.ask("[...document.querySelectorAll('.diff-path')].map((one) => one.textContent)")
+        check((paths[0], paths[-1]) == ("system.txt", "README.md"), paths)
         visit("r/1/staging", "Nothing has changed", "expired")
         check("Nothing has changed" not in visit("r/2/production", "That approval was withdrawn", "The prompt 1"), "")
         visit("new/same/production", "has prompts of", "revoked")

@@ -74,6 +74,22 @@ START_TEST(rollback_stays_within_the_model)
 }
 END_TEST
 
+START_TEST(rollback_warns_of_a_second_cause)
+{
+    go_live("a/1", 1, "");
+    go_live("a/2", 2, "");
+    AS("everyone", 0, "incident open --incident=i --severity=high --kind=harm");
+    AS("everyone", 0, "incident open --incident=j --severity=high --kind=harm");
+    AS("everyone", 0,
+       "breakglass open --incident=i --environment=production --actions=roll-back --uses-max=2 "
+       "--expires=2023-11-15T10:00Z --review-due=2023-11-20");
+    AS("everyone", 0, ROLL_BACK "--emergency=i --incident=j");
+    cli_must_say("names the emergency of incident/i, and not incident/j");
+    AS("everyone", 0, ROLL_BACK "--to=a/2 --emergency=i --incident=I");
+    ck_assert_ptr_null(strstr(cli_run_err, "only one cause"));
+}
+END_TEST
+
 START_TEST(observed_artifact_is_retired)
 {
     go_live("a/1", 1, "");
@@ -96,7 +112,7 @@ START_TEST(renewed_and_withdrawn)
     cli_fleet_approve("a/1");
     AS("author", 0, REQUEST "a/1");
     cli_as("approver", 0, "pending");
-    cli_must_print("  renewal  the version is already approved there");
+    cli_must_print("  renewal  nothing has changed in its files since it was approved there");
     AS("approver", 0, "approve --version=a/1");
     AS("everyone", 0, "promote --version=a/1 --environment=production");
     cli_as("author", 0, "pending --all");
@@ -223,6 +239,7 @@ int main(void)
     tcase_add_checked_fixture(all, cli_fleet_open, cli_people_close);
     tcase_add_test(all, one_of_many_must_be_named);
     tcase_add_test(all, rollback_stays_within_the_model);
+    tcase_add_test(all, rollback_warns_of_a_second_cause);
     tcase_add_test(all, observed_artifact_is_retired);
     tcase_add_test(all, renewed_and_withdrawn);
     tcase_add_test(all, overrides_of_a_withdrawal);

@@ -294,7 +294,7 @@ START_TEST(further_results_cannot_replace_a_miss)
     must_be_denied("ci", PROMOTE, RESULTS, "64 or more");
     run_script("ann: request --version=c-1/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --version=c-1/1 --cluster=u"), 0);
-    cli_must_print("1 run of these weights did not pass: auc is 0.1, but must be at least");
+    cli_must_print("did not pass it in 1 run, in which auc is 0.1, but must be at least");
     cli_must_print("holdout: 65 runs, 1 miss\n           33 older runs are not shown");
 }
 END_TEST

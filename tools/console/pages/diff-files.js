@@ -167,6 +167,12 @@ const keysOf = ({ keys = [], metadata }) => [...keys, ...(metadata?.keys ?? [])]
 /** Files that affect behaviour come first, then those without text, then the model card. @param {File} file */
 const rankOf = ({ path, lines, metadata }) => (path.toLowerCase() === 'readme.md' ? 2 : metadata && !lines ? 1 : 0);
 
+const PROMPT = /prompt|template|system|\.jinja$|\.j2$|modelfile/i; // as in lib/artifact/texts.c
+const DOCUMENTATION = /(^|\/)readme\.md$|^(readme|licen[cs]e|changelog|notice|model[-_]?card)[^/]*$/i;
+
+/** Prompts precede the other files, and documentation follows them. @param {File} file */
+const groupOf = ({ path }) => (PROMPT.test(path) ? 0 : DOCUMENTATION.test(path) ? 2 : 1);
+
 /** The rows that a file's body shows at first. @param {File} file */
 function rowsOf(file) {
   const keys = keysOf(file).slice(0, STEP).flatMap(linesOf);
@@ -190,7 +196,7 @@ function openFiles(files) {
 /** @param {File[]} files @param {Labels} labels */
 export function filesView(files, labels) {
   const turnOf = (/** @type {File} */ { from, to }) => (!to ? 2 : !from ? 1 : 0); // removed, added, or in both
-  const sorted = [...files].sort((a, b) => rankOf(a) - rankOf(b) || turnOf(a) - turnOf(b));
+  const sorted = [...files].sort((a, b) => groupOf(a) - groupOf(b) || rankOf(a) - rankOf(b) || turnOf(a) - turnOf(b));
   let [shown, opened] = [0, new Set()];
   /** @param {File} file */
   function show(file) {

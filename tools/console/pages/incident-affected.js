@@ -2,7 +2,7 @@
 import { selection } from '../sign/actions.js';
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '../sign/containment.js';
-import { every } from '../api.js';
+import { askJson, every } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
 import { mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js';
@@ -10,7 +10,7 @@ import { prose, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
 import { servedPlace } from './serving.js';
-import { stateBadge } from '../ui/state.js';
+import { stateBadge, versionState } from '../ui/state.js';
 import { badge, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
 
 /** @typedef {import('./incident-data.js').Incident} Incident */
@@ -22,6 +22,27 @@ const HEADINGS = ['Version', 'State', 'Actions'];
 /** @param {any} row A quarantine or a revocation. */
 const findingBadge = (row) => [badge('danger', row.type === 'version.revoked' ? 'Revoked' : 'Quarantine recorded'), ' ', rowMark(row)];
 
+/**
+ * The state of a version in the environments in which it is not serving. Equal states share a line.
+ * @param {string} version @param {any[]} places
+ */
+async function idleStates(version, places) {
+  const registered = (await every({ type: 'environment.registered' })).filter((row) => row.allowed);
+  const names = registered.map((row) => subjectName(row.subject)).filter((name) => !places.some((row) => row.environment === name));
+  /** @type {Map<string, {answer: any, where: string[]}>} */
+  const states = new Map();
+  const told = names.length > 0 && (await askJson('states', { version, environments: names.join(',') }));
+  for (const name of names) {
+    const { answer } = told[name];
+    const { label } = versionState(answer);
+    states.set(label, { answer, where: [...(states.get(label)?.where ?? []), name] });
+  }
+  const notable = [...states.values()].filter(({ answer }) => answer.reason !== 'not_approved');
+  const shown = notable.length > 0 || places.length > 0 ? notable : [...states.values()];
+  if (shown.length + places.length === 0) return h.span({ class: 'quiet' }, 'Not serving');
+  return shown.map(({ answer, where }) => h.div(stateBadge(answer), h.div({ class: 'note' }, `Not serving in ${where.join(', ')}`)));
+}
+
 /** @param {Incident} incident @param {Affected} affected */
 function versionRow({ id, closed, stops }, { version, why, places }) {
   const revoked = stops.find((row) => row.subject === version && row.type === 'version.revoked');
@@ -29,11 +50,11 @@ function versionRow({ id, closed, stops }, { version, why, places }) {
   const state = [
     (revoked || quarantined) && h.li(findingBadge(revoked ?? quarantined)),
     places.map((row) => h.li(stateBadge(row, { serving: true, rolledBack: row.rolledBack }), h.div({ class: 'note' }, servedPlace(row)))),
-    places.length === 0 && h.li({ class: 'quiet' }, 'Not serving'),
+    h.li(later(idleStates(version, places))),
   ];
   const actions = [
     !closed && !revoked && quarantineVersionButton(version, id),
-    !closed && places.filter((row) => row.how === 'live').map((row) => rollBackButton(row.endpoint, version, id)),
+    !closed && places.filter((row) => row.how === 'live').map((row) => later(rollBackButton(row.endpoint, version, id))),
     !revoked && releaseButton(version, stops),
   ];
   const buttons = actions.flat().some(Boolean) && h.div({ class: 'row' }, actions);

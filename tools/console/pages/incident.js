@@ -13,6 +13,7 @@ import { deferred, pagedList } from '../ui/paging.js';
 import { rowMark } from '../ui/records.js';
 import { reportView } from '../sign/report.js';
 import { cosignAddress } from '../sign/signing.js';
+import { severityBadge } from '../ui/state.js';
 import { actOf } from '../sign/statement.js';
 import { badge, callout, capitalised, card, fields, h, icon, pageHeader } from '../ui/ui.js';
 import { moment, word } from '../ui/words.js';
@@ -31,8 +32,11 @@ const artifact = (version, root) => (version ? subjectLink(version) : rootLink(r
 
 /** @type {Record<string, (row: Row) => [verb: string, rest: unknown]>} */
 const DEEDS = {
-  'incident.opened': ({ payload }) => ['opened', `the incident with ${word(payload.severity)} severity`],
-  'incident.updated': ({ payload }) => ['updated', `the incident: ${word(payload.status)}, ${word(payload.severity)} severity`],
+  'incident.opened': ({ payload }) => ['opened', `the incident (severity: ${word(payload.severity)})`],
+  'incident.updated': ({ payload }) => {
+    const rating = `(status: ${word(payload.status)}, severity: ${word(payload.severity)})`;
+    return payload.report_digest ? ['attached', `a report ${rating}`] : ['updated', `the incident ${rating}`];
+  },
   'incident.closed': ({ payload }) => ['closed', `the incident with the resolution "${word(payload.resolution)}"`],
   'breakglass.opened': ({ payload }) => ['opened', `an emergency in ${payload.environment}`],
   'breakglass.closed': () => ['closed', 'an emergency'],
@@ -167,7 +171,7 @@ export async function incidentPage(subject, rows, serving, completeness) {
   const { severity, status } = rated.payload;
   const badges = [
     closed ? badge('neutral', 'Closed') : badge('danger', status ? `Open \u00b7 ${word(status)}` : 'Open'),
-    badge(closed || severity === 'SEVERITY_LOW' ? 'neutral' : 'warning', `${capitalised(word(severity))} severity`),
+    severityBadge(severity, Boolean(closed)),
     rowMark(closed ?? rated),
   ];
   return [

@@ -158,7 +158,7 @@ function purposeView({ state, text, truncated }) {
 const incidentLine = ({ incident, about, severity, opened }) =>
   h.li(
     badge('warning', 'Open incident'),
-    [' ', subjectLink(incident), `, of ${severity} severity, `],
+    [' ', subjectLink(incident), ` (severity: ${severity}), `],
     [about && ['about ', subjectLink(about), ', '], 'since ', day(opened)],
   );
 

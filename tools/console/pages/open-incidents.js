@@ -40,7 +40,7 @@ async function relatives(subject, rows) {
 /** @param {ReturnType<typeof openIncidents>[number]} incident @param {string} subject */
 const line = ({ row, severity, status, update }, subject) =>
   h.p(
-    [subjectLink(row.subject), `: ${word(row.payload.kind)}, ${word(severity)} severity`, status && `, ${word(status)}`],
+    [subjectLink(row.subject), ` (${word(row.payload.kind)}, severity: ${word(severity)}`, status && `, ${word(status)}`, ')'],
     row.payload.about && row.payload.about !== subject && [', about ', subjectLink(row.payload.about)],
     [', opened ', ago(row.time), '. ', rowMark(row)],
     update && [' Updated ', ago(update.time), '. ', rowMark(update)],

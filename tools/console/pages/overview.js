@@ -10,7 +10,7 @@ import { rowMark } from '../ui/records.js';
 import { lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
 import { cosignAddress } from '../sign/signing.js';
 import { actOf } from '../sign/statement.js';
-import { reasonLabel, stateBadge } from '../ui/state.js';
+import { reasonLabel, severityBadge, stateBadge } from '../ui/state.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
 import { ago, counted, moment, shortfalls, word } from '../ui/words.js';
 
@@ -273,11 +273,10 @@ async function statesOf(version, serving) {
 /** @param {Json} incident @param {Json[]} serving */
 function incidentItem({ row, severity, status, update }, serving) {
   const { kind, about } = row.payload;
-  const severe = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH'].includes(severity);
   return item(
     [
       h.h3(subjectLink(row.subject)),
-      badge(severe ? 'danger' : 'warning', `${capitalised(word(severity))} severity`, { icon: 'warning' }),
+      severityBadge(severity),
     ],
     [
       h.p(`${capitalised(word(kind))} incident`, about && [' about ', subjectLink(about)]),

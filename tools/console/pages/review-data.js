@@ -74,7 +74,8 @@ async function withEvidence(rows, facts, asked = rows.find((row) => row.type ===
 /** @param {Row[]} evidence @param {any} facts */
 function relatedTo(evidence, facts) {
   const known = new Set(evidence.map(({ hash }) => hash));
-  const told = [...(facts?.runs ?? []).flatMap((/** @type {any} */ { runs }) => runs), ...(facts?.setbacks ?? [])];
+  const setbacks = (facts?.setbacks ?? []).flatMap((/** @type {any} */ one) => (one.released ? [one, one.released] : one));
+  const told = [...(facts?.runs ?? []).flatMap((/** @type {any} */ { runs }) => runs), ...setbacks];
   return recordsOf(told.map(({ event }) => event).filter((hash) => !known.has(hash)));
 }
 

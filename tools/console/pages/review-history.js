@@ -124,11 +124,13 @@ export function setbacksCallout(review) {
       : target
         ? 'an approval of '
         : type === 'approval.withdrawn' && 'a request or an approval of ';
+    const release = recordsOf(review).find((one) => one.type === 'version.released' && one.payload.quarantine === row.hash);
     return h.li(
       [personLink(row.actor), ' ', h.b(SETBACKS[type]), ' ', what],
       subject === review.version ? 'this version' : [subjectLink(subject), ', which has the same weights'],
       [target?.payload.environment && ` in ${target.payload.environment}`, ', ', ago(row.time)],
       [payload.cause && `, with the cause ${word(payload.cause)}`, '. ', rowMark(row)],
+      release && [' ', personLink(release.actor), ' ', h.b('released'), ' it from that quarantine ', ago(release.time), '. ', rowMark(release)],
     );
   }
   const older = rows.slice(0, -SETBACKS_MAX);

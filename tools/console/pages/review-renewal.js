@@ -14,7 +14,6 @@ import { moment, said, word } from '../ui/words.js';
 
 /** @type {Record<string, string[]>} */
 const DEEDS = {
-  'monitoring.reported': ['monitored', 'the endpoint'],
   'deployment.rolled_back': ['rolled back', 'the endpoint'],
   'evaluation.recorded': ['evaluated', 'the related version'],
   'version.quarantined': ['quarantined', 'the related version'],
@@ -48,10 +47,23 @@ function statement({ open, version, environment, registered }, approved) {
   ];
 }
 
+/** @type {Record<string, string>} */
+const OUTCOMES = {
+  MONITORING_OUTCOME_WITHIN: 'results within the limits',
+  MONITORING_OUTCOME_WARNING: 'a warning',
+  MONITORING_OUTCOME_BREACH: 'a breach',
+};
+
+/** @param {Row} row @param {boolean} breach The server reports that the record is a breach that has not ended. */
+function monitoringSentence({ actor, subject, payload }, breach) {
+  const what = breach ? 'a breach' : (OUTCOMES[payload.outcome] ?? 'measurements without a verdict');
+  return h.span(personLink(actor), ' reported ', h.b(what), ` in the ${valueWord(payload.kind)} monitoring of `, subjectLink(subject), '.');
+}
+
 /** @param {Row} row */
 function sentenceAboutOther({ actor, type, subject, payload }) {
-  const values = [payload.kind, payload.outcome, payload.result, payload.status, payload.cause].filter(Boolean);
-  const details = [payload.suite, ...values.map((value) => valueWord(value.replace('MONITORING_OUTCOME_', 'VALUE_')))];
+  const values = [payload.kind, payload.result, payload.status, payload.cause].filter(Boolean);
+  const details = [payload.suite, ...values.map((value) => valueWord(value))];
   const rest = details.filter(Boolean).join(', ');
   const [did, what] = DEEDS[type] ?? ['recorded', `"${word(type)}" for`];
   return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, '.');
@@ -64,16 +76,16 @@ export function renewalCard(review) {
   const { unchanged, stopped, limits = [], since: told } = review.open.last_approval;
   /** @param {Row} row */
   function item(row) {
+    const { count, breach } = told.find((/** @type {any} */ { event }) => event === row.hash) ?? {};
     const isOwn = row.subject === review.version;
     const line = historyItem({ ...row, concerns: isOwn ? row.subject : review.model });
     // The sentences of a model's history cannot name other models, inputs or endpoints.
     if (!isOwn && row.subject !== review.model && !row.type.startsWith('incident.'))
-      line.querySelector(':scope > div > span')?.replaceWith(sentenceAboutOther(row));
-    if (/_BREACH$/.test(row.payload.outcome ?? '')) {
+      line.querySelector(':scope > div > span')?.replaceWith(row.type === 'monitoring.reported' ? monitoringSentence(row, breach) : sentenceAboutOther(row));
+    if (breach || /_BREACH$/.test(row.payload.outcome ?? '')) {
       line.className = 'danger';
       line.firstElementChild?.replaceWith(icon('danger'));
     }
-    const count = told.find((/** @type {any} */ { event }) => event === row.hash)?.count;
     if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${count} such records.`));
     return line;
   }

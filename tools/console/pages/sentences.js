@@ -105,7 +105,7 @@ const SENTENCES = {
     'open',
     (row) => [
       [incident(row), ' about ', otherSubject(row) ?? it(row)],
-      ` (${valueWord(row.payload.kind)}, ${valueWord(row.payload.severity)} severity)`,
+      ` (${valueWord(row.payload.kind)}, severity: ${valueWord(row.payload.severity)})`,
     ],
   ],
   'incident.updated': [
@@ -114,7 +114,8 @@ const SENTENCES = {
     (row) => [
       incident(row),
       row.payload.status && ` to ${valueWord(row.payload.status)}`,
-      row.payload.severity && ` (${valueWord(row.payload.severity)} severity)`,
+      row.payload.severity && ` (severity: ${valueWord(row.payload.severity)})`,
+      row.payload.report_digest && ', with a report',
     ],
   ],
   'incident.closed': ['closed', 'close', (row) => [incident(row), ` as ${valueWord(row.payload.resolution)}`]],

@@ -10,9 +10,9 @@ import { ago } from '../ui/words.js';
 /** @typedef {import('./registry.js').Incident} Incident */
 /** @typedef {import('./registry.js').Setbacks} Setbacks */
 
-/** The newest severity, as in "serious severity". @param {Incident} incident */
+/** The newest severity, as in "severity: serious". @param {Incident} incident */
 const severityOf = ({ opened, later }) =>
-  `${valueWord([opened, ...later].flatMap((row) => row.payload.severity ?? []).at(-1))} severity`;
+  `severity: ${valueWord([opened, ...later].flatMap((row) => row.payload.severity ?? []).at(-1))}`;
 
 /** @param {import('./registry.js').Row[]} rows */
 const listOf = (rows) =>
@@ -57,7 +57,7 @@ export function openIncidents({ incidents }, href) {
   const line = (incident) => {
     const { subject, concerns, payload, time } = incident.opened;
     return h.p(
-      [subjectLink(subject), `: ${valueWord(payload.kind)}, ${severityOf(incident)}, about `],
+      [subjectLink(subject), ` (${valueWord(payload.kind)}, ${severityOf(incident)}), about `],
       otherSubject(incident.opened) ?? (isVersion(concerns) ? versionLink(concerns) : 'the model'),
       [', opened ', ago(time), '. ', rowMark(incident.opened)],
     );

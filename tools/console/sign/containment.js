@@ -76,16 +76,19 @@ export async function rollbackNote(endpoint, payload) {
   return h.p('The rollback replaces ', h.b(from), ' with ', h.b(to), '.');
 }
 
+/** The other versions that were live at an endpoint, newest first. @param {string} endpoint @param {string} from */
+async function earlierVersions(endpoint, from) {
+  const deployments = await readDeployments(endpoint);
+  const roots = deployments.flatMap(({ type, payload }) => (type === 'deployment.activated' ? payload.manifest_root : (payload.to_root ?? [])));
+  return [...new Set(roots.map((root) => deployedAs(deployments, root)))].filter((one) => one && one !== from);
+}
+
 /** @param {string} subject An endpoint. @param {string} from The version that is live there. @param {string} id */
 function rollBack(subject, from, id) {
   const comment = commentBox('reason');
   const options = `--endpoint=${subjectName(subject)} --cause=CAUSE --incident=${id}`;
   return decide(`Roll back ${subjectName(from)} at ${subjectName(subject)}`, commandOf('deploy rollback', options), async (steps) => {
-    const deployments = await readDeployments(subject);
-    const roots = deployments.flatMap(({ type, payload }) => (type === 'deployment.activated' ? payload.manifest_root : (payload.to_root ?? [])));
-    const earlier = [...new Set(roots.map((root) => deployedAs(deployments, root)))].filter((one) => one && one !== from);
-    if (earlier.length === 0)
-      throw new Error("no other version was live at this endpoint; quarantine the version to stop it, or run 'tally deploy retire'");
+    const earlier = await earlierVersions(subject, from);
     const target = selection('target', earlier.map((version) => [version, subjectName(version)]));
     if (earlier.length === 1) [target.value] = earlier;
     const cause = enumSelection('cause', 'DeploymentFault');
@@ -129,9 +132,13 @@ export const quarantineDataButton = (dataset, id) =>
   });
 
 /** @param {string} endpoint @param {string} version It is live there. @param {string} id The id of an incident. */
-export const rollBackButton = (endpoint, version, id) =>
-  actionButton('roll-back', `Roll back ${subjectName(endpoint)}`, () => rollBack(endpoint, version, id), '', {
+export async function rollBackButton(endpoint, version, id) {
+  const [to] = await earlierVersions(endpoint, version);
+  const text = `Roll back ${subjectName(endpoint)}`;
+  if (!to) return h.span({ class: 'note withheld', 'data-no-rollback': '' }, h.b(text), ': no other version was live there.');
+  return actionButton('roll-back', text, () => rollBack(endpoint, version, id), '', {
     command: 'deploy-rollback',
-    options: { endpoint, from: version, cause: 'safety' },
+    options: { endpoint, from: version, to, cause: 'safety' },
     stop: true,
   });
+}

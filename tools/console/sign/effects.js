@@ -1,7 +1,7 @@
 // Shows what an event would change for the artifacts that are serving (docs/reference/effects.md). Unknown or
 // incomplete effects never look like an absence of effects. Nothing is a link, because it would leave the dialog.
 import { inert } from '../ui/inert.js';
-import { subjectName } from '../ui/names.js';
+import { plainProse, subjectName } from '../ui/names.js';
 import { stateBadge } from '../ui/state.js';
 import { badge, callout, h } from '../ui/ui.js';
 import { counted, moment, word } from '../ui/words.js';
@@ -15,6 +15,12 @@ const WAYS = new Map([
   ['rollout', 'rolling out to'],
   ['observed', 'observed at'],
 ]);
+
+/** The remarks that report a change (lib/ledger/remarks/changes.c). Any other may mean that the event misses its purpose. */
+const CHANGE = /^(\S+ is approved for \S+, and |(after this event,|the event [a-z ]+) the open request of |\d+ more changes? for )/;
+
+/** @param {string} text */
+const nodeText = (text) => h.bdi(inert(plainProse(text)));
 
 /** @param {Message} item */
 function title({ how, endpoint, replica, alias, environment, version, manifest_root: root }) {
@@ -39,7 +45,7 @@ const onlyIn = (answer, other, label) =>
     .filter((/** @type {Message} */ { type, text }) =>
       (other?.warnings ?? []).every((/** @type {Message} */ one) => one.type !== type || one.text !== text),
     )
-    .map((/** @type {Message} */ { type, text }) => h.p(`${label} (${inert(word(type))}): `, h.bdi(inert(text))));
+    .map((/** @type {Message} */ { type, text }) => h.p(`${label} (${inert(word(type))}): `, nodeText(text)));
 
 /** @param {Message} item */
 function effect(item) {
@@ -48,7 +54,7 @@ function effect(item) {
   return h.li(
     title(item),
     h.p(state(before), ' becomes ', state(after), from ? [' from ', moment(from), ' UTC'] : null),
-    after && !after.may_run ? h.p('The answer would be: ', h.bdi(inert(after.why))) : null,
+    after && !after.may_run ? h.p('The answer would be: ', nodeText(after.why)) : null,
     after?.may_run && before?.may_run && until !== before.valid_until_ms
       ? h.p(until ? ['It may then run until ', moment(until), ' UTC.'] : 'Its approval then has no end.')
       : null,
@@ -96,15 +102,17 @@ function content(effects) {
   );
 }
 
+/** @param {import('../ui/ui.js').Tone} tone @param {string} heading @param {string[]} texts */
+const remarksView = (tone, heading, texts) => texts.length > 0 && callout(tone, heading, h.ul(texts.map((text) => h.li(nodeText(text)))));
+
 /** @param {Message} expected The result of a dry run, or an empty object if there was none. */
-export const effectsView = ({ effects, remarks = [] }) =>
-  h.div(
+export function effectsView({ effects, remarks = [] }) {
+  const [changes, misses] = [true, false].map((is) => remarks.filter((/** @type {string} */ text) => CHANGE.test(text) === is));
+  const stops = changes.some((/** @type {string} */ text) => /may not run there|ends the open request|more change/.test(text));
+  return h.div(
     { class: 'effects' },
     content(effects),
-    remarks.length > 0 &&
-      callout(
-        'warning',
-        'This event may not do what you intend',
-        h.ul(remarks.map((/** @type {string} */ text) => h.li(h.bdi(inert(text))))),
-      ),
+    remarksView('warning', 'This event may not do what you intend', misses),
+    remarksView(stops ? 'warning' : 'info', 'Effects on approved or requested versions', changes),
   );
+}

@@ -8,7 +8,7 @@ export const INCIDENT_ACTS = {
   deployment_rolled_back: (name, { cause = '' }) => `record a rollback at the endpoint ${name}, with the cause "${word(cause)}"`,
   incident_updated: (name, { severity = '', status = '', report_digest: report }) =>
     `${report ? `attach a report to the incident ${name}, and give it` : `give the incident ${name}`} ` +
-    `the status "${word(status)}" and ${word(severity)} severity`,
+    `the status "${word(status)}" and the severity "${word(severity)}"`,
 };
 
 export const INCIDENT_MEANINGS = {

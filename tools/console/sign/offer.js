@@ -44,7 +44,7 @@ const OTHERS = new Map([
 /** @param {string[]} clauses Texts that begin with ROLE. */
 function forRoles(clauses) {
   const roles = new Set(clauses.flatMap((text) => text.slice(ROLE.length).split(' or ')));
-  return `needs the role ${new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(roles)} here`;
+  return `only for people who have the ${new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(roles)} role for this subject`;
 }
 
 /**

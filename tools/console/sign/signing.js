@@ -180,14 +180,14 @@ async function recorded(pending, { state, index, receipt, unwitnessed, rules, un
   const act = actOf(pending.event);
   const isComment = pending.event.chosen === 'approval_commented';
   const noun = isComment ? 'comment' : 'decision';
-  const where = h.p(isComment ? 'It is ' : `The decision to ${act} is `, link, '.');
+  const where = h.p(!isComment && `You decided to ${act}. `, 'The details are in ', link, '.');
   return [
     state === 'allowed'
       ? callout('success', `The ledger has recorded the ${noun}`, where)
       : callout(
           'danger',
           `The ledger denied the ${noun}`,
-          h.p(`The attempt to ${act} is `, link, ', and has no effect.'),
+          h.p(`The attempt to ${act} has no effect. The details are in `, link, '.'),
           ruleList(rules),
         ),
     state === 'allowed' &&

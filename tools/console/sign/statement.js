@@ -37,7 +37,7 @@ const ACTS = {
     `${count ? ` (${counted(count, 'data record')})` : ''}, with effect from ${timeText(from)}`,
   incident_closed: (name, { resolution = '' }) => `close the incident ${name} with the resolution "${word(resolution)}"`,
   incident_opened: (name, { severity = '', kind = '', about }) =>
-    `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with ${word(severity)} severity`,
+    `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with the severity "${word(severity)}"`,
   key_enrolled: (name) => `enrol a new key for ${name}`,
   principal_suspended: (name, payload) => `suspend ${name} ${grounds(payload)}`,
   recipe_approved: (name) => `approve the recipe ${name}`,

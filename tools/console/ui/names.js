@@ -119,6 +119,13 @@ const REFERENCE = new RegExp(
 );
 
 /**
+ * Names the subjects in a node's text, without links. The value of an option stays as a command takes it.
+ * @param {string} text
+ */
+export const plainProse = (text) =>
+  text.replace(new RegExp(`(?<=^|[ (])${REFERENCE.source}`, 'g'), (part) => (part.includes('/') ? subjectName(part) : part));
+
+/**
  * A node's explanation, in which subjects, records and hashes become named links. The rest stays text.
  * @param {string} text
  */

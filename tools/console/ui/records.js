@@ -18,7 +18,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.suite,
     payload.result && `recorded as ${word(payload.result)}`,
     payload.role,
-    payload.severity && `${word(payload.severity)} severity`,
+    payload.severity && `severity: ${word(payload.severity)}`,
     payload.status && word(payload.status),
     payload.cause && `cause: ${word(payload.cause)}`,
     payload.tier && `${word(payload.tier)} risk`,

@@ -86,6 +86,12 @@ export function stateBadge(answer, context) {
   return badge(tone, label, { variant });
 }
 
+/** The severity of an incident, in the same colour on every page. @param {string} severity @param {boolean} [closed] */
+export function severityBadge(severity, closed = false) {
+  const tone = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH'].includes(severity) ? 'danger' : 'warning';
+  return badge(closed ? 'neutral' : tone, `Severity: ${word(severity)}`, closed ? {} : { icon: 'warning' });
+}
+
 /** The warnings that name a hosted model, a file or a base, whose underscores and slashes must stay. */
 const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base']);
 

@@ -473,6 +473,14 @@ static int priority_of(const json_t *file)
     return texts_rank(out_text_in(file, "path")) == TEXT_PROMPT ? 1 : 2;
 }
 
+/* Within one priority, prompts come first (0) and documentation comes last (2). */
+static int turn_of(const json_t *file)
+{
+    const enum text_rank rank = texts_rank(out_text_in(file, "path"));
+
+    return rank == TEXT_PROMPT ? 0 : rank == TEXT_DOCUMENTATION ? 2 : 1;
+}
+
 /* Each file has an equal share of the rows, and may use what the earlier ones have left. */
 static void print_files(struct printer *printer, const json_t *files)
 {
@@ -481,10 +489,11 @@ static void print_files(struct printer *printer, const json_t *files)
     const size_t share = ROWS_MAX / max_u64(count, 1);
     size_t done = 0;
 
-    for (int priority = 0; priority <= (too_many ? 3 : 0); priority++) {
+    for (int pass = 0; pass < (too_many ? 4 : 1) * 3; pass++) {
         JSON_EACH (files, file) {
             if (!out_is(file, "renamed_to", "") ||
-                (too_many && (done == FILES_MAX || priority_of(file) != priority)))
+                (too_many && (done == FILES_MAX || priority_of(file) != pass / 3)) ||
+                turn_of(file) != pass % 3)
                 continue;
             const size_t used = printer->rows + share * (count - ++done);
             const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);

@@ -17,7 +17,8 @@
  * the run was recorded under another name.
  *
  * `setbacks` is [{type, by, time, event, cause, environment, version}], oldest first. The type
- * is "rejected", "request_withdrawn", "approval_withdrawn", "quarantined" or "revoked".
+ * is "rejected", "request_withdrawn", "approval_withdrawn", "quarantined" or "revoked". A
+ * quarantine can have `released` {by, time, event}.
  *
  * `same_weights` is [{version, manifest_root}]: the other names that those two lists cover.
  * For prompts, those include the version that they are for, whose `config` they also have.

@@ -213,6 +213,7 @@ static void print_setback(struct output *output, const json_t *setback)
                        : out_is(setback, "type", "approval_withdrawn")
                            ? "an approval was withdrawn"
                            : out_text_in(setback, "type");
+    const json_t *released = json_object_get(setback, "released");
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
@@ -223,6 +224,9 @@ static void print_setback(struct output *output, const json_t *setback)
         text_put(&text, " for %s", out_text_in(setback, "environment"));
     text_put(&text, " by %s at %s", out_text_in(setback, "by"), out_text_in(setback, "time"));
     if (!out_is(setback, "cause", "")) text_put(&text, ": %s", out_text_in(setback, "cause"));
+    if (released != NULL)
+        text_put(&text, "; released by %s at %s", out_text_in(released, "by"),
+                 out_text_in(released, "time"));
     out_line(output, "  earlier", "%s", line);
 }
 

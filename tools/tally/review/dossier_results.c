@@ -19,6 +19,8 @@
 #include "formats/event/hosted.h"
 #include "review/dossier_work.h"
 
+#define RECORDED_AS_FAILED "the result was recorded as failed"
+
 /* ---- the results that the node has judged ------------------------------------------------ */
 
 enum {
@@ -364,8 +366,7 @@ static json_t *why_missed(const struct runs *runs, const struct event *event,
         return whole;
     }
     if (miss != NULL) return miss;
-    if (strcmp(recorded, "failed") == 0)
-        return json_string("the result was recorded as failed");
+    if (strcmp(recorded, "failed") == 0) return json_string(RECORDED_AS_FAILED);
     return judged != NULL && strcmp(judged->outcome, "failed") == 0
                ? json_string("the ledger counts the result as failed")
                : NULL;
@@ -548,17 +549,20 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
 
     JSON_EACH (suites, suite) {
         const long long misses = out_number_in(suite, "misses");
+        const bool has_cause = !out_is(suite, "last_miss", RECORDED_AS_FAILED);
 
         if (!out_true_in(suite, "passed_after_misses")) continue;
         (void)json_array_append_new(
             warnings,
             json_pack("{s:s, s:o}", "type", "passed_after_misses", "text",
-                      json_sprintf("the %s suite %s was run again after a miss; %lld run%s of "
-                                   "these weights did not pass%s %s",
+                      json_sprintf("the %s suite %s was run again after a miss; these weights "
+                                   "did not pass it in %lld run%s%s%s",
                                    out_text_in(suite, "kind"), out_text_in(suite, "suite"),
                                    misses, misses == 1 ? "" : "s",
-                                   misses == 1 ? ":" : "; in the latest of them,",
-                                   out_text_in(suite, "last_miss"))));
+                                   !has_cause    ? ""
+                                   : misses == 1 ? ", in which "
+                                                 : "; in the latest of them, ",
+                                   has_cause ? out_text_in(suite, "last_miss") : "")));
     }
 }
 
@@ -714,6 +718,13 @@ static json_t *setback_of(struct dossier_work *work, const struct setback *setba
     if (ended != NULL) out_set_text(row, "environment", ended->event.environment);
     if (strcmp(event->subject, out_text_in(work->dossier, "version")) != 0)
         out_set_text(row, "version", event->subject);
+    for (uint32_t i = 0; i < setback->history->count; i++) {
+        const struct history_event *item = &setback->history->events[i];
+
+        if (item->event.type == EVENT_VERSION_RELEASED &&
+            hash_equal(history_answered(&item->event), &event->hash))
+            (void)json_object_set_new(row, "released", dossier_act(item));
+    }
     return row;
 }
 

@@ -21,6 +21,7 @@ struct search {
     struct records records;
     struct arena *scratch; /* for one record */
     const json_t *facts;
+    const struct tally_answer *answer; /* whether the version may run there now */
     json_t *approval;
     json_t *subjects; /* the set of those whose incidents concern the version */
     json_t *entries;  /* by what they say, oldest first within one query */
@@ -37,6 +38,7 @@ static enum tally_err add_entry(struct search *search, const struct history_even
     const char *type = event_type_info(item->event.type)->name;
     struct event_value values[32];
     uint32_t count = 0;
+    bool breach = false;
     char line[TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
 
@@ -49,12 +51,17 @@ static enum tally_err add_entry(struct search *search, const struct history_even
     for (uint32_t i = 0; i < count; i++)
         if (values[i].text != NULL && text_among(values[i].name, fields, COUNT(fields)))
             text_put(&text, ", %s %s", values[i].name, values[i].text);
+    /* A report without a verdict is a breach if it misses a threshold of the policy. */
+    for (size_t i = 0; i < search->answer->warnings_count; i++)
+        breach |= search->answer->warnings[i].index == item->index &&
+                  strcmp(search->answer->warnings[i].type, "monitoring_breach") == 0;
+    if (breach) text_put(&text, ", a breach that has not ended");
     const json_int_t earlier = out_number_in(json_object_get(search->entries, line), "count");
     json_t *entry = dossier_act(item);
     const int status = json_object_update_new(
-        entry,
-        json_pack("{s:s, s:s, s:s, s:I, s:I}", "type", type, "subject", item->event.subject,
-                  "text", line, "index", (json_int_t)item->index, "count", earlier + 1));
+        entry, json_pack("{s:s, s:s, s:s, s:I, s:I, s:b}", "type", type, "subject",
+                         item->event.subject, "text", line, "index", (json_int_t)item->index,
+                         "count", earlier + 1, "breach", breach));
 
     return (status | json_object_set_new(search->entries, line, entry)) == 0
                ? TALLY_OK
@@ -193,6 +200,7 @@ enum tally_err renewal_add(struct records records, bool in_use, struct json_t *r
         in_use && out_true_in(request, "renewal") && answer->check.answer != TALLY_E_IN_DOUBT;
     struct search search = {.records = records,
                             .facts = json_object_get(request, "facts"),
+                            .answer = answer,
                             .approval = dossier_act(last),
                             .subjects = json_object(),
                             .entries = json_object(),
@@ -201,11 +209,11 @@ enum tally_err renewal_add(struct records records, bool in_use, struct json_t *r
     out_set_text(search.approval, "recipe", last->event.transition.recipe);
     if (answer->check.answer != TALLY_OK)
         out_set_text(search.approval, "stopped", answer->check.why);
-    records.cluster.calls->free_result(answer);
     (void)json_object_set_new(search.approval, "unchanged", json_boolean(unchanged));
     err = arena_open(0, &search.scratch);
     if (err == TALLY_OK) err = scan_all(&search, environment);
     arena_close(search.scratch);
+    records.cluster.calls->free_result(answer);
     add_since(&search);
     json_decref(search.subjects);
     json_decref(search.entries);

@@ -498,8 +498,10 @@ enum tally_err find_incident(struct workflow_run *run)
 
 enum tally_err find_emergency(struct workflow_run *run)
 {
-    const char *text = context_text(run->context, "emergency");
-    char incident[LIMIT_SUBJECT_SIZE + 1], actor[LIMIT_NAME_SIZE + 16];
+    const char *text = context_text(run->context, "emergency"),
+               *related = context_text(run->context, "incident");
+    char incident[LIMIT_SUBJECT_SIZE + 1], other[LIMIT_SUBJECT_SIZE + 1],
+        actor[LIMIT_NAME_SIZE + 16];
     const struct history_event *opening = NULL;
     struct history history;
 
@@ -520,6 +522,15 @@ enum tally_err find_emergency(struct workflow_run *run)
             run->context, TALLY_E_NOT_FOUND,
             "you have not opened an emergency for %s; open one with 'tally breakglass open'",
             incident);
+    /* The rules accept an emergency only as an event's single cause. */
+    if (run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK && related != NULL &&
+        workflow_subject(&(struct command_context){0}, "incident", SUBJECT_INCIDENT, related,
+                         other) == TALLY_OK &&
+        strcmp(other, incident) != 0)
+        context_note(run->context,
+                     "warning: a rollback has only one cause, so it names the emergency of %s, "
+                     "and not %s; record that link with 'tally incident update --comment'",
+                     incident, other);
     return find_set_ref(run, "REL_CAUSED_BY", opening);
 }
 

@@ -225,12 +225,11 @@ static void print_warnings(struct output *output, const json_t *row)
     json_decref(warnings);
 }
 
-/* Prints why the version is proposed, and how its author describes it. */
+/* Prints why the version is proposed. */
 static void print_purpose(struct output *output, const json_t *row)
 {
     const json_t *reason = json_object_get(row, "reason"),
                  *change = json_object_get(row, "change");
-    const json_t *card = json_object_get(row, "model_card");
 
     if (json_object_get(row, "documents") == NULL) return; /* the store was not read */
     if (reason == NULL)
@@ -246,6 +245,13 @@ static void print_purpose(struct output *output, const json_t *row)
         document_view_print(output->out, CONTINUED, json_object_get(change, "rationale"),
                             TEXT_LINES_MAX);
     dossier_print_documents(output, "  attached ", row);
+}
+
+static void print_card(struct output *output, const json_t *row)
+{
+    const json_t *card = json_object_get(row, "model_card");
+
+    if (json_object_get(row, "documents") == NULL) return;
     if (card == NULL) {
         out_line(output, "  card", "the registration names no model card");
     } else if (out_true_in(card, "template") && out_true_in(card, "proven")) {
@@ -259,7 +265,8 @@ static void print_purpose(struct output *output, const json_t *row)
                      : "named by the registration, but not verified as a file of the artifact");
         document_view_print(output->out, CONTINUED, card, TEXT_LINES_MAX);
     }
-    if (out_is(reason, "state", "missing") || out_is(card, "state", "missing"))
+    if (out_is(json_object_get(row, "reason"), "state", "missing") ||
+        out_is(card, "state", "missing"))
         out_line(output, "  note",
                  "the author may use another document store; ask them to run 'tally documents "
                  "upload', or name the team's store with --documents or " DOCUMENTS_VARIABLE);
@@ -318,11 +325,12 @@ static void print_page(struct output *output, const json_t *row)
     print_warnings(output, row);
     print_last_approval(output, row);
     print_purpose(output, row);
+    if (!out_true_in(json_object_get(row, "last_approval"), "unchanged"))
+        print_active(output, row);
+    print_card(output, row);
     print_facts(output, json_object_get(row, "facts"),
                 json_array_size(json_object_get(row, "metrics")) > 0);
     print_metrics(output, row);
-    if (!out_true_in(json_object_get(row, "last_approval"), "unchanged"))
-        print_active(output, row);
     print_opinions(output, row);
     print_discussion(output, row, false);
     if (out_text_in(row, "tier")[0] != '\0')

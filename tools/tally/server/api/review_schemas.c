@@ -74,11 +74,13 @@ SCHEMA(suite, "FactSuite", "The runs of one suite on an artifact and on its weig
 
 /* ---- a version ---- */
 
+SCHEMA(release, "FactRelease", "The release of a quarantine.", ACT_FIELDS);
 SCHEMA(setback, "FactSetback", "An earlier decision against the same weights.", ACT_FIELDS,
        TEXT("type", "This is rejected, request_withdrawn, approval_withdrawn, quarantined or "
                     "revoked."),
        CAUSE, TEXT("environment", "The environment of the request or the approval.", MAYBE),
-       TEXT("version", "The version that it concerns, if that is another one.", MAYBE));
+       TEXT("version", "The version that it concerns, if that is another one.", MAYBE),
+       PART("released", &release, "The release of this quarantine.", MAYBE));
 SCHEMA(relative, "FactRelative", "Another version with the same weights.",
        TEXT("version", "Its subject."), HASH("manifest_root", "Its manifest root."));
 
@@ -195,7 +197,8 @@ SCHEMA(later, "LaterRecord", "The newest of the records that say the same about 
        ACT_FIELDS, NUMBER("index", "The number of its record."),
        TEXT("type", "The type of its event."), TEXT("subject", "The subject of its event."),
        TEXT("text", "What it says, for people."),
-       NUMBER("count", "The number of such records."));
+       NUMBER("count", "The number of such records."),
+       FLAG("breach", "It is a monitoring breach that has not ended."));
 SCHEMA(last_approval, "LastApproval", "The last promotion of a version in an environment.",
        ACT_FIELDS, TEXT("recipe", "The recipe that approved it.", MAYBE),
        FLAG("unchanged",
