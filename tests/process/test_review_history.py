@@ -123,9 +123,9 @@ def since():
                      ("incident.opened", "here"), ("incident.opened", "data"), ("incident.closed", "here"),
                      ("version.quarantined", "m"), ("version.released", "m"), ("dataset.quarantined", "loans"),
                      ("dataset.released", "loans")], listed)  # fmt: skip
-    by("ada", "monitor --endpoint=one --kind=fairness --metrics=gap=0.5 --report=report.txt --from=-1d")
+    Path("gap.json").write_text('{"gap": 0.5}')
+    by("ada", "monitor --endpoint=one --kind=fairness --report=gap.json --from=-1d")
     unchanged("m/1", True, "outcome measured, a breach that has not ended")
-    change_comes_first()
 
 
 def change_comes_first():
@@ -291,7 +291,7 @@ def main():
             os.chdir(cluster.dir)
             Path("documents").mkdir()
             os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"))
-            for test in (set_up, since, renewals, packages, hosted_renewal, stock_files, bases):
+            for test in (set_up, since, change_comes_first, renewals, packages, hosted_renewal, stock_files, bases):
                 test()
             if CHROMIUM:
                 page(cluster)
