@@ -75,6 +75,7 @@ def lose_everything(machines: Machines) -> None:
     lose(machines, "n2")
     until(lambda: machines.ask("n1", "tally cluster status --timeout=1").returncode == 14, "no events are taken")
     machines.type("n9", "tally snapshot save acme-snapshot")
+    machines.type("n9", "tally export server-log")  # test_recover_copies.py has a real server
     lose(machines, "n1")
     machines.type("n9", "cp ../n1/alice ../n1/bob ../n1/root ../n1/ledger.trust .")
 

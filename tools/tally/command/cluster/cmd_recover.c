@@ -1,5 +1,5 @@
-/* `tally cluster recover`: audits a snapshot, has the root keys sign its recovery, and
- * writes the files from which a new cluster continues the ledger.
+/* `tally cluster recover`: audits the longest copy of the log, has the root keys sign its
+ * recovery, and writes the files from which a new cluster continues the ledger.
  *
  * The holders of the root keys may sign on different machines. Until all have signed, the
  * event stays in recovery.pending, and a repeated command must reproduce it byte for byte,
@@ -19,6 +19,7 @@
 #include "command/setup/requirement.h"
 #include "formats/event/member_line.h"
 #include "log/snapshot_manifest.h"
+#include "log/source/copies.h"
 #include "output/out.h"
 #include "submit/recovery_build.h"
 #include "submit/signers.h"
@@ -145,7 +146,8 @@ struct recover {
     char genesis_path[DISK_PATH_MAX], trust_path[DISK_PATH_MAX], pending_path[DISK_PATH_MAX];
     uint32_t signers_count;
     struct signer signers[LIMIT_EVENT_SIGNERS];
-    struct source source;
+    json_t *copies;       /* the list of copies_open_longest() */
+    struct source source; /* the copy that is taken */
     struct snapshot_manifest manifest;
     struct recovery_build build;
     struct pending pending;
@@ -307,6 +309,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
         former_members_need_proofs(&build->past, recover->source.trust));
 
+    (void)json_object_set(object, "copies", recover->copies);
     if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }
@@ -321,6 +324,11 @@ static enum tally_err print(struct recover *recover, bool complete)
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
     if (cli_flag(cli, "json")) return print_json(recover, complete, urls);
+    JSON_EACH (recover->copies, copy)
+        out_line(cli->output, json_is_true(json_object_get(copy, "taken")) ? "taken" : "copy",
+                 "%s: %lld records%s", out_text_or_null(copy, "directory"),
+                 out_number_in(copy, "size"),
+                 json_is_true(json_object_get(copy, "verified")) ? "" : ", not verified");
     recovery_print(cli->output, &recover->pending.event, recover->source.arena);
     out_line(cli->output, "lost", "all records after %s",
              out_time_ms(recover->build.newest_ms, time));
@@ -391,6 +399,10 @@ static void warn_of_newer(struct recover *recover)
                                &diag) != TALLY_OK)
         cli_note(recover->cli, "%s", diag.text);
     snapshot_manifest_warn(recover->cli->output, &recover->manifest);
+    if (json_array_size(recover->copies) == 1)
+        cli_note(recover->cli,
+                 "only one copy was given; if the server or another service has a copy of the "
+                 "log, start no node, and recover again with all copies in --snapshot");
     if (trust->has_checkpoint && trust->checkpoint_size > recover->build.size)
         cli_note(recover->cli,
                  "the trust file has seen %llu records, but the snapshot has only %llu; if a "
@@ -405,14 +417,15 @@ static enum tally_err run(struct cli *cli)
 
     if (recover == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     recover->cli = cli;
-    recover->source.asked = SOURCE_EARLIER;
+    recover->copies = json_array();
+    const struct source_options copies = options_source(cli, cli_text(cli, "snapshot"));
     enum tally_err err = take_members(recover);
 
     if (err == TALLY_OK) err = take_signers(recover, "key");
     if (err == TALLY_OK) err = take_signers(recover, "with");
     if (err == TALLY_OK)
-        err = options_open_source(cli, source_open_directory, cli_text(cli, "snapshot"),
-                                  &recover->source);
+        err = copies_open_longest(cli->output, &copies, options_threads(cli), cli->arena,
+                                  recover->copies, &recover->source);
     if (err == TALLY_OK) err = take_authorities(recover);
     if (err == TALLY_OK) err = take_paths(recover);
     if (err == TALLY_OK)
@@ -423,14 +436,15 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = sign_and_write(recover);
     recovery_build_close(&recover->build);
     source_close(&recover->source);
+    json_decref(recover->copies);
     for (uint32_t i = 0; i < recover->signers_count; i++)
         keyfile_user_wipe(&recover->signers[i].key);
     return err;
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("snapshot", "DIR",
-                "directory written by 'tally snapshot save' or 'tally export'",
+    OPTION_TEXT("snapshot", "DIR[,DIR]",
+                "every copy of the log: snapshots, exports, and the folder `log` of the server",
                 .required = true),
     CLI_TRUST("trust file that the snapshot's checkpoint must satisfy", .required = true),
     OPTION_TEXT(
@@ -449,6 +463,7 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a LINE is invalid or has a key of a former member, or there are too few "
                       "nodes for the number of compromised keys that the ledger tolerates"},
+    {TALLY_E_SPLIT_VIEW, "the copies are not prefixes of one history"},
     {TALLY_E_NOT_FOUND, "a file does not exist"},
     {TALLY_E_CONFLICT, "an output file exists, or the pending file is for another recovery"},
     {TALLY_E_QUORUM, "the snapshot's checkpoint does not satisfy the trust file"},
@@ -463,8 +478,9 @@ const struct cli_command command_cluster_recover = {
     .summary = "continue the ledger on new nodes from a snapshot, after losing a majority",
     .description =
         "Each LINE is what 'tallyd setup' printed on a new node. The command needs no running "
-        "node. It audits the snapshot, and fails as 'tally audit' does if the snapshot is "
-        "invalid. The threshold of the root keys that are current in the snapshot then signs a "
+        "node. It takes the longest verified copy as the snapshot, and audits it. It fails as "
+        "'tally audit' does if a copy that may have further records is invalid. The threshold "
+        "of the root keys that are current in the snapshot then signs a "
         "ledger.recovered event, which names the snapshot and the new members.\n\n"
         "If signatures are missing, the command writes recovery.pending for 'tally sign', and "
         "you repeat it when all have signed. It then writes ledger.genesis, from which the new "
@@ -477,9 +493,10 @@ const struct cli_command command_cluster_recover = {
         "Records after the snapshot are lost, including revocations. Every client that sees "
         "the signed event stops trusting the former members, so never use the real root keys "
         "for a drill.",
-    .examples = "tally cluster recover --snapshot=acme-snapshot --key=root $(cat lines)\n"
-                "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
-                "$(cat lines)",
+    .examples =
+        "tally cluster recover --snapshot=acme-snapshot,server-log --key=root $(cat lines)\n"
+        "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
+        "$(cat lines)",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -413,19 +413,45 @@ static enum tally_err open_common(struct output *output, const struct source_opt
     return path == NULL ? TALLY_OK : source_load_trust(output, path, ret_source);
 }
 
+/* A service's `checkpoint` lags behind its `latest` while it waits for outside witnesses. It is
+ * ahead only if `tally export` has extended the directory. */
+static enum tally_err read_latest(struct source *source, const char *path,
+                                  struct tally_diag *diag)
+{
+    struct export_checkpoint other = {0};
+    struct bytes note = {0};
+    enum tally_err err = disk_read_note(path, LIMIT_NOTE_SIZE, source->arena, &note, diag);
+
+    if (err == TALLY_OK) err = export_checkpoint_parse(note, &source->checkpoint, diag);
+    if (err == TALLY_OK) err = check_trust(source, diag);
+    if (err != TALLY_OK) return err;
+    err = export_checkpoint_read(source->directory, source->arena, &other, diag);
+    if (err == TALLY_OK && other.checkpoint.size > source->checkpoint.checkpoint.size) {
+        source->checkpoint = other;
+        return check_trust(source, diag);
+    }
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
 enum tally_err source_open_directory(struct output *output,
                                      const struct source_options *options,
                                      struct source *ret_source)
 {
     struct tally_diag diag = {""};
+    char latest[DISK_PATH_MAX];
     enum tally_err err;
 
     ret_source->directory = options->location;
     err = open_common(output, options, ret_source);
     if (err != TALLY_OK) return err;
-    err = export_checkpoint_read(options->location, ret_source->arena, &ret_source->checkpoint,
-                                 &diag);
-    if (err == TALLY_OK) err = check_trust(ret_source, &diag);
+    (void)snprintf(latest, sizeof latest, "%s/latest", options->location);
+    if (ret_source->latest && disk_exists(latest)) {
+        err = read_latest(ret_source, latest, &diag);
+    } else {
+        err = export_checkpoint_read(options->location, ret_source->arena,
+                                     &ret_source->checkpoint, &diag);
+        if (err == TALLY_OK) err = check_trust(ret_source, &diag);
+    }
     return err == TALLY_OK ? TALLY_OK : output_fail(output, err, &diag);
 }
 

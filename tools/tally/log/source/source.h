@@ -65,7 +65,7 @@ struct source_reported {
 struct source {
     enum source_trust asked;           /* set by the caller; opening sets the other fields */
     bool fresh;                        /* likewise; see tally_client_options */
-    bool latest;                       /* likewise; over HTTP, prefer /latest to /checkpoint */
+    bool latest;                       /* likewise; prefer the note `latest` to `checkpoint` */
     const char *directory;             /* NULL unless reading from a directory */
     struct remote_log *remote;         /* NULL unless reading over HTTP; no prefetch uses it */
     struct tally_client *client;       /* the first client of `ahead`; NULL without nodes */
