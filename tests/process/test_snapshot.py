@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines import Machines
@@ -143,8 +144,11 @@ def the_server_is_restored(site: Site) -> None:
     until(lambda: "model.created" in (site.home / "delivered").read_text(), "a queued message is delivered")
     site.run("tally documents check --key=alice", says="2 intact")
     site.machines.end("server")
-    for options in ("", "--strict --allow-missing-documents"):
-        site.run(f"tally snapshot save snapshot --key=alice --timeout=2 {options}", IO, "was not changed")
+    # No short --timeout: a quorum gets a sixth of it, and a save that is unconfirmed tolerates an unreachable store.
+    site.run("cp -r snapshot twin")
+    saves = ("snapshot", "twin --strict --allow-missing-documents")
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda save: site.run(f"tally snapshot save {save} --key=alice", IO, "was not changed"), saves))
     site.machines.environment["TALLY_DOCUMENTS"] = str(site.home / "server/state/documents")
 
 
