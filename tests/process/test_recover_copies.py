@@ -90,7 +90,8 @@ def takes(machines: Machines, copies: str, expected: str, note: str = "checkpoin
     check(done.returncode == 0, f"{copies}: {done.stderr}")
     result = json.loads(done.stdout)
     check([one["directory"] for one in result["copies"] if one["taken"]] == [expected], result)
-    check(result["size"] == size(machines, f"{expected}/{note}") == max(one["size"] for one in result["copies"]), result)
+    longest = max(one["size"] for one in result["copies"])
+    check(result["size"] == size(machines, f"{expected}/{note}") == longest, result)
     return done
 
 

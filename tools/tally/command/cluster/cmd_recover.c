@@ -17,9 +17,11 @@
 #include "command/options.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/requirement.h"
+#include "crypto/hash.h"
 #include "formats/event/member_line.h"
+#include "log/audit/audit.h"
+#include "log/export/fork.h"
 #include "log/snapshot_manifest.h"
-#include "log/source/copies.h"
 #include "output/out.h"
 #include "submit/recovery_build.h"
 #include "submit/signers.h"
@@ -140,14 +142,22 @@ static void add_steps_json(const struct recovery_build *build, const struct even
                   "witnesses_needed", (int)trust_outsiders_needed(trust), "not_kept", lost));
 }
 
+struct copy {
+    char directory[DISK_PATH_MAX];
+    struct source source;
+    unsigned long long size; /* of its checkpoint; 0 if that cannot be read */
+    enum tally_err err;      /* why it is not verified */
+};
+
 struct recover {
     struct cli *cli;
     const char *directory;
     char genesis_path[DISK_PATH_MAX], trust_path[DISK_PATH_MAX], pending_path[DISK_PATH_MAX];
     uint32_t signers_count;
     struct signer signers[LIMIT_EVENT_SIGNERS];
-    json_t *copies;       /* the list of copies_open_longest() */
-    struct source source; /* the copy that is taken */
+    size_t copies_count;
+    struct copy *copies, *taken;
+    struct source source; /* moved here from the copy that is taken */
     struct snapshot_manifest manifest;
     struct recovery_build build;
     struct pending pending;
@@ -232,6 +242,92 @@ static enum tally_err take_authorities(struct recover *recover)
     return cli_failf(recover->cli, TALLY_E_INVALID, "--authority names no directory");
 }
 
+/* ---- the copies of the log ------------------------------------------------------------- */
+
+/* The signatures of events are left to the audit of the copy that is taken. */
+static void open_copy(struct cli *cli, bool replays, struct copy *copy)
+{
+    const struct audit_options audit = {.output = cli->output,
+                                        .source = &copy->source,
+                                        .threads = options_threads(cli),
+                                        .skip_signatures = true};
+    struct audit_result result = {0};
+
+    copy->source = (struct source){.asked = SOURCE_EARLIER, .latest = true};
+    copy->err = options_open_source(cli, source_open_directory, copy->directory, &copy->source);
+    copy->size = copy->source.checkpoint.checkpoint.size;
+    if (copy->err == TALLY_OK && replays && audit_run(&audit, &result) != TALLY_OK)
+        copy->err = cli_fail(cli, result.err == TALLY_OK ? TALLY_E_NO_MEMORY : result.err,
+                             &result.diag);
+    if (copy->err != TALLY_OK)
+        cli_note(cli, "warning: the copy '%s' fails verification with the error above",
+                 copy->directory);
+}
+
+/* Only a copy whose checkpoint matches a prefix of the taken log has no further records. */
+static enum tally_err check_prefix(struct cli *cli, const struct copy *copy,
+                                   const struct copy *taken)
+{
+    const struct fork_history *history =
+        fork_history_of_export(taken->directory, taken->size, cli->arena, NULL);
+    struct tally_hash root = {{0}};
+
+    if (history == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (copy->size > 0 && copy->size <= taken->size) {
+        const enum tally_err err = merkle_root_at(&history->tree, copy->size, &root);
+
+        if (err != TALLY_OK) return cli_failf(cli, err, "cannot read '%s'", taken->directory);
+        if (hash_equal(&root, &copy->source.checkpoint.checkpoint.root)) return TALLY_OK;
+    }
+    if (copy->err == TALLY_OK)
+        return cli_failf(
+            cli, TALLY_E_SPLIT_VIEW,
+            "'%s' (%llu records) is not a prefix of '%s' (%llu records); keep both as "
+            "evidence. If the ledger was recovered before, leave out the copies with records "
+            "that the recovery dropped, even if they are longer",
+            copy->directory, copy->size, taken->directory, taken->size);
+    if (copy->size > 0)
+        cli_note(cli, "the checkpoint of '%s' states %llu records", copy->directory,
+                 copy->size);
+    cli_note(cli,
+             "'%s' may have records that the longest verified copy, '%s' with %llu records, "
+             "lacks; correct the error above, or leave that copy out to accept their loss",
+             copy->directory, taken->directory, taken->size);
+    return copy->err;
+}
+
+/* Takes the first of the longest verified copies. One directory may have commas in its name. */
+static enum tally_err take_longest(struct recover *recover)
+{
+    struct cli *cli = recover->cli;
+    const char *list = cli_text(cli, "snapshot");
+    struct copy *taken = NULL;
+    size_t count = 1;
+
+    if (!disk_exists(list))
+        for (const char *at = list; *at != '\0'; at++) count += *at == ',';
+    struct copy *copies = arena_zalloc(cli->arena, count, sizeof *copies);
+
+    if (copies == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    recover->copies = copies;
+    recover->copies_count = count;
+    for (struct copy *copy = copies; copy < copies + count; copy++) {
+        if (count == 1 || !text_part(&list, copy->directory, DISK_PATH_MAX))
+            (void)snprintf(copy->directory, DISK_PATH_MAX, "%s", list);
+        open_copy(cli, count > 1, copy);
+        if (copy->err == TALLY_OK && (taken == NULL || copy->size > taken->size)) taken = copy;
+    }
+    if (taken == NULL) return copies[0].err;
+    enum tally_err err = TALLY_OK;
+
+    for (const struct copy *copy = copies; copy < copies + count && err == TALLY_OK; copy++)
+        if (copy != taken) err = check_prefix(cli, copy, taken);
+    recover->taken = taken;
+    recover->source = taken->source;
+    taken->source = (struct source){0};
+    return err;
+}
+
 /* ---- the event ------------------------------------------------------------------------- */
 
 /* A repeated command continues with the event of the first run, which it must reproduce. */
@@ -291,8 +387,17 @@ static enum tally_err sign_event(struct recover *recover, struct tally_diag *dia
 static enum tally_err print_json(struct recover *recover, bool complete, const char *urls)
 {
     const struct recovery_build *build = &recover->build;
-    json_t *members = json_array();
+    json_t *members = json_array(), *copies = json_array();
 
+    for (size_t i = 0; i < recover->copies_count; i++) {
+        const struct copy *copy = &recover->copies[i];
+
+        (void)json_array_append_new(copies, json_pack("{s:o?, s:o, s:b, s:b}", "directory",
+                                                      json_string(copy->directory), "size",
+                                                      out_json_number(copy->size), "verified",
+                                                      copy->err == TALLY_OK, "taken",
+                                                      copy == recover->taken));
+    }
     for (uint32_t i = 0; i < build->config.members_count; i++)
         (void)json_array_append_new(members, json_pack("{s:i, s:s}", "id",
                                                        (int)build->config.members[i].id, "name",
@@ -309,7 +414,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
         former_members_need_proofs(&build->past, recover->source.trust));
 
-    (void)json_object_set(object, "copies", recover->copies);
+    (void)json_object_set_new(object, "copies", copies);
     if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }
@@ -324,11 +429,12 @@ static enum tally_err print(struct recover *recover, bool complete)
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
     if (cli_flag(cli, "json")) return print_json(recover, complete, urls);
-    JSON_EACH (recover->copies, copy)
-        out_line(cli->output, json_is_true(json_object_get(copy, "taken")) ? "taken" : "copy",
-                 "%s: %lld records%s", out_text_or_null(copy, "directory"),
-                 out_number_in(copy, "size"),
-                 json_is_true(json_object_get(copy, "verified")) ? "" : ", not verified");
+    for (size_t i = 0; i < recover->copies_count; i++) {
+        const struct copy *copy = &recover->copies[i];
+
+        out_line(cli->output, copy == recover->taken ? "taken" : "copy", "%s: %llu records%s",
+                 copy->directory, copy->size, copy->err == TALLY_OK ? "" : ", not verified");
+    }
     recovery_print(cli->output, &recover->pending.event, recover->source.arena);
     out_line(cli->output, "lost", "all records after %s",
              out_time_ms(recover->build.newest_ms, time));
@@ -399,7 +505,7 @@ static void warn_of_newer(struct recover *recover)
                                &diag) != TALLY_OK)
         cli_note(recover->cli, "%s", diag.text);
     snapshot_manifest_warn(recover->cli->output, &recover->manifest);
-    if (json_array_size(recover->copies) == 1)
+    if (recover->copies_count == 1)
         cli_note(recover->cli,
                  "only one copy was given; if the server or another service has a copy of the "
                  "log, start no node, and recover again with all copies in --snapshot");
@@ -417,15 +523,11 @@ static enum tally_err run(struct cli *cli)
 
     if (recover == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     recover->cli = cli;
-    recover->copies = json_array();
-    const struct source_options copies = options_source(cli, cli_text(cli, "snapshot"));
     enum tally_err err = take_members(recover);
 
     if (err == TALLY_OK) err = take_signers(recover, "key");
     if (err == TALLY_OK) err = take_signers(recover, "with");
-    if (err == TALLY_OK)
-        err = copies_open_longest(cli->output, &copies, options_threads(cli), cli->arena,
-                                  recover->copies, &recover->source);
+    if (err == TALLY_OK) err = take_longest(recover);
     if (err == TALLY_OK) err = take_authorities(recover);
     if (err == TALLY_OK) err = take_paths(recover);
     if (err == TALLY_OK)
@@ -436,7 +538,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = sign_and_write(recover);
     recovery_build_close(&recover->build);
     source_close(&recover->source);
-    json_decref(recover->copies);
+    for (size_t i = 0; i < recover->copies_count; i++) source_close(&recover->copies[i].source);
     for (uint32_t i = 0; i < recover->signers_count; i++)
         keyfile_user_wipe(&recover->signers[i].key);
     return err;
@@ -444,7 +546,7 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     OPTION_TEXT("snapshot", "DIR[,DIR]",
-                "every copy of the log: snapshots, exports, and the folder `log` of the server",
+                "every copy of the log: snapshots, exports, and the server's copy",
                 .required = true),
     CLI_TRUST("trust file that the snapshot's checkpoint must satisfy", .required = true),
     OPTION_TEXT(
