@@ -59,6 +59,16 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has only {{ $value }} available voters, and stops if one more fails"
           do: "Run 'tally cluster status', and repair or replace the voters that are down or behind. Restart no other node until then. A cluster of two voters needs a third."
+      # A ledger at a single site, or without named sites, claims no such redundancy.
+      - alert: TallySiteLossNotTolerated
+        expr: >
+          min by (job, site) (tally_node_site_loss_survived) == 0
+          and on (job) count by (job) (min by (job, site) (tally_node_site_loss_survived)) > 1
+        for: 45m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss of {{ with $labels.site }}the site {{ . }}{{ else }}an unnamed site{{ end }} can stop the events or the proofs of {{ $labels.job }}"
+          do: "Run 'tally cluster status', and repair any voter that is down. Otherwise add a voter at another site, or replace one of this site's voters with one elsewhere."
       - alert: TallyDiskNearlyFull
         expr: tally_disk_free_bytes < 2 * 1024 * 1024 * 1024
         for: 1m

@@ -33,6 +33,22 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m}
 
+  - name: one ledger needs one of its sites for proofs, and another has a single site
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally-a", instance="n1"}', values: "1x50"}
+      - {series: 'tally_node_site_loss_survived{job="tally-a", instance="n1", site="berlin", service="events"}', values: "1x50"}
+      - {series: 'tally_node_site_loss_survived{job="tally-a", instance="n1", site="berlin", service="proofs"}', values: "0x50"}
+      - {series: 'tally_node_site_loss_survived{job="tally-a", instance="n1", site="paris", service="proofs"}', values: "1x50"}
+      - {series: 'tally_node_site_loss_survived{job="tally-b", instance="n1", site="oslo", service="events"}', values: "0x50"}
+      - {series: 'tally_node_site_loss_survived{job="tally-b", instance="n1", site="oslo", service="proofs"}', values: "0x50"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 44m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 46m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallySiteLossNotTolerated", alertstate="firing", job="tally-a", site="berlin", severity="warning"}', value: 1}
+
   - name: a ledger without new records has an old checkpoint, and data that nobody found whole
     interval: 1m
     input_series:

@@ -9,6 +9,11 @@
 #include "base/fail.h"
 #include "formats/record/genesis.h"
 
+uint32_t trust_file_needed(uint32_t voters, uint32_t stolen_keys)
+{
+    return stolen_keys >= voters ? voters : (voters + stolen_keys) / 2 + 1;
+}
+
 enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t stolen_keys,
                                  char ret_policy[LEDGER_PUBLICATION_SIZE],
                                  struct tally_diag *diag)
@@ -21,7 +26,8 @@ enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t st
         return fail(diag, TALLY_E_INVALID,
                     "cannot tolerate %u compromised keys with %u voters; the maximum is %u",
                     stolen_keys, voters, voters - 1);
-    (void)snprintf(text, sizeof text, "group members %u", (voters + stolen_keys) / 2 + 1);
+    (void)snprintf(text, sizeof text, "group members %u",
+                   trust_file_needed(voters, stolen_keys));
     bytes_put(&writer, text, strlen(text));
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (!config->members[i].voter) continue;

@@ -18,6 +18,8 @@ TALLY_NODISCARD enum tally_err trust_file_policy(const struct ledger_config *con
                                                  uint32_t stolen_keys,
                                                  char ret_policy[LEDGER_PUBLICATION_SIZE],
                                                  struct tally_diag *diag);
+/* Return the threshold of that policy, or `voters` if they are too few. */
+uint32_t trust_file_needed(uint32_t voters, uint32_t stolen_keys);
 
 /* Build the trust file of the ledger `name` from the members' log and cosignature keys and
  * `policy` (lines as above; config->publication is the policy for publication). The caller adds

@@ -167,12 +167,40 @@ static void free_monitor(struct run *run)
     run->watch = NULL;
 }
 
+/* Copies the Config in force if it has changed, and with it the genesis's tolerance. */
+static void look_at_config(struct run *run, struct run_monitor *watch)
+{
+    struct ledger_config config = {.members_count = 0};
+    struct event event = {.genesis.stolen_keys = watch->now.stolen_keys};
+    struct node_log_key in_force;
+    struct arena *arena = NULL;
+    uint64_t index = 0;
+
+    node_log_key(run->node, &in_force);
+    if (in_force.config->version == watch->now.config.version) return;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK && watch->now.config.version == 0)
+        err =
+            ledger_read_allowed(run->store, EVENT_LEDGER_GENESIS, &index, arena, &event, NULL);
+    if (err == TALLY_OK)
+        err =
+            ledger_config_decode(bytes_of(in_force.config->bytes, in_force.config->bytes_size),
+                                 arena, &config, NULL);
+    arena_close(arena);
+    pthread_mutex_lock(&watch->lock);
+    watch->now.config = config;
+    if (err == TALLY_OK) watch->now.stolen_keys = event.genesis.stolen_keys;
+    pthread_mutex_unlock(&watch->lock);
+}
+
 void run_monitor_look(struct run *run, uint64_t now_ms)
 {
     struct run_monitor *watch = run->watch;
     struct node_status status;
 
     if (watch == NULL || now_ms < watch->now.looked_ms + LOOK_MS) return;
+    look_at_config(run, watch);
     node_status(run->node, now_ms, &status);
     pthread_mutex_lock(&watch->lock);
     monitor_look(&watch->now, &status, now_ms, clock_wall_ms());

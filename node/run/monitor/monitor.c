@@ -1,6 +1,7 @@
 #include "run/monitor/monitor.h"
 
 #include "base/count.h"
+#include "formats/receipt/sites.h"
 
 void monitor_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
                   uint64_t wall_ms)
@@ -216,23 +217,46 @@ static void put_memory(struct text *to, const struct monitor_values *metrics)
     put_labelled(to, used, "part", "state_tree", metrics->state_tree_size);
 }
 
+/* `down` is as for sites_judge(). */
+static void put_sites(struct text *to, const struct watch *watch, uint32_t down)
+{
+    static const char name[] = "tally_node_site_loss_survived";
+    struct sites sites;
+
+    sites_judge(&watch->config, watch->stolen_keys, down, &sites);
+    put_head(to, name, "gauge", "1 if the service continues without the site, otherwise 0.");
+    /* A site's name has no character that needs escaping. */
+    for (const struct site_loss *loss = sites.losses; loss < sites.losses + sites.count; loss++)
+        text_put(
+            to,
+            "%s{site=\"%s\",service=\"events\"} %d\n%s{site=\"%s\",service=\"proofs\"} %d\n",
+            name, loss->site, loss->events == SITE_CONTINUE, name, loss->site,
+            loss->proofs == SITE_CONTINUE);
+}
+
 /* Only a leader knows how far the logs of the others reach. */
 static void put_voters(struct text *to, const struct watch *watch,
                        const struct monitor_values *metrics)
 {
     const struct node_status *status = &watch->status;
     uint64_t voters = 0, available = 0;
+    uint32_t down = UINT32_MAX;
 
     for (uint32_t i = 0; i < status->members_count; i++) {
         if (!status->members[i].voter) continue;
         voters++;
-        available += status->members[i].id == status->leader ||
-                     (metrics->reachable[i] && status->members[i].match >= watch->older_commit);
+        if (status->members[i].id != status->leader &&
+            (!metrics->reachable[i] || status->members[i].match < watch->older_commit))
+            continue;
+        available++;
+        for (uint32_t k = 0; k < watch->config.members_count; k++)
+            if (watch->config.members[k].id == status->members[i].id) down &= ~(1U << k);
     }
     put_one(to, "tally_node_voters", "gauge", voters, "Number of members that vote.");
-    if (status->role == RAFT_LEADER)
-        put_one(to, "tally_node_voters_available", "gauge", available,
-                "Number of voters that this leader reaches and that keep up with its log.");
+    if (status->role != RAFT_LEADER) return;
+    put_one(to, "tally_node_voters_available", "gauge", available,
+            "Number of voters that this leader reaches and that keep up with its log.");
+    put_sites(to, watch, down);
 }
 
 static void put_health(struct text *to, const struct watch *watch,

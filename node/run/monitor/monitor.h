@@ -13,6 +13,7 @@
 #include "base/text/text.h"
 #include "core/node.h"
 #include "crypto/x509/expiry.h"
+#include "formats/event/ledger_config.h"
 
 enum {
     MONITOR_DEAD_MS = 5000,   /* the loop is dead if it stalls for this long */
@@ -33,6 +34,8 @@ struct watch {
     /* The commit index at `sampled_ms`, and at the sample before. A voter that lacks the older
      * one is not keeping up. */
     uint64_t sampled_ms, sampled_commit, older_commit;
+    struct ledger_config config; /* in force; it has no members while it is unknown */
+    uint32_t stolen_keys;        /* compromised keys that the genesis tolerates */
 };
 void monitor_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
                   uint64_t wall_ms);

@@ -227,7 +227,7 @@ START_TEST(the_default_policy_and_its_margin)
         (void)snprintf(config.publication, sizeof config.publication, "%s", margins[_i].custom);
     ck_assert(publication_is_custom(&config, margins[_i].stolen_keys) ==
               (margins[_i].custom != NULL));
-    publication_margin(&config, margins[_i].stolen_keys, &margin);
+    publication_margin(&config, margins[_i].stolen_keys, 0, &margin);
     ck_assert_uint_eq(margin.failures, margins[_i].failures);
     if (margins[_i].warning == NULL)
         ck_assert_str_eq(margin.warning, "");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/cluster_view.h"
+#include "formats/receipt/sites.h"
 #include "support/check_main.h"
 
 enum { COUNT = 3 };
@@ -127,6 +128,114 @@ START_TEST(one_follower_asked)
 }
 END_TEST
 
+/* ---- the loss of a site ---------------------------------------------------------------- */
+
+/* The sites "a" to "c" can be named. No voter names the last one. */
+enum { PLACES = 4, LAYOUTS = 1500 };
+
+struct layout {
+    struct ledger_config config;
+    uint32_t voters, stolen_keys, down;
+    uint32_t place[LIMIT_MEMBERS]; /* PLACES: not named */
+    uint32_t essential;            /* the member that a custom policy requires, or UINT32_MAX */
+};
+
+static uint32_t draw(uint32_t below)
+{
+    static uint64_t state = 71;
+
+    state = state * 6364136223846793005U + 1442695040888963407U;
+    return (uint32_t)(state >> 33) % below;
+}
+
+static void draw_layout(struct layout *layout)
+{
+    struct ledger_config *config = &layout->config;
+
+    *layout = (struct layout){.config.members_count = 1 + draw(LIMIT_VOTERS),
+                              .stolen_keys = draw(3),
+                              .essential = UINT32_MAX};
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        struct ledger_member *member = &config->members[i];
+
+        member->voter = draw(5) > 0 || (layout->voters == 0 && i + 1 == config->members_count);
+        member->log_key[0] = (uint8_t)(1 + i);
+        member->cosign_key[0] = (uint8_t)(101 + i);
+        layout->voters += member->voter;
+        layout->down |= (uint32_t)(draw(8) == 0) << i;
+        layout->place[i] = draw(6) == 0 ? PLACES : draw(PLACES - 1);
+        (void)snprintf(member->name, sizeof member->name, "n%u", i);
+        member->site[0] = (char)('a' + layout->place[i]);
+        if (layout->place[i] == PLACES) memcpy(member->site, member->name, sizeof member->site);
+        if (member->voter && draw(16) == 0) layout->essential = i;
+    }
+    if (layout->essential == UINT32_MAX)
+        publication_default(config, layout->stolen_keys, config->publication);
+    else
+        (void)snprintf(config->publication, sizeof config->publication, "quorum n%u\n",
+                       layout->essential);
+}
+
+/* Tries every choice of the unnamed members that are at the lost site. */
+static enum site_outcome brute_force(const struct layout *layout, uint32_t lost, bool proofs)
+{
+    bool continues = false, stops = false;
+
+    for (uint32_t there = 0; there < 1U << layout->config.members_count; there++) {
+        uint32_t left = 0;
+        bool published = layout->essential == UINT32_MAX;
+
+        for (uint32_t i = 0; i < layout->config.members_count; i++) {
+            if (!layout->config.members[i].voter || (layout->down >> i & 1) != 0 ||
+                layout->place[i] == lost ||
+                (layout->place[i] == PLACES && (there >> i & 1) != 0))
+                continue;
+            left++;
+            published |= i == layout->essential;
+        }
+        /* Two sets of cosigners must share more voters than can be compromised. */
+        const bool cosigned =
+            left == layout->voters || 2 * left > layout->voters + layout->stolen_keys;
+        const bool works = 2 * left > layout->voters && (!proofs || (cosigned && published));
+
+        continues |= works;
+        stops |= !works;
+    }
+    return !stops ? SITE_CONTINUE : continues ? SITE_UNKNOWN : SITE_STOP;
+}
+
+START_TEST(losses_of_sites_match_brute_force)
+{
+    static struct layout layout;
+    uint32_t seen[3][3] = {{0}};
+
+    for (int round = 0; round < LAYOUTS; round++) {
+        struct sites sites;
+        uint32_t voters = 0, listed = 0;
+
+        draw_layout(&layout);
+        sites_judge(&layout.config, layout.stolen_keys, layout.down, &sites);
+        for (uint32_t k = 0; k < sites.count; k++) {
+            const struct site_loss *loss = &sites.losses[k];
+            const uint32_t lost =
+                loss->site[0] == '\0' ? PLACES - 1 : (uint32_t)(loss->site[0] - 'a');
+
+            ck_assert_msg(lost < PLACES && (listed >> lost & 1) == 0 &&
+                              loss->events == brute_force(&layout, lost, false) &&
+                              loss->proofs == brute_force(&layout, lost, true),
+                          "round %d, site '%s'", round, loss->site);
+            listed |= 1U << lost;
+            voters += loss->voters;
+            seen[loss->events][loss->proofs]++;
+        }
+        ck_assert_uint_eq(voters, layout.voters);
+    }
+    for (int events = SITE_STOP; events <= SITE_CONTINUE; events++)
+        for (int proofs = SITE_STOP; proofs <= events; proofs++)
+            ck_assert_uint_gt(seen[events][proofs], 0);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("health");
@@ -134,6 +243,7 @@ static Suite *make_suite(void)
 
     tcase_add_loop_test(all, said, 0, (int)(sizeof rows / sizeof rows[0]));
     tcase_add_test(all, one_follower_asked);
+    tcase_add_test(all, losses_of_sites_match_brute_force);
     suite_add_tcase(suite, all);
     return suite;
 }

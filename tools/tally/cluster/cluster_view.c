@@ -14,13 +14,12 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
-#include "formats/receipt/trust_file.h"
 #include "log/recoveries.h"
 #include "output/out.h"
 
 /* ---- health ---------------------------------------------------------------------------- */
 
-enum { SILENT_MS = 1000, ARENA_SIZE_MAX = 4 * 1024 * 1024, NAMES_SIZE = 256 };
+enum { ARENA_SIZE_MAX = 4 * 1024 * 1024, NAMES_SIZE = 256 };
 
 /* The reasons why a voter is unavailable. `advice` holds the text that is printed before and
  * after the names of the affected voters. */
@@ -58,26 +57,14 @@ static void add_voter(struct voter_names *list, const char *name)
                    list->count++ == 0 ? "" : ", ", name);
 }
 
-/* Returns whether this node has had recent contact with the member. */
-static bool hears(const struct tally_status_result *status, uint32_t id)
-{
-    for (size_t i = 0; i < status->members_count; i++) {
-        const struct tally_member_status *member = &status->members[i];
-
-        if (member->id == id)
-            return member->reachable &&
-                   (strcmp(status->role, "leader") != 0 || member->heard_ms_ago < SILENT_MS);
-    }
-    return false;
-}
-
 /* Uses the leader's view if there is one; otherwise contact with any node counts. */
 static bool is_heard(const struct nodes *nodes, const struct tally_status_result *leader,
                      uint32_t id)
 {
-    if (leader != NULL) return leader->node_id == id || hears(leader, id);
+    if (leader != NULL) return leader->node_id == id || nodes_hears(leader, id);
     for (size_t i = 0; i < nodes->count; i++)
-        if (nodes->list[i].status != NULL && hears(nodes->list[i].status, id)) return true;
+        if (nodes->list[i].status != NULL && nodes_hears(nodes->list[i].status, id))
+            return true;
     return false;
 }
 
@@ -127,25 +114,17 @@ static void look_at_voters(const struct nodes *nodes, const struct tally_status_
     voters->needed = voters->count / 2 + 1;
 }
 
-/* Returns whether the available voters can satisfy the publication policy. */
-static bool is_published(const struct voters *voters, const struct ledger_config *config,
-                         struct arena *arena)
+/* Returns the members of `config` that are not available voters, as a set for sites_judge(). */
+static uint32_t down_in(const struct ledger_config *config, const struct voters *voters)
 {
-    const struct tally_status_result *view = voters->view;
-    struct trust *trust = arena_zalloc(arena, 1, sizeof *trust);
-    struct tally_hash id;
-    uint32_t working = 0;
+    uint32_t down = UINT32_MAX;
 
-    memcpy(id.bytes, view->ledger_id, sizeof id.bytes);
-    if (trust == NULL || trust_file_make(view->ledger, &id, config, config->publication, trust,
-                                         NULL) != TALLY_OK)
-        return true;
-    for (uint32_t i = 0; i < trust->witnesses_count; i++)
-        for (size_t k = 0; k < view->members_count; k++)
-            if ((voters->absent >> k & 1) == 0 &&
-                strcmp(view->members[k].name, trust->witnesses[i].name) == 0)
-                working |= 1U << i;
-    return trust_satisfied(trust, working);
+    for (uint32_t i = 0; i < config->members_count; i++)
+        for (size_t k = 0; k < voters->view->members_count; k++)
+            if (voters->view->members[k].id == config->members[i].id &&
+                voters->view->members[k].voter && (voters->absent >> k & 1) == 0)
+                down &= ~(1U << i);
+    return down;
 }
 
 /* Fills in the margin, and returns whether receipts wait for voters that are unavailable. */
@@ -160,11 +139,13 @@ static bool look_at_receipts(const struct nodes *nodes, const struct voters *vot
     if (arena_open(ARENA_SIZE_MAX, &arena) != TALLY_OK) return false;
     if (ledger_config_decode(bytes_of(encoded->data, encoded->size), arena, &config, NULL) ==
         TALLY_OK) {
+        const uint32_t down = down_in(&config, voters);
+
         for (size_t i = 0; i < nodes->count; i++)
             if (nodes->list[i].has_genesis)
-                publication_margin(&config, nodes->list[i].stolen_keys, ret_margin);
-        delayed = voters->absent != 0 && (voters->working < ret_margin->needed ||
-                                          !is_published(voters, &config, arena));
+                publication_margin(&config, nodes->list[i].stolen_keys, down, ret_margin);
+        if (ret_margin->voters == 0) sites_judge(&config, 0, down, &ret_margin->sites);
+        delayed = voters->absent != 0 && !ret_margin->sites.has_proofs;
     }
     arena_close(arena);
     return delayed;
@@ -192,7 +173,7 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
         if (!member->voter || own == NULL) continue;
         for (size_t k = 0; k < voters->view->members_count; k++)
             heard += k != i && voters->view->members[k].voter &&
-                     hears(own, voters->view->members[k].id);
+                     nodes_hears(own, voters->view->members[k].id);
         if (heard < voters->needed) add_voter(&alone, member->name);
     }
     if (alone.count > 0)
@@ -479,7 +460,8 @@ json_t *cluster_view_json(const struct cluster_view *view)
         (void)json_array_append_new(i < nodes->count ? list : others,
                                     json_node(&nodes->list[i]));
     return json_pack(
-        "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o}",
+        "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o, "
+        "s:o*}",
         "takes_events", health->err == TALLY_OK, "why", health->why, "do", health->todo,
         "ledger", any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32), "origin",
         any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id), "nodes",
@@ -488,7 +470,8 @@ json_t *cluster_view_json(const struct cluster_view *view)
         restriction.name, "reading_why", restriction.text, "reading_do", restriction.todo,
         "reading_recorded", (restriction.flags & TALLY_READING_RECORDED) != 0,
         "reading_expires", (restriction.flags & TALLY_READING_EXPIRES) != 0, "other_nodes",
-        others);
+        others, "sites",
+        health->margin.voters == 0 ? NULL : publication_sites_json(&health->margin));
 }
 
 /* Asks the node with the most records, which is the first to have an acknowledgement. */

@@ -179,3 +179,17 @@ const char *nodes_name(const struct tally_status_result *status, uint32_t id)
         if (status->members[i].id == id) return status->members[i].name;
     return status->node_id == id ? status->node_name : "";
 }
+
+bool nodes_hears(const struct tally_status_result *status, uint32_t id)
+{
+    enum { SILENT_MS = 1000 };
+
+    for (size_t i = 0; i < status->members_count; i++) {
+        const struct tally_member_status *member = &status->members[i];
+
+        if (member->id == id)
+            return member->reachable &&
+                   (strcmp(status->role, "leader") != 0 || member->heard_ms_ago < SILENT_MS);
+    }
+    return false;
+}

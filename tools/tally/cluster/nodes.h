@@ -49,5 +49,7 @@ const struct tally_status_result *nodes_first(const struct nodes *nodes);
 const struct tally_status_result *nodes_answer(const struct nodes *nodes, uint32_t id);
 /* Returns the name of member `id` in a status response, or "" if it is not listed. */
 const char *nodes_name(const struct tally_status_result *status, uint32_t id);
+/* Returns whether the node that sent `status` has had recent contact with member `id`. */
+bool nodes_hears(const struct tally_status_result *status, uint32_t id);
 
 #endif

@@ -12,17 +12,11 @@
 #include "log/cluster.h"
 #include "output/out.h"
 
-/* The quorum of trust_file_policy(), or all voters if they are too few. */
-static uint32_t cosignatures_needed(uint32_t voters, uint32_t stolen_keys)
-{
-    return stolen_keys >= voters ? voters : (voters + stolen_keys) / 2 + 1;
-}
-
 void publication_default(const struct ledger_config *config, uint32_t stolen_keys,
                          char ret_policy[LEDGER_PUBLICATION_SIZE])
 {
     const uint32_t voters = ledger_config_voters(config);
-    const bool needs_all = cosignatures_needed(voters, stolen_keys) == voters;
+    const bool needs_all = trust_file_needed(voters, stolen_keys) == voters;
 
     if (trust_file_policy(config, needs_all ? 0 : stolen_keys, ret_policy, NULL) != TALLY_OK)
         ret_policy[0] = '\0'; /* there are no voters */
@@ -77,11 +71,11 @@ static uint32_t policy_failures(const struct ledger_config *config, uint32_t mos
     return most;
 }
 
-void publication_margin(const struct ledger_config *config, uint32_t stolen_keys,
+void publication_margin(const struct ledger_config *config, uint32_t stolen_keys, uint32_t down,
                         struct publication_margin *ret_margin)
 {
     const uint32_t voters = ledger_config_voters(config);
-    const uint32_t needed = cosignatures_needed(voters, stolen_keys);
+    const uint32_t needed = trust_file_needed(voters, stolen_keys);
     char *warning = ret_margin->warning;
 
     *ret_margin =
@@ -89,6 +83,7 @@ void publication_margin(const struct ledger_config *config, uint32_t stolen_keys
                                     .stolen_keys = stolen_keys,
                                     .needed = needed,
                                     .failures = policy_failures(config, voters - needed)};
+    sites_judge(config, stolen_keys, down, &ret_margin->sites);
     /* With fewer than three voters, one failure stops the ledger whatever the settings. */
     if (ret_margin->failures > 0 || (voters < 3 && stolen_keys < voters)) return;
     if (stolen_keys >= voters)
@@ -108,6 +103,26 @@ void publication_margin(const struct ledger_config *config, uint32_t stolen_keys
                        "change");
 }
 
+static const char *const outcomes[] = {
+    [SITE_STOP] = "stop", [SITE_UNKNOWN] = "unknown", [SITE_CONTINUE] = "continue"};
+
+static void print_sites(struct output *output, const struct sites *sites)
+{
+    for (uint32_t i = 0; i < sites->count; i++) {
+        const struct site_loss *loss = &sites->losses[i];
+        const bool named = loss->site[0] != '\0';
+
+        out_line(output, i == 0 ? "sites" : "", "if %s is lost (%u %s%s): events %s, proofs %s",
+                 named ? loss->site : "an unnamed site", loss->voters,
+                 loss->voters == 1 ? "voter" : "voters", named ? "" : " without a named site",
+                 loss->events == SITE_UNKNOWN ? "may stop" : outcomes[loss->events],
+                 loss->proofs == SITE_UNKNOWN ? "may stop" : outcomes[loss->proofs]);
+    }
+    if (sites->unavailable > 0)
+        out_line(output, "", "this takes into account that %u %s unavailable",
+                 sites->unavailable, sites->unavailable == 1 ? "voter is" : "voters are");
+}
+
 void publication_print(struct output *output, const struct publication_margin *margin)
 {
     if (margin->warning[0] != '\0')
@@ -115,6 +130,24 @@ void publication_print(struct output *output, const struct publication_margin *m
     else if (margin->stolen_keys > 0)
         out_line(output, "receipts", "need cosignatures from %u of %u voters, and %u may fail",
                  margin->needed, margin->voters, margin->failures);
+    if (margin->voters > 0) print_sites(output, &margin->sites);
+}
+
+struct json_t *publication_sites_json(const struct publication_margin *margin)
+{
+    json_t *losses = json_array();
+
+    for (uint32_t i = 0; i < margin->sites.count; i++) {
+        const struct site_loss *loss = &margin->sites.losses[i];
+
+        (void)json_array_append_new(losses, json_pack("{s:s?, s:i, s:s, s:s}", "site",
+                                                      loss->site[0] == '\0' ? NULL : loss->site,
+                                                      "voters", (int)loss->voters, "events",
+                                                      outcomes[loss->events], "proofs",
+                                                      outcomes[loss->proofs]));
+    }
+    return json_pack("{s:o, s:i}", "losses", losses, "unavailable_voters",
+                     (int)margin->sites.unavailable);
 }
 
 struct json_t *publication_json(const struct publication_margin *margin)

@@ -1,5 +1,5 @@
 /* publication - Chooses the publication policy for a membership, and determines how many voters
- * may fail before receipts stop.
+ * or which sites may fail before receipts stop.
  *
  * `stolen_keys` is always the number of compromised node keys that the genesis tolerates.
  * Thread-safe: no shared state. */
@@ -11,7 +11,7 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "formats/event/ledger_config.h"
+#include "formats/receipt/sites.h"
 #include "output/output.h"
 
 struct json_t;
@@ -34,13 +34,16 @@ struct publication_margin {
     /* One line without a full stop if a setting lets one failure stop receipts; otherwise
      * "". */
     char warning[256];
+    struct sites sites;
 };
-void publication_margin(const struct ledger_config *config, uint32_t stolen_keys,
+/* `down` is as for sites_judge(), and affects only `sites`. */
+void publication_margin(const struct ledger_config *config, uint32_t stolen_keys, uint32_t down,
                         struct publication_margin *ret_margin);
 /* Prints the margin for people. */
 void publication_print(struct output *output, const struct publication_margin *margin);
-/* Returns the margin as a new JSON object, or NULL if memory runs out. */
+/* Return the margin, or its sites, as a new JSON object, or NULL if memory runs out. */
 struct json_t *publication_json(const struct publication_margin *margin);
+struct json_t *publication_sites_json(const struct publication_margin *margin);
 
 /* Reads `stolen_keys` from a node's first record. Errors: those of tally_client_log(), and
  * TALLY_E_MALFORMED. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/os/disk.h"
-#include "cluster/publication.h"
+#include "cluster/nodes.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
@@ -95,6 +95,38 @@ static json_t *member_json(const struct ledger_member *member)
     return json;
 }
 
+void change_margin(const struct change *change, struct publication_margin *ret_margin)
+{
+    const struct tally_status_result *status = change->now.status;
+    uint32_t down = UINT32_MAX;
+
+    for (uint32_t i = 0; i < change->next.members_count; i++) {
+        const uint32_t id = change->next.members[i].id;
+
+        if (id != change->moved && (id == status->node_id || nodes_hears(status, id)))
+            down &= ~(1U << i);
+    }
+    publication_margin(&change->next, change->stolen_keys, down, ret_margin);
+}
+
+/* Appends the event. A dry run also shows the margin that would result. */
+static enum tally_err append(struct change *change, json_t *draft)
+{
+    struct submit *submit = &change->submit;
+    struct publication_margin margin;
+
+    change_margin(change, &margin);
+    submit->extra = json_pack("{s:o, s:o}", "receipts", publication_json(&margin), "sites",
+                              publication_sites_json(&margin));
+    const enum tally_err err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
+
+    if (submit->options.dry_run && !submit->output->json)
+        publication_print(submit->output, &margin);
+    json_decref(submit->extra);
+    submit->extra = NULL;
+    return err;
+}
+
 enum tally_err change_carry_out(struct change *change, const char *action,
                                 const struct ledger_member *member)
 {
@@ -120,7 +152,7 @@ enum tally_err change_carry_out(struct change *change, const char *action,
     if (new_log_key)
         (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
                                   "new_log_key", json_true());
-    err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
+    err = append(change, draft);
     json_decref(draft);
     if (err != TALLY_OK) return err;
     /* A removed leader is an exception, because the command should wait for its successor. */

@@ -4,6 +4,7 @@
 #ifndef CLUSTER_CHANGE_H
 #define CLUSTER_CHANGE_H
 
+#include "cluster/publication.h"
 #include "command/options.h"
 #include "submit/members.h"
 #include "submit/signers.h"
@@ -15,6 +16,7 @@ struct change {
     struct members now;
     struct ledger_config next; /* the voters and publication policy after the command */
     uint32_t stolen_keys;      /* from the genesis */
+    uint32_t moved;            /* the id of a member whose peer URL changes, or 0 */
 };
 
 #define CHANGE_OPTIONS                                                                         \
@@ -35,6 +37,9 @@ TALLY_NODISCARD enum tally_err change_run(struct cli *cli, const char *member,
                                           enum tally_err (*command)(struct change *change));
 /* Fetches the membership again. `next` starts as a copy of it. */
 TALLY_NODISCARD enum tally_err change_refresh(struct change *change);
+/* Computes the margin of `next`. A member counts as unavailable if it is `moved`, or if the
+ * node that supplied `now` did not reach it. */
+void change_margin(const struct change *change, struct publication_margin *ret_margin);
 /* Signs and appends the change that leads to the voters in `change->next`, and waits for its
  * effect. `action` is the name of a MemberAction. */
 TALLY_NODISCARD enum tally_err change_carry_out(struct change *change, const char *action,

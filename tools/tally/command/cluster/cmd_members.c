@@ -22,7 +22,7 @@ static enum tally_err say(const struct change *change, const char *what,
     struct cli *cli = change->cli;
     struct publication_margin margin;
 
-    publication_margin(&change->next, change->stolen_keys, &margin);
+    change_margin(change, &margin);
     if (margin.warning[0] == '\0' && !already &&
         (margin.voters == 2 || margin.voters < ledger_config_voters(&change->now.config)) &&
         margin.failures == 0)
@@ -31,9 +31,10 @@ static enum tally_err say(const struct change *change, const char *what,
                        "only %u %s; use at least 3 voters",
                        margin.voters, margin.voters == 1 ? "voter" : "voters");
     if (cli_flag(cli, "json")) {
-        json_t *json = json_pack("{s:s, s:i, s:s, s:b, s:o}", "member", member->name, "id",
-                                 (int)member->id, "is", what, "already", already, "receipts",
-                                 publication_json(&margin));
+        json_t *json =
+            json_pack("{s:s, s:i, s:s, s:b, s:o, s:o}", "member", member->name, "id",
+                      (int)member->id, "is", what, "already", already, "receipts",
+                      publication_json(&margin), "sites", publication_sites_json(&margin));
 
         if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
         if (!already) (void)json_object_set(json, "effects", change->submit.effects);

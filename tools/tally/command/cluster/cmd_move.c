@@ -79,22 +79,28 @@ static bool warn_about_quorum(struct cli *cli, const struct members *now,
 }
 
 /* `record` is the index of the record that made the change, or 0 if no change was needed. */
-static enum tally_err say(struct cli *cli, const struct submit *submit,
-                          const struct ledger_member *member, uint64_t record,
-                          bool costs_quorum)
+static enum tally_err say(const struct change *change, const struct ledger_member *member,
+                          uint64_t record, bool costs_quorum)
 {
+    struct cli *cli = change->cli;
+    struct publication_margin margin;
+
+    change_margin(change, &margin);
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
-                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*, s:O*, s:b}", "member",
+                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*, s:O*, s:b, s:o}", "member",
                                   member->name, "id", (int)member->id, "peer_url",
                                   member->peer_url, "client_url", member->client_url, "already",
                                   record == 0, "record",
                                   record == 0 ? NULL : out_json_number(record), "effects",
-                                  submit->effects, "costs_quorum", costs_quorum));
+                                  change->submit.effects, "costs_quorum", costs_quorum, "sites",
+                                  publication_sites_json(&margin)));
     out_line(cli->output, "member", "%s %s", member->name,
              record == 0 ? "already has these URLs" : "has new URLs");
     out_line(cli->output, "peers", "%s", member->peer_url);
     out_line(cli->output, "clients", "%s", member->client_url);
+    out_line(cli->output, "site", "%s (to change the site, replace the member)", member->site);
+    publication_print(cli->output, &margin);
     if (record == 0) return TALLY_OK;
     out_line(cli->output, "record", "%llu", (unsigned long long)record);
     out_line(
@@ -119,7 +125,7 @@ static enum tally_err move(struct change *change)
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) == 0 &&
         strcmp(moved.client_url, member->client_url) == 0)
-        return say(cli, &change->submit, member, 0, false);
+        return say(change, member, 0, false);
     if (change->now.status->feature_level < LEVEL_ELIGIBILITY)
         return cli_failf(
             cli, TALLY_E_LEVEL,
@@ -127,13 +133,12 @@ static enum tally_err move(struct change *change)
             "upgrade', or list the new URLs under 'peers' on the other nodes");
     err = check_peer_url(cli, &change->now.config, &moved);
     if (err != TALLY_OK) return err;
-    const bool costs_quorum = strcmp(moved.peer_url, member->peer_url) != 0 &&
-                              warn_about_quorum(cli, &change->now, &moved);
+    if (strcmp(moved.peer_url, member->peer_url) != 0) change->moved = moved.id;
+    const bool costs_quorum =
+        change->moved != 0 && warn_about_quorum(cli, &change->now, &moved);
 
     err = change_carry_out(change, "MEMBER_ACTION_MOVE", &moved);
-    return err == TALLY_OK
-               ? say(cli, &change->submit, &moved, change->submit.index, costs_quorum)
-               : err;
+    return err == TALLY_OK ? say(change, &moved, change->submit.index, costs_quorum) : err;
 }
 
 static enum tally_err run(struct cli *cli)

@@ -286,7 +286,8 @@ static enum tally_err sign_event(struct recover *recover, struct tally_diag *dia
 
 /* ---- the output ------------------------------------------------------------------------ */
 
-static enum tally_err print_json(struct recover *recover, bool complete, const char *urls)
+static enum tally_err print_json(struct recover *recover, bool complete, const char *urls,
+                                 json_t *sites)
 {
     const struct recovery_build *build = &recover->build;
     json_t *members = json_array();
@@ -307,6 +308,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
         former_members_need_proofs(&build->past, recover->source.trust));
 
+    (void)json_object_set_new(object, "sites", sites);
     if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }
@@ -317,13 +319,17 @@ static enum tally_err print(struct recover *recover, bool complete)
     struct cli *cli = recover->cli;
     char urls[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)], time[OUT_TIME_SIZE];
     struct text url = text_begin(urls, sizeof urls);
+    struct publication_margin margin;
 
+    publication_margin(config, recover->build.stolen_keys, 0, &margin);
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
-    if (cli_flag(cli, "json")) return print_json(recover, complete, urls);
+    if (cli_flag(cli, "json"))
+        return print_json(recover, complete, urls, publication_sites_json(&margin));
     recovery_print(cli->output, &recover->pending.event, recover->source.arena);
     out_line(cli->output, "lost", "all records after %s",
              out_time_ms(recover->build.newest_ms, time));
+    publication_print(cli->output, &margin);
     submit_print_missing(cli->output, &recover->pending);
     if (!complete) return TALLY_OK;
     out_line(cli->output, "genesis", "%s (the ledger's history, for the new nodes)",

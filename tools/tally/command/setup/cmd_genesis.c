@@ -74,14 +74,15 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
 {
     struct publication_margin margin;
 
-    publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, &margin);
+    publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, 0, &margin);
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
-                        json_pack("{s:s, s:s, s:s*, s:o, s:o, s:o}", "file", path, "name",
+                        json_pack("{s:s, s:s, s:s*, s:o, s:o, s:o, s:o}", "file", path, "name",
                                   genesis->event.genesis.name, "policy", policy, "event_hash",
                                   out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES),
                                   "missing", json_missing(genesis), "receipts",
-                                  publication_json(&margin)));
+                                  publication_json(&margin), "sites",
+                                  publication_sites_json(&margin)));
     print_genesis(cli, genesis);
     publication_print(cli->output, &margin);
     if (policy != NULL)

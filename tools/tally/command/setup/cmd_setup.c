@@ -79,12 +79,13 @@ static enum tally_err print_json(struct setup *setup)
         (void)json_array_append_new(members,
                                     json_string(setup->genesis.config.members[i].name));
     return out_json(setup->cli->output,
-                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:s*, s:b, s:s*}",
+                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}",
                               "name", setup->genesis.event.genesis.name, "ledger_id",
                               out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES),
                               "genesis", SETUP_GENESIS, "trust", SETUP_TRUST, "members",
                               members, "keys", keys, "cluster", setup->cluster, "receipts",
-                              publication_json(&setup->margin), "authority",
+                              publication_json(&setup->margin), "sites",
+                              publication_sites_json(&setup->margin), "authority",
                               is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
                               setup->trust.trust->needs_proofs, "server_config",
                               setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL));
@@ -153,7 +154,7 @@ static enum tally_err print_result(struct setup *setup)
     char keys[PEOPLE_MAX * (LIMIT_NAME_SIZE + 2)];
     struct text key = text_begin(keys, sizeof keys);
 
-    publication_margin(config, setup->genesis.event.genesis.stolen_keys, &setup->margin);
+    publication_margin(config, setup->genesis.event.genesis.stolen_keys, 0, &setup->margin);
     if (cli_flag(cli, "json")) return print_json(setup);
     for (size_t i = 1; i < setup->made.count; i++)
         text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
