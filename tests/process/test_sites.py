@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Setup, the status, the membership commands and the leader's metrics say which losses of a site the ledger survives."""
+"""Setup, the status, the membership commands and the metrics say which losses of a site the ledger survives."""
 
 import json
 import re
