@@ -149,8 +149,29 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The server {{ $labels.instance }} is down, or cannot read from the nodes"
-          do: "Read its log, and the reason at /readyz. Check that it runs, that it reaches the nodes, and that its reader certificate is valid."
+          summary: "The server {{ $labels.instance }} is down, or cannot do its work"
+          do: "Read its log, and the reason at /readyz. Check that it runs and reaches the nodes, its reader certificate, its trust file, its tokens and its disk."
+      - alert: TallyServerResourceFails
+        expr: tally_server_resource_failing == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} cannot use its resource '{{ $labels.resource }}'"
+          do: "Check the mount, permissions and free space of the folder, or read the cause for a bucket in the server's log. docs/reference/server.md lists the resources."
+      # The window is shorter than the wait, so that a single failure raises no alert.
+      - alert: TallyRequestsFail
+        expr: rate(tally_http_failures_total[5m]) / rate(tally_http_requests_total[5m]) > 0.05
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
+          do: "Read the server's log, which has the causes. Switch on access_log to see which paths fail."
+      - alert: TallyRecoveryUnacknowledged
+        expr: max by (job) (tally_recovery_unacknowledged) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The ledger of {{ $labels.job }} was recovered and may have lost revocations, and no administrator has acknowledged that"
+          do: "Record the lost stops again, and then run 'tally cluster acknowledge'. Follow docs/operations/backup-and-recovery.md."
       - alert: TallyMirrorBehind
         expr: >
           tally_mirror_lag_seconds > 300

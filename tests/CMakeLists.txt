@@ -180,8 +180,8 @@ set(further
   # other ways to install, which download from PyPI,
   install_llhttp wheel
   # and more cases of a feature that another test has.
-  bare_seed catch_up gateway_lists keys missing_links partitioned remote_log replicas sandbox serve_rolling supervisor
-  tool_runs witness_members witness_resume)
+  bare_seed catch_up gateway_lists keys missing_links partitioned remote_log replicas sandbox serve_resources serve_rolling
+  supervisor tool_runs witness_members witness_resume)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault everything halt hostile http http_client library recorder root
   serve stop story workflow)

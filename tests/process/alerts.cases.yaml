@@ -154,6 +154,41 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallySnapshotMissing", alertstate="firing", severity="warning"}', value: 1}
 
+  - name: one server failed once, one rarely fails, one often does, and one is idle
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x30"}
+      - {series: 'tally_http_requests_total{job="server", instance="once"}', values: "0x11 1x18"}
+      - {series: 'tally_http_failures_total{job="server", instance="once"}', values: "0x11 1x18"}
+      - {series: 'tally_http_requests_total{job="server", instance="rarely"}', values: "0+100x30"}
+      - {series: 'tally_http_failures_total{job="server", instance="rarely"}', values: "0+4x30"}
+      - {series: 'tally_http_requests_total{job="server", instance="often"}', values: "0+100x30"}
+      - {series: 'tally_http_failures_total{job="server", instance="often"}', values: "0+10x20 200x9"}
+      - {series: 'tally_http_requests_total{job="server", instance="idle"}', values: "7x30"}
+      - {series: 'tally_http_failures_total{job="server", instance="idle"}', values: "7x30"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TallyRequestsFail", instance="often"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m}
+
+  - name: two replicas report a recovery, and one its documents, until both are resolved
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x10"}
+      - {series: 'tally_recovery_unacknowledged{job="server", instance="a"}', values: "0 1x5 0x3"}
+      - {series: 'tally_recovery_unacknowledged{job="server", instance="b"}', values: "0 1x5 0x3"}
+      - {series: 'tally_server_resource_failing{job="server", instance="a", resource="documents"}', values: "0 1x5 0x3"}
+      - {series: 'tally_server_resource_failing{job="server", instance="a", resource="notification_queue"}', values: "0x10"}
+    promql_expr_test:
+      - expr: count by (alertname, resource) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="TallyRecoveryUnacknowledged"}', value: 1}
+          - {labels: '{alertname="TallyServerResourceFails", resource="documents"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m}
+
   - name: one bucket failed once, and another keeps failing
     interval: 1m
     input_series:

@@ -32,7 +32,7 @@ struct call {
      * drops notes. */
     struct output output;
     struct http_response response; /* its status is 0 until one is set; or http_park() */
-    struct tally_hash ledger_id;   /* set by writer_begin() */
+    struct tally_hash ledger_id;   /* set by writer_require() */
     struct tally_client *client;   /* NULL until call_client(), unless the route `asks_nodes` */
     FILE *stream;                  /* private; see call_stream() */
     struct guard *guard;           /* private; see guard.h */

@@ -37,10 +37,11 @@ static enum tally_err make_event(struct call *call, const struct write_request *
                                  struct write_draft *draft)
 {
     struct tally_client *client = NULL;
-    const enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call, &client);
 
     draft->cluster = cluster_of(client);
-    return err == TALLY_OK ? write_draft_make(draft, request) : err;
+    if (err == TALLY_OK) err = write_draft_make(draft, request);
+    return err == TALLY_OK ? writer_admit(call, &draft->event) : err;
 }
 
 /* Sets the problem for an event that was not sent. Its outcome is known even after a timeout,
@@ -258,7 +259,7 @@ static enum tally_err take_command(struct call *call, struct write_request *ret_
 
     ret_request->signers = writer->signer;
     ret_request->signers_count = 1;
-    return err == TALLY_OK ? writer_begin(call) : err;
+    return err == TALLY_OK ? writer_require(call) : err;
 }
 
 /* If an earlier request has built the event of this id, the command would send that event. */

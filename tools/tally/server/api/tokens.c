@@ -185,6 +185,15 @@ bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_ca
     return found;
 }
 
+bool tokens_usable(struct tokens *tokens)
+{
+    (void)pthread_mutex_lock(&tokens->lock);
+    if (watched_file_changed(&tokens->file)) reload(tokens);
+    const bool usable = tokens->list.count > 0 || tokens->warned.text[0] == '\0';
+    (void)pthread_mutex_unlock(&tokens->lock);
+    return usable;
+}
+
 struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size)
 {
     const uint64_t now_s = clock_wall_ms() / 1000;

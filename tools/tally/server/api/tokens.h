@@ -44,6 +44,8 @@ void tokens_close(struct tokens *tokens);
 /* Looks up a token, after reading the file again if it has changed. An invalid line, or a file
  * that cannot be read, admits nobody. Returns false for an unknown or expired token. */
 bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_caller);
+/* Returns false if the file has an error that leaves no token. */
+bool tokens_usable(struct tokens *tokens);
 /* Returns the expiry of the token that expires next, and its name. Expired tokens stay in the
  * file, so they are ignored after a day. */
 struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size);

@@ -18,7 +18,6 @@ enum {
     OVERHEAD = 8 * 1024,
     MIB = 1024 * 1024,
     DEFAULT_QUOTA = 1024 * MIB,
-    FREE_BYTES_MIN = 256 * MIB,
 };
 
 enum action { CHECK, COUNT, CHECK_AND_COUNT };
@@ -154,7 +153,7 @@ static enum tally_err check_disk(struct call *call, uint64_t cost)
     const enum tally_err err =
         disk_available(call->api->documents->path, &available, &call->diag);
 
-    if (err != TALLY_OK || available >= cost + FREE_BYTES_MIN) return err;
+    if (err != TALLY_OK || available >= cost + UPLOADS_FREE_BYTES_MIN) return err;
     return call_refuse(call, 507, "the disk of the document store is nearly full");
 }
 

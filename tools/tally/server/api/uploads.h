@@ -10,6 +10,8 @@
 
 #include "server/api/call.h"
 
+enum { UPLOADS_FREE_BYTES_MIN = 256 * 1024 * 1024 }; /* what uploads leave free on a disk */
+
 /* Both limits are in bytes. A `quota` of 0 switches off the routes that upload, and leaves the
  * documents of events a default quota. */
 struct uploads *uploads_open(uint64_t quota, size_t document_max);

@@ -4,7 +4,7 @@
  *
  * The sidecar posts an event only after its entry is durable, so that a retry sends the same
  * bytes. A stop is the exception: it goes on after a failure of the state folder, the document
- * store or the dry run, and the response says what is missing. */
+ * store, the trust file or the dry run, and the response says what is missing. */
 #include "server/api/writer.h"
 
 #include <jansson.h>
@@ -408,11 +408,11 @@ enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *
                                  json_t *members)
 {
     struct sending *sending = arena_zalloc(call->arena, 1, sizeof *sending);
-    const enum tally_err err =
-        sending == NULL || members == NULL
-            ? TALLY_E_NO_MEMORY
-            : event_decode(event, call->arena, &sending->event, &call->diag);
+    enum tally_err err = sending == NULL || members == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : event_decode(event, call->arena, &sending->event, &call->diag);
 
+    if (err == TALLY_OK) err = writer_admit(call, &sending->event);
     if (err != TALLY_OK) {
         json_decref(effects);
         json_decref(members);
@@ -439,6 +439,8 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
                                          : batch_decode(batch, &call->ledger_id, call->arena,
                                                         &decoded, &call->diag);
 
+    for (uint32_t i = 0; err == TALLY_OK && i < decoded.events_count; i++)
+        err = writer_admit(call, &decoded.events[i]);
     if (err != TALLY_OK) return err;
     *sending = (struct sending){
         .events = decoded.events, .count = decoded.events_count, .notes = json_array()};
@@ -529,31 +531,39 @@ static enum tally_err renew_service(struct api *api, struct writer *writer, stru
     return TALLY_OK;
 }
 
-enum tally_err writer_begin(struct call *call)
+static enum tally_err apply_files(struct call *call, struct tally_diag *diag)
 {
     struct writer *writer = call->api->writer;
-    struct tally_diag diag = {""};
     uint64_t generation = 0;
-    enum tally_err err = api_generation(call->api, &generation, &diag);
+    enum tally_err err = api_generation(call->api, &generation, diag);
 
     (void)pthread_rwlock_rdlock(&writer->service_lock);
     if (err == TALLY_OK && generation > writer->generation) {
         (void)pthread_rwlock_unlock(&writer->service_lock);
         (void)pthread_rwlock_wrlock(&writer->service_lock);
-        err = renew_service(call->api, writer, call->arena, &diag);
+        err = renew_service(call->api, writer, call->arena, diag);
     }
     call->ledger_id = *recorder_ledger_id(writer->service);
     (void)pthread_rwlock_unlock(&writer->service_lock);
-    if (err == TALLY_OK) return TALLY_OK;
+    return err;
+}
+
+enum tally_err writer_admit(struct call *call, const struct event *event)
+{
+    struct tally_diag diag = {""};
+
+    if (event_is_stop(event) || apply_files(call, &diag) == TALLY_OK) return TALLY_OK;
     return call_fail(call, TALLY_E_IO,
-                     "nothing is recorded while the trust file is unusable: %s", diag.text);
+                     "only stops are recorded while the trust file is unusable: %s", diag.text);
 }
 
 enum tally_err writer_require(struct call *call)
 {
-    if (call->api->writer != NULL) return writer_begin(call);
-    return call_fail(call, TALLY_E_NOT_FOUND,
-                     "this gateway records no events; start it with --trust=FILE");
+    if (call->api->writer == NULL)
+        return call_fail(call, TALLY_E_NOT_FOUND,
+                         "this gateway records no events; start it with --trust=FILE");
+    (void)apply_files(call, NULL); /* writer_admit() reports the error */
+    return TALLY_OK;
 }
 
 enum tally_err writer_open(struct api *api, const struct tally_signer *signer,

@@ -35,10 +35,11 @@ TALLY_NODISCARD enum tally_err writer_open(struct api *api, const struct tally_s
 void writer_close(struct writer *writer);
 
 /* Applies changed files, and sets call->ledger_id. A call must begin with this function.
- * Errors: TALLY_E_IO (the trust file is unusable now, so no receipt could be verified). */
-TALLY_NODISCARD enum tally_err writer_begin(struct call *call);
-/* The same, but returns TALLY_E_NOT_FOUND if the server has no writer. */
+ * Errors: TALLY_E_NOT_FOUND (the server has no writer). */
 TALLY_NODISCARD enum tally_err writer_require(struct call *call);
+/* Returns TALLY_E_IO while the trust file is unusable, unless the event is a stop. The receipt
+ * of a stop is then verified against the last usable trust file. */
+TALLY_NODISCARD enum tally_err writer_admit(struct call *call, const struct event *event);
 
 /* Does the event name the document, by a commitment or, without a salt, by its SHA-256? */
 bool writer_commits_to(const struct event *event, const struct document *document);

@@ -17,6 +17,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "server/runtime/metrics.h"
 
 enum { MONITORING_WORKERS = 1, MONITORING_CONNECTIONS = 64, EXPIRY_INTERVAL_S = 600 };
@@ -27,6 +28,7 @@ static struct {
     bool access_log;
     struct http_server *_Atomic listener;
     struct http_server *monitoring;
+    _Atomic uint64_t requests, failures; /* of the main listener */
     atomic_bool stopping;
     _Atomic int err; /* the first enum tally_err of runtime_fail() */
     sem_t stopped;
@@ -80,6 +82,10 @@ static const char *unready(void)
 static void put_metrics(void *context, FILE *out)
 {
     metrics_put(out, "tally_server_ready", "1 if /readyz succeeds.", unready() == NULL);
+    metrics_put(out, "tally_http_requests_total", "Requests, except for health checks.",
+                (double)runtime.requests);
+    metrics_put(out, "tally_http_failures_total", "Requests with a status of 500 or more.",
+                (double)runtime.failures);
     if (!runtime.detached) runtime.monitored->metrics(context, out);
 }
 
@@ -203,12 +209,15 @@ static const char *quotable(const char *text, char *to, size_t size)
 }
 
 /* The query is not logged, because it can contain an access link. */
-static void log_access(void *context, const struct http_request *request, unsigned status,
-                       size_t bytes, uint64_t duration_ms)
+static void note_request(void *context, const struct http_request *request, unsigned status,
+                         size_t bytes, uint64_t duration_ms)
 {
     char path[256], caller[HTTP_CALLER_SIZE];
 
     (void)context;
+    if (!text_ends(request->path, "/v1/health")) runtime.requests++;
+    if (status >= 500) runtime.failures++;
+    if (!runtime.access_log) return;
     output_note(runtime.output,
                 "access peer=%s caller=\"%s\" method=%s path=\"%s\" status=%u bytes=%zu "
                 "ms=%" PRIu64,
@@ -223,7 +232,7 @@ enum tally_err runtime_listen(const struct http_server_options *options,
     struct http_server_options complete = *options;
 
     complete.log = runtime_log;
-    complete.access = runtime.access_log ? log_access : NULL;
+    complete.access = note_request;
     const enum tally_err err = http_server_open(&complete, ret_server, diag);
 
     if (err == TALLY_OK) runtime.listener = *ret_server;

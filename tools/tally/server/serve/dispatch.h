@@ -36,6 +36,7 @@ struct readiness {
     struct tally_client *client;
     uint64_t asked_ms; /* monotonic */
     const char *reason;
+    struct tally_hash ledger_id; /* of the nodes, if `reason` is NULL */
 };
 
 /* The open parts of a server, which server.c owns and dispatch.c routes requests to.

@@ -1,15 +1,23 @@
 #include "server/serve/server.h"
 
+#include <fcntl.h>
+#include <jansson.h>
+#include <poll.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "base/text/text.h"
 #include "bucket/bucket.h"
 #include "client/documents/inventory.h"
+#include "crypto/hash.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
+#include "log/recoveries.h"
 #include "server/api/api_mirror.h"
 #include "server/api/key_callers.h"
 #include "server/api/uploads.h"
@@ -43,11 +51,12 @@ static enum tally_err read_log(struct tally_client *client)
     return err;
 }
 
-static enum tally_err read_status(struct tally_client *client)
+static enum tally_err read_status(struct tally_client *client, struct tally_hash *ret_id)
 {
     const struct tally_status_result *result = NULL;
     const enum tally_err err = tally_client_status(client, &result, NULL);
 
+    if (err == TALLY_OK) memcpy(ret_id->bytes, result->ledger_id, sizeof ret_id->bytes);
     tally_client_result_free(result);
     return err;
 }
@@ -61,7 +70,8 @@ static enum tally_err ask_cluster(struct readiness *readiness)
     if (readiness->client == NULL)
         err = cluster_connect(&options, true, &readiness->client, NULL);
     if (err == TALLY_OK) err = read_log(readiness->client);
-    if (err == TALLY_E_ACCESS && !readiness->reads_log) err = read_status(readiness->client);
+    if (err == TALLY_OK || (err == TALLY_E_ACCESS && !readiness->reads_log))
+        err = read_status(readiness->client, &readiness->ledger_id);
     if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
         tally_client_close(readiness->client);
         readiness->client = NULL;
@@ -69,8 +79,8 @@ static enum tally_err ask_cluster(struct readiness *readiness)
     return err;
 }
 
-/* Returns NULL, or a static sentence that says what is wrong. It takes at most 2 seconds, and
- * asks at most once a second. */
+/* Returns NULL, or a static sentence that says what is wrong. It waits 2 seconds for a
+ * response, and asks at most once a second. */
 static const char *readiness_of_nodes(struct readiness *readiness)
 {
     if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
@@ -97,7 +107,164 @@ static const char *readiness_of_copy(struct follower *follower)
         return "the nodes' log contradicts the server's copy; see the server's messages";
     if (health.verification != TALLY_OK)
         return "the server cannot verify its copy of the log; see the server's messages";
+    if (health.nodes == TALLY_E_IO) {
+        follower_wake(follower); /* the next round may be far ahead */
+        return "the server cannot extend its copy of the log; see the server's messages";
+    }
     return health.caught_up ? NULL : "the server has not copied and verified the log yet";
+}
+
+/* A full disk still allows an empty file, so the test writes a byte. */
+static bool is_writable(const char *folder)
+{
+    char path[DISK_PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/.tally-XXXXXX~", folder);
+    const int fd = mkostemps(path, 1, O_CLOEXEC);
+
+    if (fd < 0) return false;
+    (void)unlink(path);
+    const bool written = file_write_on(fd, bytes_of("", 1));
+
+    return close(fd) == 0 && written;
+}
+
+static bool is_trust_usable(const char *path, const struct tally_hash *ledger_id)
+{
+    struct trust_chain *chain = NULL;
+    struct arena *arena = NULL;
+    struct bytes text = {0};
+    const bool valid =
+        arena_open(0, &arena) == TALLY_OK &&
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, NULL) == TALLY_OK &&
+        trust_chain_open(text, &chain, NULL) == TALLY_OK;
+    const struct trust *trust = valid ? trust_chain_now(chain) : NULL;
+    const bool usable = valid && hash_equal(&trust->ledger_id, ledger_id) &&
+                        (trust->expires_s == 0 || clock_wall_ms() / 1000 < trust->expires_s);
+
+    trust_chain_close(chain);
+    arena_close(arena);
+    return usable;
+}
+
+static bool has_secrets(const char *path)
+{
+    struct http_secrets *secrets = NULL;
+    const bool usable =
+        path == NULL || http_secrets_open(path, "", NULL, NULL, &secrets, NULL) == TALLY_OK;
+
+    http_secrets_close(secrets);
+    return usable;
+}
+
+/* Returns NULL, or a static sentence that says which of its files this replica cannot use. */
+static const char *readiness_of_files(const struct server *server)
+{
+    const struct server_settings *settings = server->settings;
+    const char *trust = settings->api.cluster.trust_file;
+
+    if (trust != NULL && (server->api == NULL || api_has_trust(server->api)) &&
+        !is_trust_usable(trust, &server->readiness.ledger_id))
+        return "the trust file is unreadable, invalid, expired or for another ledger";
+    if ((server->callers.tokens != NULL && !tokens_usable(server->callers.tokens)) ||
+        !has_secrets(settings->access.token_file) ||
+        !has_secrets(settings->access.proxy_secret_file))
+        return "the file of the tokens or of the proxy's secret is unreadable or invalid";
+    if ((server->mirror != NULL && !is_writable(settings->copy.folder.directory)) ||
+        (settings->sidecar_state != NULL && !is_writable(settings->sidecar_state)))
+        return "the server cannot write to its state folder; check its disk";
+    return NULL;
+}
+
+/* ---- shared resources ------------------------------------------------------------------ */
+
+/* These do not affect readiness, because all replicas would fail together. A mount or a bucket
+ * can hang, so each probe runs in a thread of its own, which a request for the metrics starts.
+ * That request waits briefly, and then reports the previous result. */
+enum { PROBE_WAIT_MS = 500, PROBE_STEP_MS = 5, PROBE_HUNG_MS = 30 * 1000 };
+
+static bool documents_fail(const struct server *server)
+{
+    const struct documents *store = server->api == NULL ? NULL : server->api->documents;
+    uint64_t available = 0;
+
+    if (store == NULL) return false;
+    if (store->bucket != NULL)
+        return documents_probe(store, &(struct document_id){0}, NULL) == TALLY_E_IO;
+    if (server->settings->upload_quota == 0) return access(store->path, X_OK) != 0;
+    return !is_writable(store->path) ||
+           disk_available(store->path, &available, NULL) != TALLY_OK ||
+           available < UPLOADS_FREE_BYTES_MIN;
+}
+
+static bool queue_fails(const struct server *server)
+{
+    const struct notifier_options *notifier = server->settings->notifier;
+
+    return notifier != NULL && !is_writable(notifier->settings->state.text);
+}
+
+static atomic_bool unacknowledged;
+
+/* The previous result stays while the nodes do not respond. */
+static bool find_recovery(const struct server *server)
+{
+    struct tally_client *client = NULL;
+    json_t *list = json_array();
+
+    if (cluster_connect(&server->settings->api.cluster, false, &client, NULL) == TALLY_OK &&
+        recoveries_ask(cluster_of(client), UINT64_MAX, list, NULL) == TALLY_OK)
+        unacknowledged = json_is_false(
+            json_object_get(json_array_get(list, json_array_size(list) - 1), "acknowledged"));
+    tally_client_close(client);
+    json_decref(list);
+    return false;
+}
+
+static struct probe {
+    const char *resource; /* NULL: the probe has a metric of its own */
+    bool (*fails)(const struct server *server);
+    const struct server *server;
+    _Atomic uint64_t started_ms; /* monotonic; 0 unless it runs */
+    atomic_bool failed;
+} probes[] = {{.resource = "documents", .fails = documents_fail},
+              {.resource = "notification_queue", .fails = queue_fails},
+              {.fails = find_recovery}};
+
+static enum tally_err run_probe(void *context)
+{
+    struct probe *probe = context;
+
+    probe->failed = probe->fails(probe->server);
+    probe->started_ms = 0;
+    return TALLY_OK;
+}
+
+static void put_resources(const struct server *server, FILE *out)
+{
+    static const struct metrics_family failing = {"resource_failing", "1 if it is unusable."};
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    for (struct probe *probe = probes; probe < probes + COUNT(probes); probe++) {
+        const uint64_t started_ms = probe->started_ms;
+
+        if (started_ms != 0 && now_ms > started_ms + PROBE_HUNG_MS) probe->failed = true;
+        if (started_ms != 0) continue;
+        probe->server = server;
+        probe->started_ms = now_ms;
+        runtime_start(run_probe, probe);
+    }
+    metrics_begin(out, "tally_server", &failing);
+    for (struct probe *probe = probes; probe < probes + COUNT(probes); probe++) {
+        const char *const labels[] = {"resource", probe->resource, NULL};
+
+        while (probe->started_ms == now_ms && clock_monotonic_ms() < now_ms + PROBE_WAIT_MS)
+            (void)poll(NULL, 0, PROBE_STEP_MS);
+        if (probe->resource != NULL)
+            metrics_put_series(out, "tally_server", &failing, labels, probe->failed);
+    }
+    metrics_put(out, "tally_recovery_unacknowledged",
+                "1 if no administrator has acknowledged the newest recovery.", unacknowledged);
 }
 
 /* ---- monitoring ------------------------------------------------------------------------ */
@@ -107,6 +274,7 @@ static const char *unready(void *context)
     struct server *server = context;
     const char *reason = readiness_of_nodes(&server->readiness);
 
+    if (reason == NULL) reason = readiness_of_files(server);
     return reason != NULL || server->follower == NULL ? reason
                                                       : readiness_of_copy(server->follower);
 }
@@ -152,6 +320,7 @@ static void put_metrics(void *context, FILE *out)
 {
     const struct server *server = context;
 
+    put_resources(server, out);
     if (server->follower != NULL) put_mirror(server, out);
     if (server->settings->api.bucket != NULL)
         metrics_put(out, "tally_bucket_failures_total", "Failed requests to the bucket.",
