@@ -124,7 +124,11 @@ def shared_folders_leave_it_ready(public):
 
 def its_own_files_make_it_unready(public):
     trust = Path("server.trust").read_text()
-    for text in None, "damaged\n", trust + "# tally expires 1000000000\n":
+    with replaced("server.trust", trust + "# tally expires 1000000000\n"):
+        until(lambda: MONITORING.metric('tally_expiry_due{kind="trust_file"}'), "the expiry is reported")
+        expect()
+        stop(public)
+    for text in None, "damaged\n":
         with replaced("server.trust", text):
             expect("the trust file")
             client = Client(SERVER)

@@ -129,18 +129,17 @@ static bool is_writable(const char *folder)
     return close(fd) == 0 && written;
 }
 
+/* An expired file is usable: it expires on all replicas at once, and most checks still work. */
 static bool is_trust_usable(const char *path, const struct tally_hash *ledger_id)
 {
     struct trust_chain *chain = NULL;
     struct arena *arena = NULL;
     struct bytes text = {0};
-    const bool valid =
+    const bool usable =
         arena_open(0, &arena) == TALLY_OK &&
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, NULL) == TALLY_OK &&
-        trust_chain_open(text, &chain, NULL) == TALLY_OK;
-    const struct trust *trust = valid ? trust_chain_now(chain) : NULL;
-    const bool usable = valid && hash_equal(&trust->ledger_id, ledger_id) &&
-                        (trust->expires_s == 0 || clock_wall_ms() / 1000 < trust->expires_s);
+        trust_chain_open(text, &chain, NULL) == TALLY_OK &&
+        hash_equal(&trust_chain_now(chain)->ledger_id, ledger_id);
 
     trust_chain_close(chain);
     arena_close(arena);
@@ -165,7 +164,7 @@ static const char *readiness_of_files(const struct server *server)
 
     if (trust != NULL && (server->api == NULL || api_has_trust(server->api)) &&
         !is_trust_usable(trust, &server->readiness.ledger_id))
-        return "the trust file is unreadable, invalid, expired or for another ledger";
+        return "the trust file is unreadable, invalid or for another ledger";
     if ((server->callers.tokens != NULL && !tokens_usable(server->callers.tokens)) ||
         !has_secrets(settings->access.token_file) ||
         !has_secrets(settings->access.proxy_secret_file))
