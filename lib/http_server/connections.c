@@ -4,7 +4,7 @@
  * A connection has one request at a time, and one timer for the deadline of its state. Input
  * that follows a request stays in the buffer until the response is sent. The listener pauses
  * while the table is full or the process has no free descriptor, so waiting clients stay in
- * the kernel's queue and cost nothing. */
+ * the kernel's queue and cost nothing. make_room() closes idle connections for them. */
 #include "http_server/connections.h"
 
 #include <event2/buffer.h>
@@ -191,6 +191,7 @@ enum {
     LAST_REQUEST_MS = 1000, /* how long an idle connection stays open after a stop */
     PROBE_MS_FIRST = 10,    /* see probe_client() */
     PROBE_MS_MAX = 1000,
+    ROOM_CHECK_MS = 20, /* how often a full table looks for a waiting client */
     WRITE_SIZE = 256 * 1024,
     PEER_SIZE = 64,
 };
@@ -215,12 +216,12 @@ struct http_connection {
     /* These describe the present request. */
     struct http_reader *reader; /* NULL until its first byte */
     void *job;                  /* see http_connection_accept() */
-    uint64_t begun_ms;
-    size_t received; /* the bytes of its body that were read or discarded */
-    size_t reserved; /* of HTTP_BODIES_SIZE */
-    bool waiting;    /* it is in the list `waiting` */
-    bool complete;   /* its body has been read */
-    size_t started;  /* as in struct http_framing */
+    uint64_t begun_ms; /* when its first byte arrived, or else when the wait for it began */
+    size_t received;   /* the bytes of its body that were read or discarded */
+    size_t reserved;   /* of HTTP_BODIES_SIZE */
+    bool waiting;      /* it is in the list `waiting` */
+    bool complete;     /* its body has been read */
+    size_t started;    /* as in struct http_framing */
     TAILQ_ENTRY(http_connection) link;
 };
 
@@ -229,6 +230,7 @@ TAILQ_HEAD(connection_list, http_connection);
 struct http_connections {
     struct event_base *base;
     struct evconnlistener *listener; /* NULL once it has been closed */
+    struct event *room_timer;        /* calls make_room() */
     const struct http_server_options *options;
     const struct http_tls *tls;
     struct http_connection_calls calls;
@@ -391,17 +393,46 @@ static void probe_client(struct http_connection *connection)
     set_timer(connection, ms < PROBE_MS_MAX ? ms : PROBE_MS_MAX);
 }
 
+static bool is_readable(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0;
+}
+
+/* While the table is full and a client waits, closes the connection that has been idle for the
+ * longest time. Unread input may be a whole request, so its connection is not idle. */
+static void make_room(evutil_socket_t fd, short what, void *argument)
+{
+    const struct timeval pause = {.tv_usec = (suseconds_t)ROOM_CHECK_MS * 1000};
+    struct http_connections *all = argument;
+    struct http_connection *oldest = NULL;
+
+    (void)fd;
+    (void)what;
+    if (all->listener == NULL || all->open < all->options->connections) return;
+    (void)evtimer_add(all->room_timer, &pause);
+    if (!is_readable(evconnlistener_get_fd(all->listener))) return;
+    for (size_t i = 0; i < all->options->connections; i++) {
+        struct http_connection *next = &all->table[i];
+
+        if (next->job != NULL || (oldest != NULL && oldest->begun_ms <= next->begun_ms))
+            continue;
+        if (next->state == LINGERING ||
+            (next->state == READING && !is_readable(bufferevent_getfd(next->stream))))
+            oldest = next;
+    }
+    if (oldest != NULL && oldest->begun_ms + HTTP_GRACE_MS <= clock_monotonic_ms())
+        disconnect(oldest);
+}
+
 /* ---- requests -------------------------------------------------------------------------- */
 
-static void begin_reading(struct http_connection *connection)
+static void begin_reading(struct http_connection *connection, uint32_t wait_ms)
 {
-    const struct http_connections *all = connection->all;
-
     connection->state = READING;
     connection->begun_ms = clock_monotonic_ms();
     connection->received = connection->started = 0;
     connection->complete = false;
-    set_timer(connection, all->stopping ? LAST_REQUEST_MS : all->options->request_ms);
+    set_timer(connection, connection->all->stopping ? LAST_REQUEST_MS : wait_ms);
     resume(connection);
 }
 
@@ -449,8 +480,11 @@ static void read_request(struct http_connection *connection)
     while (connection->state == READING && has_room(connection)) {
         const size_t size = input_size(connection);
 
-        if (size > 0 && connection->reader == NULL)
+        if (size > 0 && connection->reader == NULL) {
             connection->reader = http_reader_open(connection->all->options->head_max);
+            connection->begun_ms = clock_monotonic_ms();
+            set_timer(connection, connection->all->options->request_ms);
+        }
         const enum http_progress progress =
             size == 0 ? HTTP_READ_MORE : http_reader_feed(connection->reader, input);
         if (size > 0)
@@ -514,7 +548,10 @@ static void on_sent(struct bufferevent *stream, void *argument)
 
     if (connection->state != WRITING || evbuffer_get_length(bufferevent_get_output(stream)) > 0)
         return;
-    (connection->last ? linger : begin_reading)(connection);
+    if (connection->last)
+        linger(connection);
+    else
+        begin_reading(connection, connection->all->options->idle_ms);
 }
 
 static void on_event(struct bufferevent *stream, short what, void *argument)
@@ -559,7 +596,10 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
 
     ASSERT(all->open < all->options->connections);
     while (connection->state != FREE) connection++;
-    if (++all->open == all->options->connections) (void)evconnlistener_disable(listener);
+    if (++all->open == all->options->connections) {
+        (void)evconnlistener_disable(listener);
+        (void)evtimer_add(all->room_timer, &(struct timeval){0});
+    }
     connection->peer[0] = '\0';
     (void)getnameinfo(address, (socklen_t)size, connection->peer, sizeof connection->peer, NULL,
                       0, NI_NUMERICHOST);
@@ -572,7 +612,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
                                          BUFFEREVENT_SSL_ACCEPTING, flags));
     (void)bufferevent_set_max_single_write(connection->stream, WRITE_SIZE);
     bufferevent_setcb(connection->stream, on_input, on_sent, on_event, connection);
-    begin_reading(connection);
+    begin_reading(connection, all->options->request_ms);
 }
 
 /* ---- the table ------------------------------------------------------------------------- */
@@ -589,6 +629,7 @@ struct http_connections *http_connections_open(struct event_base *base, int list
     all->options = options;
     all->tls = tls;
     all->calls = calls;
+    all->room_timer = allocated(evtimer_new(base, make_room, all));
     TAILQ_INIT(&all->waiting);
     for (size_t i = 0; i < options->connections; i++) {
         all->table[i].all = all;
@@ -624,11 +665,9 @@ static void close_listener(struct http_connections *all)
 
 bool http_connections_drained(struct http_connections *all)
 {
-    if (all->listener != NULL && clock_monotonic_ms() >= all->stopped_ms + HANDSHAKE_MS) {
-        struct pollfd queue = {.fd = evconnlistener_get_fd(all->listener), .events = POLLIN};
-
-        if (poll(&queue, 1, 0) == 0) close_listener(all); /* it has accepted all its clients */
-    }
+    if (all->listener != NULL && clock_monotonic_ms() >= all->stopped_ms + HANDSHAKE_MS &&
+        !is_readable(evconnlistener_get_fd(all->listener)))
+        close_listener(all); /* it has accepted all its clients */
     return all->listener == NULL && all->open == 0;
 }
 
@@ -644,5 +683,6 @@ void http_connections_close(struct http_connections *all)
     if (all == NULL) return;
     http_connections_cut(all);
     for (size_t i = 0; i < all->options->connections; i++) event_free(all->table[i].timer);
+    event_free(all->room_timer);
     free(all);
 }

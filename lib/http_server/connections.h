@@ -1,14 +1,15 @@
 /* connections - The server's connections, and their limits on time and memory.
  *
- * - At most `connections` are open. Further clients wait in the listen queue.
+ * - At most `connections` are open. A further client replaces the one that has been idle for
+ *   the longest time, and at least for HTTP_GRACE_MS; until then it waits in the listen queue.
+ *   A connection is idle unless it has an accepted request or a response to send.
  * - A request must arrive within `request_ms`, and a response must leave within `response_ms`.
  *   These deadlines are absolute, and only the size of a body extends them.
  * - A body is read only after the owner has seen the head and set a limit.
  * - A body that grows beyond HTTP_SMALL_BODY must reserve its size of HTTP_BODIES_SIZE, and is
  *   not read until that is free. One reservation is always possible.
  *
- * Anyone who can reach the port can occupy all connections until their deadlines. Only the
- * server's thread calls these functions. */
+ * Only the server's thread calls these functions. */
 #ifndef HTTP_SERVER_CONNECTIONS_H
 #define HTTP_SERVER_CONNECTIONS_H
 
@@ -18,6 +19,7 @@
 
 enum {
     HTTP_BODIES_SIZE = 64 * 1024 * 1024,
+    HTTP_GRACE_MS = 250,
     HTTP_UPLOAD_RATE = 256,  /* this many bytes of a request's body add 1 ms to its deadline */
     HTTP_DOWNLOAD_RATE = 16, /* likewise for a response */
 };

@@ -439,6 +439,7 @@ static enum tally_err start(struct http_server *server, const struct address *ad
 
     if (options->workers == 0 && options->handle != NULL) options->workers = HTTP_WORKERS;
     if (options->connections == 0) options->connections = HTTP_CONNECTIONS;
+    if (options->idle_ms == 0) options->idle_ms = HTTP_IDLE_MS;
     if (options->request_ms == 0) options->request_ms = HTTP_REQUEST_MS;
     if (options->response_ms == 0) options->response_ms = HTTP_RESPONSE_MS;
     if (options->stop_ms == 0) options->stop_ms = HTTP_STOP_MS;

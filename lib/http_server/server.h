@@ -15,8 +15,9 @@
 #include "http_server/message.h"
 
 enum {
-    HTTP_WORKERS = 8,       /* a browser sends six requests at once */
-    HTTP_CONNECTIONS = 128, /* further clients wait in the listen queue */
+    HTTP_WORKERS = 8,         /* a browser sends six requests at once */
+    HTTP_CONNECTIONS = 128,   /* see connections.h */
+    HTTP_IDLE_MS = 75 * 1000, /* many load balancers reuse a connection for 60 seconds */
     HTTP_REQUEST_MS = 10 * 1000,
     HTTP_RESPONSE_MS = 60 * 1000,
     HTTP_STOP_MS = 20 * 1000,
@@ -49,7 +50,8 @@ struct http_server_options {
     size_t body_max;      /* in bytes; 0: requests have no body */
     unsigned workers;     /* 0: HTTP_WORKERS */
     unsigned connections; /* 0: HTTP_CONNECTIONS */
-    uint32_t request_ms;  /* the deadline for receiving the next request; 0: HTTP_REQUEST_MS */
+    uint32_t idle_ms;     /* the wait for a request after a response; 0: HTTP_IDLE_MS */
+    uint32_t request_ms;  /* to begin the first request, and to send each; 0: HTTP_REQUEST_MS */
     uint32_t response_ms; /* the deadline for sending a response; 0: HTTP_RESPONSE_MS */
     uint32_t stop_ms;     /* the deadline for open requests after a stop; 0: HTTP_STOP_MS */
 

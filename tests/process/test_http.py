@@ -33,7 +33,7 @@ def server(deadline_ms, *files, stop_ms=LONG_MS):
     with subprocess.Popen(
         ["http_peer", "serve", f"{HOST}:{PORT}", str(deadline_ms), *files],
         stdout=subprocess.PIPE,
-        env=os.environ | {"ASAN_OPTIONS": sanitizer, "STOP_MS": str(stop_ms)},
+        env=os.environ | {"ASAN_OPTIONS": sanitizer, "STOP_MS": str(stop_ms), "IDLE_MS": str(LONG_MS)},
     ) as process:
         try:
             check(process.stdout.readline().startswith(b"http"), "the server does not start")
@@ -209,13 +209,46 @@ def parking():
 
 
 def connection_limit():
+    """Connections with an accepted request keep their places, however long a further client waits."""
     with contextlib.ExitStack() as stack:
-        silent = [stack.enter_context(connect()) for _ in range(CONNECTIONS)]
+        served = [stack.enter_context(connect()) for _ in range(CONNECTIONS)]
+        for connection in served:
+            connection.sendall(head("POST /", "Content-Length: 1", "Expect: 100-continue", "Connection: close"))
+            check(connection.recv(MIB).startswith(b"HTTP/1.1 100"), "the request is not accepted")
         late = connect()
         late.sendall(head("GET /", "Connection: close"))
-        check(select.select([late], [], [], 0.2)[0] == [], "one connection too many is served")
-        silent[0].close()
+        check(select.select([late], [], [], 0.4)[0] == [], "one connection too many is served")
+        for connection in served:
+            connection.sendall(b"x")
+            check(b"size=1" in read_all(connection), "a request was closed for another client")
         check(read_all(late).startswith(b"HTTP/1.1 200"), "a free connection is not used")
+
+
+def idle_connections(starts, wrap=lambda connection: connection):
+    """No deadline passes before the client's time-out, so only closing an idle connection lets it in."""
+    for start in starts:
+        with contextlib.ExitStack() as stack:
+            served = stack.enter_context(wrap(connect()))
+            served.sendall(head("POST /", "Content-Length: 1", "Expect: 100-continue", "Connection: close"))
+            check(served.recv(MIB).startswith(b"HTTP/1.1 100"), "the request is not accepted")
+            for _ in range(CONNECTIONS + 8):
+                stack.enter_context(connect()).sendall(start)
+            late = wrap(connect())
+            late.sendall(head("GET /", "Connection: close"))
+            check(read_all(late).startswith(b"HTTP/1.1 200"), f"connections that sent {start} keep others away")
+            served.sendall(b"x")
+            check(b"size=1" in read_all(served), "the oldest connection was closed during its request")
+
+
+def idle_time():
+    """A connection outlasts the deadline of a request while it is idle, but not once it has begun one."""
+    with contextlib.closing(http.client.HTTPConnection(HOST, PORT, timeout=30)) as kept:
+        for _ in range(2):
+            kept.request("GET", "/")
+            check(kept.getresponse().read().startswith(b"GET /"), "a kept connection is not served")
+            check(read_all(connect()) == b"", "a new connection stays without a request")
+        kept.sock.sendall(b"GET /")
+        check(kept.sock.recv(1) == b"", "half a request stays")
 
 
 def fill(pending):
@@ -353,6 +386,9 @@ def tls(folder, file):
             "is not trusted" in call(url, other[0]) and "is not trusted" in call(url), "the client trusts any authority"
         )
         check("failed" in call(url.replace("https", "http")), "the server answers without TLS")
+        context = ssl.create_default_context(cafile=own[0])
+        half_hello = b"\x16\x03\x01\x02\x00\x01"
+        idle_connections([half_hello], lambda connection: context.wrap_socket(connection, server_hostname=HOST))
         with open_as(client) as kept:
             check(has_names(kept), "the client's names are missing")
             certificate(folder, "client", "DNS:ci.example")
@@ -373,11 +409,14 @@ def main():
             refusals()
             parking()
             connection_limit()
+            refused_upload = head("POST /private", "Content-Length: 9")
+            idle_connections([b"", b"GET / HT", head("GET /private"), refused_upload])
         with server(LONG_MS) as process:
             leaving()
             stop(process)
         with server(200) as process:
             deadlines(process)
+            idle_time()
         with server(LONG_MS, stop_ms=100) as process, connect() as stuck, connect() as stopping:
             stuck.sendall(head("GET /busy"))
             until(lambda: count("busy") == 1, "a worker is busy")

@@ -1,7 +1,7 @@
 /* http_peer - Exposes lib/http_server to tests/process/test_http.py, and the client to
  * test_http_client.py.
  *
- *     [STOP_MS=N] http_peer serve ADDRESS DEADLINE_MS [CERTIFICATE KEY CLIENT_CA]
+ *     [STOP_MS=N] [IDLE_MS=N] http_peer serve ADDRESS DEADLINE_MS [CERTIFICATE KEY CLIENT_CA]
  *     http_peer call URL TIMEOUT_MS [CA [METHOD [PROXY]]]     (an empty CA is the system's)
  */
 #include <fcntl.h>
@@ -106,7 +106,7 @@ static void count_left(void *context, const struct http_request *request, unsign
 
 static enum tally_err serve(int count, char **words, uint32_t ms, struct tally_diag *diag)
 {
-    const char *stop_ms = getenv("STOP_MS");
+    const char *stop_ms = getenv("STOP_MS"), *idle_ms = getenv("IDLE_MS");
     const struct http_server_options options = {
         .address = words[2],
         .certificate = count == 7 ? words[4] : NULL,
@@ -115,6 +115,7 @@ static enum tally_err serve(int count, char **words, uint32_t ms, struct tally_d
         .body_max = BODY_MAX,
         .workers = 2,
         .connections = CONNECTIONS,
+        .idle_ms = idle_ms == NULL ? ms : (uint32_t)strtoul(idle_ms, NULL, 10),
         .request_ms = ms,
         .response_ms = ms,
         .stop_ms = stop_ms == NULL ? 0 : (uint32_t)strtoul(stop_ms, NULL, 10),

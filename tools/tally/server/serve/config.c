@@ -63,7 +63,7 @@ struct keys {
     struct config_texts cluster;
     struct config_text trust, ca, reader_certificate, reader_key, timeout, state;
     struct config_text signature_requests;
-    struct config_text listen, public_url, monitoring, log_token, log_ca;
+    struct config_text listen, public_url, idle_timeout, monitoring, log_token, log_ca;
     struct config_number access_log, connections, read_only;
     struct tls_keys tls;
     struct access_keys access;
@@ -147,6 +147,7 @@ static const struct config_field keys_fields[] = {
     {TEXT(keys, monitoring, CONFIG_TEXT)},
     {KEY(keys, access_log, CONFIG_BOOL)},
     {KEY(keys, connections, CONFIG_NUMBER), .min = 2, .max = SERVER_CONNECTIONS_MAX},
+    {TEXT(keys, idle_timeout, CONFIG_TEXT)},
     {KEY(keys, read_only, CONFIG_BOOL)},
     {KEY(keys, access, CONFIG_MAP), .table = &access_keys_table},
     {KEY(keys, console, CONFIG_MAP), .table = &part_keys_table},
@@ -325,6 +326,7 @@ static void take_settings(struct server_config *config)
                    .key = keys->tls.key.text,
                    .public_url = keys->public_url.text},
         .connections = (unsigned)number_or(&keys->connections, TILES_CONNECTIONS),
+        .idle_ms = (uint32_t)duration_or(config, &keys->idle_timeout, HTTP_IDLE_MS),
         .access = {.tokens = access->tokens.text,
                    .links_by = joined(config, &access->links_by),
                    .client_ca = keys->tls.client_ca.text,

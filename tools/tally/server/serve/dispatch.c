@@ -320,6 +320,7 @@ struct http_server_options dispatch_options(struct server *server)
         .workers = (settings->gateway ? GATEWAY_WORKERS : HTTP_WORKERS) +
                    (settings->api.bucket == NULL ? 0U : BUCKET_REQUESTS_MAX),
         .connections = settings->connections,
+        .idle_ms = settings->idle_ms,
         .probe = probe,
         .screen = screen,
         .body_limit = body_limit,

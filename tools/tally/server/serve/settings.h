@@ -44,6 +44,7 @@ struct server_settings {
     struct runtime_settings runtime;
     struct http_listen listen; /* without an address, only the monitoring listener exists */
     unsigned connections;      /* 0: the default of the parts */
+    uint32_t idle_ms;          /* 0: HTTP_IDLE_MS */
     struct access_settings access;
     struct api_settings api;   /* how every part reaches the nodes, and the document store */
     struct copy_settings copy; /* tiles and the notifier require a directory */
