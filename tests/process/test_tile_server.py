@@ -165,6 +165,37 @@ def serving(ledger):
         until(lambda: "up to date again" in log.said(), "the end of the outage")
 
 
+def damaged_copy(ledger):
+    """Damage is repaired once the nodes can be reached, and is never a conflict."""
+
+    def flip(path, at):
+        data = bytearray(Path(path).read_bytes())
+        data[at] ^= 1
+        Path(path).write_bytes(data)
+
+    ledger.machines.end("n1")
+    flip(next(Path("copy/tile/entries").glob("*.p/*")), -1)
+    flip("copy/tile/0/000", 0)  # the hash of the genesis, which identifies the ledger
+    shutil.rmtree("copy/state")
+    with ledger.server("--timeout=1") as log:
+        until(lambda: log.metric("tally_tiles_failed_rounds_total") > 0, "a round fails")
+        ledger.start()
+        for number, damage in enumerate(
+            (lambda: None, lambda: flip("copy/tile/entries/000", 999), lambda: shutil.rmtree("copy/tile/1")), 1
+        ):
+            damage()
+            until(lambda number=number: log.said().count("repaired damaged files") >= number, "a repair")
+            read_log(log)
+        until(lambda: log.get("status?environment=production&root=" + "0" * 64).status == 200, "a proof")
+        check("CONFLICT" not in log.said(), "damage is reported as a conflict")
+    shutil.copytree("copy", "bad-note")
+    origin, size, _, *rest = Path("copy/latest").read_text().split("\n")
+    Path("bad-note/latest").write_text("\n".join([origin, size, "A" * 43 + "=", *rest]))
+    with tile_server("bad-note", env=ledger.machines.environment) as log:
+        until(lambda: "latest' is damaged" in log.said(), "the diagnosis")
+        check("CONFLICT" not in log.said(), "a damaged note is reported as a conflict")
+
+
 def server_starts_a_new_copy(machines, old_trust, lost):
     """`tally serve` keeps the lost copy while it has an outside witness, which would refuse a rollback."""
     address = free_address()
@@ -279,6 +310,7 @@ def main():
     with Machines() as machines:
         ledger = Ledger(machines)
         serving(ledger)
+        damaged_copy(ledger)
         recovery(ledger)
         replaced_member(ledger)
     with Machines() as machines:

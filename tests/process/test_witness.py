@@ -14,7 +14,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from runner.signed_logs import Logs, static_log
-from runner.tile_server import free_address
 from runner.witness import witness_init, witness_run
 from support import check, good, run, until
 
@@ -186,11 +185,12 @@ def test_damaged_copy(logs):
         bundle.write_bytes(bundle.read_bytes()[:-9] + b"damaged!!")
         shutil.rmtree(folder / "replay")
         log.name = "3"
-        damaged = run("tally", "witness", "run", log.option, "--listen=" + free_address(), folder)
-        check(damaged.status == 6 and "delete" in damaged.err and not damaged.out, f"damaged copy: {damaged.text}")
-        shutil.rmtree(folder / "log")
         with witness_run(folder, log.option, "--wait=60s") as witness:
             expect(witness, logs.request("3", logs.size("2")), 200)
+            kept = [path.read_bytes()[-9:] for path in (folder / "log/evidence").iterdir()]
+            check(kept == [b"damaged!!"] and not witness.alerts("fault"), "the copy was not repaired")
+            shutil.rmtree(folder / "log/tile/0")
+            until((folder / "log/tile/0/000").exists, "the running witness restores its tiles")
         shutil.rmtree(folder / "log")
         log.name = "long-fork"
         with witness_run(folder, log.option) as witness:

@@ -351,6 +351,9 @@ START_TEST(damage)
     tiles_path(TILES_BUNDLE, 0, (uint32_t)records.count, path + 2);
     folder_flip(path, 100, 1);
     ck_assert_int_eq(mirror_record(reader, 5, arena, &item, &diag), TALLY_E_CORRUPT);
+    expect_whole();
+    ck_assert_ptr_nonnull(strstr(notes, "repaired damaged files"));
+    MUST(mirror_record(reader, 5, arena, &item, &diag));
     mirror_reader_close(reader);
 }
 END_TEST

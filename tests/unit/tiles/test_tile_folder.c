@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "log/mirror/folder.h"
 #include "support/check_main.h"
@@ -347,6 +348,156 @@ START_TEST(other_histories_are_refused)
 }
 END_TEST
 
+/* ---- damage ---- */
+
+enum { SAVED = 600, PUBLISHED = 300, FILES_MAX = 16 };
+
+static char files[FILES_MAX][PATH];
+static size_t files_count;
+
+static int list_file(const char *path, const struct stat *status, int kind)
+{
+    (void)status;
+    if (kind != FTW_F) return 0;
+    ASSERT(files_count < FILES_MAX);
+    (void)snprintf(files[files_count++], PATH, "%s", path);
+    return 0;
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* Lists the files below a subfolder of the copy in `files`. */
+static size_t list_files(const char *subfolder)
+{
+    char path[2 * PATH];
+
+    (void)snprintf(path, sizeof path, "%s/%s", copy, subfolder);
+    files_count = 0;
+    (void)ftw(path, list_file, 8);
+    return files_count;
+}
+
+static struct tile_folder *make_copy(void)
+{
+    struct tile_folder *folder = open_copy();
+    struct version published, saved;
+
+    make_version(PUBLISHED, HONEST, &published);
+    make_version(SAVED, HONEST, &saved);
+    MUST(update(folder, &saved));
+    MUST(tile_folder_publish(folder, published.parsed.note, NULL));
+    return folder;
+}
+
+static enum tally_err repair(struct tile_folder *folder, const struct version *version,
+                             bool *ret_changed)
+{
+    struct source source = {.directory = origin, .checkpoint = version->parsed};
+    const enum tally_err err = tile_folder_repair(folder, &source, NULL, ret_changed, NULL);
+
+    ck_assert_uint_eq(tile_folder_size(folder, TILE_LATEST), SAVED);
+    return err;
+}
+
+static struct tally_hash hash_file(const char *path, size_t *ret_size)
+{
+    struct tally_hash hash;
+    uint8_t *data = NULL;
+
+    MUST(file_read(path, SIZE_MAX / 2, &data, ret_size, NULL));
+    hash_leaf(data, *ret_size, &hash);
+    free(data);
+    return hash;
+}
+
+/* Each file in turn is deleted, truncated, extended, or changed in a seeded byte. */
+START_TEST(any_damage_is_repaired)
+{
+    struct tile_folder *folder = make_copy();
+    struct version newer;
+    unsigned seed = 1;
+    bool changed = true;
+
+    make_version(SAVED + 200, HONEST, &newer);
+    ck_assert(!tile_folder_scrub(folder));
+    ck_assert(repair(folder, &newer, &changed) == TALLY_OK && !changed);
+    const size_t count = list_files("tile");
+    ck_assert_uint_eq(count, 10);
+    for (size_t round = 0; round < 20 * count; round++) {
+        const size_t kind = round / count;
+        char path[PATH], evidence[2 * PATH];
+        size_t size = 0;
+
+        ck_assert_uint_eq(list_files("tile"), count);
+        qsort(files, count, PATH, compare_paths);
+        memcpy(path, files[round % count], PATH);
+        const struct tally_hash good = hash_file(path, &size);
+        const long at = rand_r(&seed) % (long)size;
+
+        if (kind == 0) ASSERT(unlink(path) == 0);
+        if (kind == 1 || kind == 2)
+            ASSERT(truncate(path, kind == 1 ? at : (long)size + 1) == 0);
+        if (kind > 2) folder_flip(path, at, 1 << rand_r(&seed) % 8);
+        const struct tally_hash bad = kind == 0 ? good : hash_file(path, &size);
+
+        tile_folder_close(folder);
+        folder = open_copy();
+        /* The scrub does not read the partial files of `checkpoint`. */
+        ck_assert_msg(tile_folder_scrub(folder) || strstr(path, "001.p/44") != NULL ||
+                          strstr(path, "1/000.p/1") != NULL,
+                      "%s, round %zu", path, round);
+        ck_assert(repair(folder, &newer, &changed) == TALLY_OK && changed);
+        ck_assert(!tile_folder_scrub(folder));
+        struct tally_hash found = hash_file(path, &size);
+        ck_assert(hash_equal(&found, &good));
+        ck_assert_uint_eq(list_files("evidence"), kind > 0);
+        if (kind > 0) found = hash_file(files[0], &size);
+        ck_assert(hash_equal(&found, &bad));
+        (void)snprintf(evidence, sizeof evidence, "%s/evidence", copy);
+        folder_remove(evidence);
+    }
+    MUST(update(folder, &newer));
+    check_files(folder);
+    tile_folder_close(folder);
+}
+END_TEST
+
+START_TEST(only_the_saved_history_repairs)
+{
+    struct tile_folder *folder = make_copy();
+    struct version other;
+    char path[2 * PATH], from[2 * PATH];
+    bool changed = true;
+
+    /* A bundle and its tile agree with each other, but belong to another history. */
+    make_version(SAVED + 50, 10, &other);
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(from, sizeof from, "%s/tile/%s/000", origin, i == 0 ? "0" : "entries");
+        (void)snprintf(path, sizeof path, "%s/tile/%s/000", copy, i == 0 ? "0" : "entries");
+        ASSERT(renameat(AT_FDCWD, from, AT_FDCWD, path) == 0);
+    }
+    make_version(SAVED + 50, 20, &other);
+    ck_assert(repair(folder, &other, &changed) == TALLY_E_SPLIT_VIEW && !changed);
+    make_version(100, HONEST, &other);
+    ck_assert(repair(folder, &other, &changed) == TALLY_E_STALE && !changed);
+    ck_assert(list_files("evidence") == 0 && tile_folder_scrub(folder));
+    make_version(SAVED, HONEST, &other);
+    ck_assert(repair(folder, &other, &changed) == TALLY_OK && changed);
+    ck_assert_uint_eq(list_files("evidence"), 2);
+
+    /* A history that diverges after the damaged bundle repairs it, and is still refused. */
+    folder_flip(path, 7, 1);
+    make_version(SAVED + 50, SAVED - 1, &other);
+    ck_assert(repair(folder, &other, &changed) == TALLY_OK && changed);
+    ck_assert_int_eq(update(folder, &other), TALLY_E_SPLIT_VIEW);
+    check_files(folder);
+    tile_folder_close(folder);
+}
+END_TEST
+
 enum { STEPS = 60, STEP = 11, READERS = 3 };
 
 static void *read_newest(void *folder)
@@ -388,6 +539,8 @@ int main(void)
     tcase_add_test(cases, killed_at_each_change);
     tcase_add_test(cases, every_width);
     tcase_add_test(cases, other_histories_are_refused);
+    tcase_add_test(cases, any_damage_is_repaired);
+    tcase_add_test(cases, only_the_saved_history_repairs);
     tcase_add_test(cases, readers_while_it_grows);
     suite_add_tcase(suite, cases);
     return check_main(suite);

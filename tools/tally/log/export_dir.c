@@ -171,9 +171,7 @@ enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
     return err;
 }
 
-/* Creates the parent directories of `path` inside `directory`, and makes each new one
- * durable. */
-static enum tally_err make_above(const char *directory, char *path, struct tally_diag *diag)
+enum tally_err export_make_above(const char *directory, char *path, struct tally_diag *diag)
 {
     for (char *slash = strchr(path + strlen(directory) + 1, '/'); slash != NULL;
          slash = strchr(slash + 1, '/')) {
@@ -193,7 +191,7 @@ enum tally_err export_file_write(const char *directory, const char *path, struct
     char whole[DISK_PATH_MAX];
     enum tally_err err = join(directory, path, whole, diag);
 
-    if (err == TALLY_OK) err = make_above(directory, whole, diag);
+    if (err == TALLY_OK) err = export_make_above(directory, whole, diag);
     return err == TALLY_OK ? file_write_unsynced(whole, data, 0644, diag) : err;
 }
 
@@ -203,11 +201,11 @@ enum tally_err export_file_write_synced(const char *directory, const char *path,
     char whole[DISK_PATH_MAX];
     enum tally_err err = join(directory, path, whole, diag);
 
-    if (err == TALLY_OK) err = make_above(directory, whole, diag);
+    if (err == TALLY_OK) err = export_make_above(directory, whole, diag);
     return err == TALLY_OK ? file_write(whole, data, 0644, diag) : err;
 }
 
-static bool file_equals(const char *directory, const char *name, struct bytes data)
+bool export_file_equals(const char *directory, const char *name, struct bytes data)
 {
     char path[DISK_PATH_MAX];
     uint8_t *stored = NULL;
@@ -233,7 +231,7 @@ enum tally_err export_chain_write(const char *directory, struct links links,
 
     for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
         link_name(i, name);
-        if (!file_equals(directory, name, links.list[i]))
+        if (!export_file_equals(directory, name, links.list[i]))
             err = export_file_write_synced(directory, name, links.list[i], diag);
     }
     return err;

@@ -43,6 +43,9 @@ TALLY_NODISCARD enum tally_err export_dir_make(const char *directory, struct tal
 TALLY_NODISCARD enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
                                                   struct bytes *ret_name,
                                                   struct tally_diag *diag);
+/* Durably creates the parents of `path`, which begins with `directory`. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err export_make_above(const char *directory, char *path,
+                                                 struct tally_diag *diag);
 /* Writes a file and creates its parent directories. Until export_dir_sync(), a power
  * failure may lose both this file and the one it replaced. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err export_file_write(const char *directory, const char *path,
@@ -51,6 +54,8 @@ TALLY_NODISCARD enum tally_err export_file_write(const char *directory, const ch
 TALLY_NODISCARD enum tally_err export_file_write_synced(const char *directory, const char *path,
                                                         struct bytes data,
                                                         struct tally_diag *diag);
+/* Returns whether a file can be read and has exactly this content. */
+bool export_file_equals(const char *directory, const char *name, struct bytes data);
 /* Makes all written files durable. Errors: TALLY_E_IO, which a later call may not repeat. */
 TALLY_NODISCARD enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag);
 /* Loads the last tiles of a tree of `size` leaves into a builder that can extend the tree.

@@ -1,11 +1,14 @@
 #include "log/export/exporter.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "base/pool.h"
 #include "crypto/hash.h"
 #include "output/output.h"
@@ -14,8 +17,11 @@
  * would also wait for the writes of every other program. */
 enum { SYNC_EACH_RECORDS = 16 * TILES_WIDTH };
 
+#define STAGED "evidence/staged-%zu" /* a replacement that has not been verified yet */
+
 struct exporter {
     const char *directory;
+    const struct checkpoint *goal;
     struct source *source;
     struct source_page page;
     struct tiles_builder builder;
@@ -25,6 +31,10 @@ struct exporter {
     uint64_t reused;  /* further records left by an interrupted export */
     uint64_t written; /* bytes */
     bool sync_each;
+    bool repairs;       /* the next three fields are in use */
+    uint64_t published; /* the size of another tree whose partial files must exist */
+    char (*staged)[TILES_PATH_SIZE]; /* the paths of the damaged files */
+    size_t staged_count, staged_capacity;
     struct tally_diag diag;
 };
 
@@ -40,6 +50,14 @@ static enum tally_err put_file(struct exporter *exporter, int level, uint64_t in
     if (index * TILES_WIDTH + width <= exporter->resumed >> (level < 0 ? 0 : level) * 8)
         return TALLY_OK;
     tiles_path(level, index, width, path);
+    if (exporter->repairs) {
+        if (export_file_equals(exporter->directory, path, data)) return TALLY_OK;
+        if (!ARRAY_RESERVE(exporter->staged, exporter->staged_capacity,
+                           exporter->staged_count + 1))
+            return TALLY_E_NO_MEMORY;
+        memcpy(exporter->staged[exporter->staged_count], path, sizeof path);
+        (void)snprintf(path, sizeof path, STAGED, exporter->staged_count++);
+    }
     exporter->written += data.size;
     return exporter->sync_each
                ? export_file_write_synced(exporter->directory, path, data, &exporter->diag)
@@ -59,6 +77,18 @@ static enum tally_err put_bundle(struct exporter *exporter, uint64_t index, uint
 {
     return put_file(exporter, TILES_BUNDLE, index, width,
                     bytes_of(exporter->bundle, exporter->bundle_size));
+}
+
+static enum tally_err put_partials(struct exporter *exporter)
+{
+    const uint64_t size = exporter->builder.size;
+    const uint32_t width = (uint32_t)(size % TILES_WIDTH);
+    const enum tally_err err =
+        width > 0 ? put_bundle(exporter, size / TILES_WIDTH, width) : TALLY_OK;
+
+    return err == TALLY_OK
+               ? tiles_finish(&exporter->builder, put_tile, exporter, &exporter->diag)
+               : err;
 }
 
 static enum tally_err add_to_bundle(struct exporter *exporter, struct bytes leaf)
@@ -87,7 +117,8 @@ static enum tally_err add_leaf(struct exporter *exporter, struct bytes leaf,
     }
     if (err != TALLY_OK) return err;
     err = tiles_add(&exporter->builder, hash, put_tile, exporter, &exporter->diag);
-    return err == TALLY_OK
+    if (err == TALLY_OK && index + 1 == exporter->published) err = put_partials(exporter);
+    return err == TALLY_OK && !exporter->repairs
                ? tiles_check_seen(&exporter->builder, exporter->source->trust, &exporter->diag)
                : err;
 }
@@ -166,29 +197,29 @@ static enum tally_err compare(struct exporter *exporter, const struct checkpoint
 
 /* Reuses the next full bundle if an interrupted export left it and it matches the hashes in its
  * tile (a power failure may have damaged it). Reused records are not trusted: finish() checks
- * all records against the root hash of the checkpoint. */
+ * all records against the root hash of the checkpoint. A repair reuses a partial one too. */
 static enum tally_err reuse(struct exporter *exporter, bool *ret_found)
 {
     const uint64_t first = exporter->builder.size;
+    const uint32_t width = tiles_width(0, first / TILES_WIDTH, exporter->goal->size);
     struct tally_hash hashes[TILES_WIDTH], tile[TILES_WIDTH];
     struct bytes leaves[TILES_WIDTH];
     struct tally_diag diag = {""};
     uint8_t *data = NULL;
     enum tally_err err = TALLY_OK;
 
-    *ret_found = first % TILES_WIDTH == 0 &&
-                 first + TILES_WIDTH <= exporter->source->checkpoint.checkpoint.size &&
-                 export_tile_read(exporter->directory, 0, first / TILES_WIDTH, TILES_WIDTH,
-                                  tile, &diag) == TALLY_OK &&
-                 export_bundle_read(exporter->directory, first / TILES_WIDTH, TILES_WIDTH,
-                                    &data, leaves, &diag) == TALLY_OK;
+    *ret_found = first % TILES_WIDTH == 0 && (width == TILES_WIDTH || exporter->repairs) &&
+                 export_tile_read(exporter->directory, 0, first / TILES_WIDTH, width, tile,
+                                  &diag) == TALLY_OK &&
+                 export_bundle_read(exporter->directory, first / TILES_WIDTH, width, &data,
+                                    leaves, &diag) == TALLY_OK;
     if (*ret_found) {
-        hash_leaves(leaves, TILES_WIDTH, hashes);
-        *ret_found = memcmp(hashes, tile, sizeof tile) == 0;
+        hash_leaves(leaves, width, hashes);
+        *ret_found = memcmp(hashes, tile, width * sizeof *tile) == 0;
     }
-    if (*ret_found) err = add_leaves(exporter, leaves, hashes, TILES_WIDTH);
+    if (*ret_found) err = add_leaves(exporter, leaves, hashes, width);
     free(data);
-    if (*ret_found) exporter->reused += TILES_WIDTH;
+    if (*ret_found) exporter->reused += width;
     return err;
 }
 
@@ -197,11 +228,18 @@ static enum tally_err reuse(struct exporter *exporter, bool *ret_found)
 static enum tally_err fetch_page(struct exporter *exporter)
 {
     const struct source_page *page = &exporter->page;
+    const uint64_t left = exporter->goal->size - exporter->builder.size;
     struct tally_hash hashes[TILES_WIDTH];
+
+    if (exporter->builder.size >= exporter->source->checkpoint.checkpoint.size)
+        return fail(&exporter->diag, TALLY_E_STALE,
+                    "'%s' is damaged, and its source has too few records to repair it",
+                    exporter->directory);
     enum tally_err err =
         source_page(exporter->source, exporter->builder.size, &exporter->page, &exporter->diag);
 
     if (err == TALLY_OK) {
+        if (page->count > left) exporter->page.count = (uint32_t)left;
         hash_leaves(page->leaves, page->count, hashes);
         for (uint32_t i = 0; page->has_tile && i < page->count && err == TALLY_OK; i++) {
             if (hash_equal(&hashes[i], &page->tile[i])) continue;
@@ -254,7 +292,7 @@ static enum tally_err sync_when_due(struct syncer *syncer, uint64_t written,
 
 static enum tally_err download(struct exporter *exporter, const struct export_job *job)
 {
-    const uint64_t size = exporter->source->checkpoint.checkpoint.size;
+    const uint64_t size = exporter->goal->size;
     struct progress progress =
         progress_begin(job->progress, job->progress != NULL, PROGRESS_RECORDS,
                        exporter->builder.size, clock_monotonic_ms());
@@ -280,19 +318,15 @@ static enum tally_err download(struct exporter *exporter, const struct export_jo
 /* Checks the root hash, writes the partial files and the chain, and makes all files durable. */
 static enum tally_err finish(struct exporter *exporter)
 {
-    const struct export_checkpoint *checkpoint = &exporter->source->checkpoint;
-    const uint64_t size = checkpoint->checkpoint.size;
-    const uint32_t width = (uint32_t)(size % TILES_WIDTH);
     struct tally_hash root;
-    enum tally_err err = TALLY_OK;
 
     tiles_root(&exporter->builder, &root);
-    if (!hash_equal(&root, &checkpoint->checkpoint.root) && exporter->reused > 0)
+    if (!hash_equal(&root, &exporter->goal->root) && exporter->reused > 0)
         return fail(&exporter->diag, TALLY_E_CORRUPT,
                     "'%s' contains files beyond its checkpoint that do not belong to this "
                     "log; keep it, and export to an empty directory",
                     exporter->directory);
-    if (!hash_equal(&root, &checkpoint->checkpoint.root)) {
+    if (!hash_equal(&root, &exporter->goal->root)) {
         tally_diag_set(&exporter->diag, exporter->resumed > 0
                                             ? "the node's log does not extend the log in the "
                                               "export directory; keep the directory as evidence"
@@ -300,9 +334,7 @@ static enum tally_err finish(struct exporter *exporter)
                                               "root hash of its checkpoint");
         return exporter->resumed > 0 ? TALLY_E_SPLIT_VIEW : TALLY_E_PROOF;
     }
-    if (width > 0) err = put_bundle(exporter, size / TILES_WIDTH, width);
-    if (err == TALLY_OK)
-        err = tiles_finish(&exporter->builder, put_tile, exporter, &exporter->diag);
+    enum tally_err err = put_partials(exporter);
     struct links links = {0};
     if (err == TALLY_OK) err = source_read_links(exporter->source, &links, &exporter->diag);
     if (err == TALLY_OK) err = export_chain_write(exporter->directory, links, &exporter->diag);
@@ -318,10 +350,13 @@ enum tally_err export_extend(struct export_job *job, struct tally_diag *diag)
     if (exporter == NULL) return TALLY_E_NO_MEMORY;
     exporter->directory = job->directory;
     exporter->source = job->source;
+    exporter->goal = &job->source->checkpoint.checkpoint;
     if (job->old != NULL) {
         exporter->resumed = job->old->size;
         err = compare(exporter, job->old);
         if (err == TALLY_OK) err = resume(exporter, job->old);
+        if (job->repeated && (err == TALLY_E_NOT_FOUND || err == TALLY_E_MALFORMED))
+            err = TALLY_E_CORRUPT;
     }
     exporter->sync_each = job->repeated && job->source->checkpoint.checkpoint.size <=
                                                exporter->resumed + SYNC_EACH_RECORDS;
@@ -330,6 +365,65 @@ enum tally_err export_extend(struct export_job *job, struct tally_diag *diag)
     if (err != TALLY_OK && diag != NULL) *diag = exporter->diag;
     job->reused = exporter->reused;
     job->written = exporter->written;
+    free(exporter->bundle);
+    free(exporter);
+    return err;
+}
+
+/* ---- repairing ----------------------------------------------------------------------- */
+
+/* Replaces the damaged files by the staged ones if `err` is TALLY_OK, and otherwise deletes the
+ * latter. A crash can leave a file missing, which the next repair restores. */
+static enum tally_err end_staging(struct exporter *exporter, enum tally_err err)
+{
+    const char *directory = exporter->directory;
+    const unsigned long long now_ms = clock_wall_ms();
+
+    for (size_t i = 0; i < exporter->staged_count; i++) {
+        char staged[DISK_PATH_MAX], damaged[DISK_PATH_MAX], kept[DISK_PATH_MAX];
+        char *name = exporter->staged[i];
+
+        (void)snprintf(staged, sizeof staged, "%s/" STAGED, directory, i);
+        (void)snprintf(damaged, sizeof damaged, "%s/%s", directory, name);
+        if (err == TALLY_OK) err = export_make_above(directory, damaged, &exporter->diag);
+        while (strchr(name, '/') != NULL) *strchr(name, '/') = '-';
+        (void)snprintf(kept, sizeof kept, "%s/evidence/damaged-%llu-%s", directory, now_ms,
+                       name);
+        if (err == TALLY_OK &&
+            ((rename(damaged, kept) != 0 && errno != ENOENT) || rename(staged, damaged) != 0))
+            err = fail(&exporter->diag, TALLY_E_IO, "cannot replace the damaged file '%s': %s",
+                       damaged, strerror(errno));
+        if (err != TALLY_OK) (void)unlink(staged);
+    }
+    return err == TALLY_OK && exporter->staged_count > 0
+               ? export_dir_sync(directory, &exporter->diag)
+               : err;
+}
+
+enum tally_err export_repair(struct export_job *job, uint64_t published,
+                             struct tally_diag *diag)
+{
+    struct exporter *exporter = calloc(1, sizeof *exporter);
+    struct tally_hash root;
+
+    if (exporter == NULL) return TALLY_E_NO_MEMORY;
+    exporter->directory = job->directory;
+    exporter->source = job->source;
+    exporter->goal = job->old;
+    exporter->repairs = true;
+    exporter->published = published < job->old->size ? published : 0;
+    enum tally_err err = download(exporter, job);
+
+    tiles_root(&exporter->builder, &root);
+    if (err == TALLY_OK && !hash_equal(&root, &job->old->root))
+        err = fail(&exporter->diag, TALLY_E_SPLIT_VIEW,
+                   "the log does not extend the checkpoint saved in '%.80s', so it cannot "
+                   "repair that directory; keep the directory as evidence",
+                   job->directory);
+    err = end_staging(exporter, err == TALLY_OK ? put_partials(exporter) : err);
+    if (err != TALLY_OK) tally_diag_set(diag, "%s", exporter->diag.text);
+    job->written = exporter->written;
+    free(exporter->staged);
     free(exporter->bundle);
     free(exporter);
     return err;

@@ -30,4 +30,13 @@ struct export_job {
  * are damaged), TALLY_E_IO, and those of source_page(). */
 TALLY_NODISCARD enum tally_err export_extend(struct export_job *job, struct tally_diag *diag);
 
+/* Compares all tiles and bundles of `job->old`, and of its prefix of `published` records, with
+ * that checkpoint. It replaces those that differ, with records of the source where necessary,
+ * and only after the result has the root hash of `job->old`. The replaced files move to the
+ * subfolder `evidence`. `job->written` is 0 if nothing was damaged. Errors: TALLY_E_SPLIT_VIEW
+ * (the source has other records), TALLY_E_STALE (it has too few), TALLY_E_PROOF, TALLY_E_IO,
+ * and those of source_page(). */
+TALLY_NODISCARD enum tally_err export_repair(struct export_job *job, uint64_t published,
+                                             struct tally_diag *diag);
+
 #endif

@@ -25,6 +25,7 @@
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "log/export/exporter.h"
 
 /* ---- paths of tiles -------------------------------------------------------------------- */
@@ -148,8 +149,10 @@ const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
 
 struct tile_folder {
     char directory[DISK_PATH_MAX];
-    int fd;    /* of the directory; it holds the lock */
-    bool tidy; /* what a killed process left has been dealt with */
+    int fd;              /* of the directory; it holds the lock */
+    bool tidy;           /* what a killed process left has been dealt with */
+    atomic_bool suspect; /* a file may be damaged */
+    uint64_t scrubbed;   /* bundles, since the folder was opened */
     /* A thread holds `writing` to replace a note and to delete files. It also holds `reading`
      * while it changes `notes`, and a reader holds `reading` until its file is open. A file is
      * deleted only after the change, so a reader never looks for a deleted file. */
@@ -339,11 +342,13 @@ enum tally_err tile_folder_file(struct tile_folder *folder, int level, uint64_t 
 
     if (width > stored)
         return fail(diag, TALLY_E_NOT_FOUND, "%s is beyond the newest note", path);
+    if (fd < 0 && error == ENOENT) folder->suspect = true;
     if (fd < 0)
         return fail(diag, error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO, "cannot open %s: %s",
                     path, strerror(error));
     if (!measure_prefix(fd, level, width, ret_size)) {
         (void)close(fd);
+        folder->suspect = true;
         return fail(diag, TALLY_E_CORRUPT, "%s is truncated or cannot be read", path);
     }
     *ret_fd = fd;
@@ -486,4 +491,69 @@ enum tally_err tile_folder_set_aside(struct tile_folder *folder, const char *nam
     if (error == 0) return export_dir_sync(folder->directory, diag);
     return fail(diag, TALLY_E_IO, "cannot create '%s/%s': %s", folder->directory, path,
                 strerror(error));
+}
+
+/* ---- damage ---------------------------------------------------------------------------- */
+
+void tile_folder_suspect(struct tile_folder *folder)
+{
+    folder->suspect = true;
+}
+
+enum tally_err tile_folder_hashes(void *folder, uint32_t level, uint64_t index, uint32_t width,
+                                  struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    return export_tile_read(tile_folder_directory(folder), level, index, width, ret_hashes,
+                            diag);
+}
+
+static bool is_intact(struct tile_folder *folder, uint64_t index)
+{
+    const struct checkpoint *latest = &folder->notes[TILE_LATEST].checkpoint;
+    const uint32_t width = tiles_width(0, index, latest->size);
+    struct tile_tree tree = {
+        .read = tile_folder_hashes, .context = folder, .size = latest->size};
+    struct tally_hash hashes[TILES_WIDTH], tile[TILES_WIDTH];
+    struct bytes leaves[TILES_WIDTH];
+    uint8_t *data = NULL;
+
+    if (export_bundle_read(folder->directory, index, width, &data, leaves, NULL) != TALLY_OK)
+        return false;
+    hash_leaves(leaves, width, hashes);
+    free(data);
+    return tile_folder_hashes(folder, 0, index, width, tile, NULL) == TALLY_OK &&
+           memcmp(hashes, tile, width * sizeof *tile) == 0 &&
+           tile_tree_check(&tree, &latest->root, index, hashes) == TALLY_OK;
+}
+
+bool tile_folder_scrub(struct tile_folder *folder)
+{
+    const uint64_t bundles = (size_of(folder, TILE_LATEST) + TILES_WIDTH - 1) / TILES_WIDTH;
+
+    if (bundles == 0) return false;
+    do {
+        if (!is_intact(folder, folder->scrubbed++ % bundles)) folder->suspect = true;
+    } while (folder->scrubbed < bundles && folder->scrubbed < TILES_WIDTH);
+    return folder->suspect;
+}
+
+enum tally_err tile_folder_repair(struct tile_folder *folder, struct source *source,
+                                  const atomic_bool *stop, bool *ret_changed,
+                                  struct tally_diag *diag)
+{
+    const uint64_t published = tile_folder_size(folder, TILE_CHECKPOINT);
+    struct export_job job = {.directory = folder->directory,
+                             .old = &folder->notes[TILE_LATEST].checkpoint,
+                             .source = source,
+                             .reuse = true,
+                             .stop = stop};
+    enum tally_err err = job.old->size == 0 ? TALLY_OK : export_repair(&job, published, diag);
+
+    if (err == TALLY_E_SPLIT_VIEW) { /* a bundle and its tile may agree, and both be wrong */
+        job.reuse = false;
+        err = export_repair(&job, published, diag);
+    }
+    folder->suspect = err != TALLY_OK;
+    *ret_changed = err == TALLY_OK && job.written > 0;
+    return err;
 }

@@ -8,7 +8,7 @@
  * Partial files that neither note needs are deleted. Other threads must therefore read tiles
  * with the functions below, which provide every width up to `latest` by truncation.
  *
- * Thread-safe, except that only one thread may call tile_folder_update(). */
+ * Thread-safe, except that only one thread may update, scrub and repair. */
 #ifndef MIRROR_FOLDER_H
 #define MIRROR_FOLDER_H
 
@@ -47,6 +47,22 @@ TALLY_NODISCARD enum tally_err tile_folder_update(struct tile_folder *folder,
 TALLY_NODISCARD enum tally_err tile_folder_publish(struct tile_folder *folder,
                                                    struct bytes note, struct tally_diag *diag);
 
+/* Reports that a file may be damaged. */
+void tile_folder_suspect(struct tile_folder *folder);
+/* Compares the next bundle and its tiles with `latest`; the first call compares up to 256.
+ * Returns whether this or tile_folder_suspect() calls for a repair. */
+bool tile_folder_scrub(struct tile_folder *folder);
+/* Reads the whole copy, and restores its damaged files. The notes never change. *ret_changed
+ * tells whether it restored any. Errors: those of export_repair(). */
+TALLY_NODISCARD enum tally_err tile_folder_repair(struct tile_folder *folder,
+                                                  struct source *source,
+                                                  const atomic_bool *stop, bool *ret_changed,
+                                                  struct tally_diag *diag);
+/* What a service prints after a repair, with the directory. */
+#define TILE_FOLDER_REPAIRED                                                                   \
+    "repaired damaged files in '%s' to match its checkpoint; its folder 'evidence' has the "   \
+    "originals; check the disk"
+
 /* Moves the notes and the tiles to the subfolder lost/NAME, and leaves an empty copy. Only the
  * thread that updates may call it. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err tile_folder_set_aside(struct tile_folder *folder,
@@ -71,6 +87,9 @@ TALLY_NODISCARD enum tally_err tile_folder_read(struct tile_folder *folder, int 
                                                 uint64_t index, uint32_t width,
                                                 uint8_t **ret_data, size_t *ret_size,
                                                 struct tally_diag *diag);
+
+/* export_tile_read() as a tile_read, whose context is the folder. */
+tile_read tile_folder_hashes;
 
 /* ---- paths of tiles -------------------------------------------------------------------- */
 

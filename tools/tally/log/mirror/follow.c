@@ -67,8 +67,7 @@ static void announce_and_unlock(struct mirror *mirror)
 
 static bool is_conflict(enum tally_err err)
 {
-    return err == TALLY_E_SPLIT_VIEW || err == TALLY_E_LOST || err == TALLY_E_WRONG_LEDGER ||
-           err == TALLY_E_CORRUPT;
+    return err == TALLY_E_SPLIT_VIEW || err == TALLY_E_LOST || err == TALLY_E_WRONG_LEDGER;
 }
 
 /* The first read is linearizable, so the client leaves a node that is cut off from the others
@@ -256,11 +255,13 @@ static enum tally_err verify(struct follower *follower)
         (err == TALLY_E_BUSY && generation != mirror->generation))
         err = TALLY_OK;
     if (err != TALLY_OK && result.has_index)
-        tally_diag_set(&diag, "the log failed verification at record %" PRIu64 ": %s",
+        tally_diag_set(&diag,
+                       "the copy of the log failed verification at record %" PRIu64 ": %s",
                        result.index, result.diag.text);
     else if (err != TALLY_OK)
         tally_diag_set(&diag, "cannot verify the copy of the log: %s", result.diag.text);
     if (err != TALLY_OK) output_note(mirror->output, "%s", diag.text);
+    if (err != TALLY_OK) tile_folder_suspect(mirror->folder);
     (void)pthread_mutex_lock(&mirror->lock);
     follower->verification = err;
     follower->verification_diag = diag;
@@ -284,7 +285,7 @@ static void *run_verifier(void *context)
         }
         pause_ms = pause_ms == 0 ? RETRY_MS_FIRST : 2 * pause_ms;
         if (pause_ms > RETRY_MS_MAX) pause_ms = RETRY_MS_MAX;
-        (void)wait_for(follower, NULL, pause_ms);
+        (void)wait_for(follower, &follower->mirror->repaired, pause_ms);
     }
     arena_close(arena);
     return NULL;

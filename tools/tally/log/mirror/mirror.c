@@ -3,8 +3,8 @@
  *
  * The copy only grows: a source that does not extend it is refused. A reader is fixed to one
  * verified checkpoint, and checks each bundle against its root, so later damage to the
- * folder is an error and never a wrong record. When the saved state is replaced,
- * `generation` grows, and older readers fail with TALLY_E_STALE. */
+ * folder is an error and never a wrong record; the next update repairs it. When the saved state
+ * is replaced, `generation` grows, and older readers fail with TALLY_E_STALE. */
 #include "log/mirror/mirror.h"
 
 #include <dirent.h>
@@ -24,6 +24,7 @@
 #include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/note/note.h"
 #include "governance/state/subject.h"
 #include "ledger/replay/saved.h"
 #include "ledger/storage/entries.h"
@@ -131,18 +132,11 @@ void mirror_sweep(void)
 
 /* ---- copying --------------------------------------------------------------------------- */
 
-static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, uint32_t width,
-                                struct tally_hash *ret_hashes, struct tally_diag *diag)
-{
-    return export_tile_read(tile_folder_directory(folder), level, index, width, ret_hashes,
-                            diag);
-}
-
 /* Sets up the tree of the copy's first `size` records. */
 static void open_tree(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
 {
     memset(ret_tree, 0, sizeof *ret_tree);
-    ret_tree->read = read_tile;
+    ret_tree->read = tile_folder_hashes;
     ret_tree->context = mirror->folder;
     ret_tree->size = size;
 }
@@ -205,6 +199,50 @@ static enum tally_err extend_copy(struct mirror *mirror, struct source *source,
                 tile_folder_size(mirror->folder, TILE_LATEST), checkpoint->size);
 }
 
+/* Returns whether the copy's note has an invalid signature by a log key of the trust file. */
+static bool is_note_damaged(struct mirror *mirror, const struct source *source)
+{
+    struct export_checkpoint latest;
+    struct note note;
+
+    if (source->trust == NULL ||
+        tile_folder_note(mirror->folder, TILE_LATEST, source->arena, &latest) != TALLY_OK ||
+        note_parse(latest.note.data, latest.note.size, &note, NULL) != TALLY_OK)
+        return false;
+    for (uint32_t i = 0; i < source->trust->logs_count; i++)
+        if (note_verify(&note, &source->trust->logs[i].key) == TALLY_E_SIGNATURE) return true;
+    return false;
+}
+
+/* Damage to the copy causes the same errors as a source that contradicts it, so the whole copy
+ * is compared with its own checkpoint before a new conflict is reported. */
+static enum tally_err extend_or_repair(struct mirror *mirror, struct source *source,
+                                       struct tally_diag *diag)
+{
+    enum tally_err err = extend_copy(mirror, source, diag);
+    const bool unexplained =
+        err == TALLY_E_CORRUPT || (mirror->conflict == TALLY_OK &&
+                                   (err == TALLY_E_SPLIT_VIEW || err == TALLY_E_WRONG_LEDGER));
+    bool changed = false;
+
+    if (err != TALLY_OK && is_note_damaged(mirror, source))
+        return fail(
+            diag, TALLY_E_CORRUPT,
+            "the saved checkpoint '%.80s/latest' is damaged; move its directory away to "
+            "copy the log again",
+            tile_folder_directory(mirror->folder));
+    if (!tile_folder_scrub(mirror->folder) && !unexplained) return err;
+    err = tile_folder_repair(mirror->folder, source, &mirror->stop, &changed, diag);
+    if (changed) {
+        output_note(mirror->output, TILE_FOLDER_REPAIRED,
+                    tile_folder_directory(mirror->folder));
+        (void)pthread_mutex_lock(&mirror->lock);
+        mirror->repaired = true;
+        (void)pthread_mutex_unlock(&mirror->lock);
+    }
+    return err == TALLY_OK ? extend_copy(mirror, source, diag) : err;
+}
+
 enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
                            struct export_loss *ret_loss, struct tally_diag *diag)
 {
@@ -215,7 +253,7 @@ enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
     if (mirror->conflict == TALLY_E_LOST &&
         export_is_lost(source, directory, size, ret_loss, diag))
         return TALLY_E_LOST;
-    const enum tally_err err = extend_copy(mirror, source, diag);
+    const enum tally_err err = extend_or_repair(mirror, source, diag);
 
     if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) &&
         export_is_lost(source, directory, size, ret_loss, diag))
@@ -448,9 +486,12 @@ static enum tally_err load_page(struct mirror_reader *reader, uint64_t bundle,
     if (err == TALLY_OK) page->count = width;
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     if (check_generation(reader, diag) != TALLY_OK) return TALLY_E_STALE;
+    tile_folder_suspect(reader->mirror->folder);
     tally_diag_set(diag, "cannot read the records from %" PRIu64 " on in '%.60s': %.100s%s",
                    page->first, directory, why.text,
-                   err == TALLY_E_IO ? "" : "; delete the folder to copy the log again");
+                   err == TALLY_E_IO
+                       ? ""
+                       : "; the copy is damaged, and a server repairs it from the nodes");
     return err == TALLY_E_IO ? err : TALLY_E_CORRUPT;
 }
 

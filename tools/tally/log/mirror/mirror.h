@@ -61,7 +61,7 @@ uint64_t mirror_wait(struct mirror *mirror, uint64_t size, uint64_t timeout_ms);
  * and caches a few MiB.
  *
  * Every function below can fail with TALLY_E_IO, TALLY_E_NO_MEMORY, TALLY_E_CORRUPT (the folder
- * is damaged; the mirror rebuilds a damaged state) and TALLY_E_STALE (the state was rebuilt, or
+ * is damaged; the next update repairs it) and TALLY_E_STALE (the state was rebuilt, or
  * the copy was replaced after a recovery). Close the reader and its replays then, and open
  * another later. */
 struct mirror_reader;

@@ -35,6 +35,7 @@ struct mirror {
     pthread_cond_t changed;
     struct buffer *note; /* of the visible checkpoint, or NULL */
     uint64_t size;       /* its records, or 0 */
+    bool repaired;       /* files were restored, so a failed verification is worth repeating */
     enum tally_err conflict;
     struct tally_diag conflict_diag;
 

@@ -298,51 +298,23 @@ static void close_audit(struct witness_follower *follower)
     witness_alerts_discard(follower->alerts);
 }
 
-static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index,
-                                   const struct tally_hash *hashes, uint32_t width,
-                                   struct tally_diag *diag)
+/* Compares the copy with its note, and restores damaged files from the log. */
+static enum tally_err repair_copy(struct witness_follower *follower, bool *ret_changed,
+                                  struct tally_diag *diag)
 {
-    struct tally_hash stored[TILES_WIDTH];
-    const enum tally_err err = export_tile_read(context, level, index, width, stored, diag);
+    struct witness *witness = follower->witness;
+    struct source source = {.directory = NULL};
+    struct export_checkpoint copy;
+    enum tally_err err = copy_note(follower, &copy);
 
-    if (err != TALLY_OK) return err;
-    return memcmp(stored, hashes, width * sizeof *hashes) == 0 ? TALLY_OK : TALLY_E_CORRUPT;
-}
-
-static enum tally_err add_bundle(const char *directory, uint64_t size,
-                                 struct tiles_builder *builder, struct tally_diag *diag)
-{
-    const uint64_t index = builder->size / TILES_WIDTH;
-    const uint32_t width = tiles_width(TILES_BUNDLE, index, size);
-    struct tally_hash hashes[TILES_WIDTH];
-    struct bytes leaves[TILES_WIDTH];
-    uint8_t *data = NULL;
-    enum tally_err err = export_bundle_read(directory, index, width, &data, leaves, diag);
-
-    if (err == TALLY_OK) hash_leaves(leaves, width, hashes);
-    for (uint32_t i = 0; i < width && err == TALLY_OK; i++)
-        err = tiles_add(builder, &hashes[i], compare_tile, (void *)directory, diag);
-    free(data);
-    return err;
-}
-
-/* Checks that every file of the copy is what the members signed. Only then is a fault of the
- * audit a fault of the log, and not of this disk. */
-static enum tally_err check_copy(const struct source *copy, struct tally_diag *diag)
-{
-    const struct checkpoint *checkpoint = &copy->checkpoint.checkpoint;
-    struct tiles_builder *builder = calloc(1, sizeof *builder);
-    enum tally_err err = builder == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-    struct tally_hash root;
-
-    while (err == TALLY_OK && builder->size < checkpoint->size)
-        err = add_bundle(copy->directory, checkpoint->size, builder, diag);
+    if (err == TALLY_OK) err = source_open_at(follower->log, &copy, &source);
     if (err == TALLY_OK)
-        err = tiles_finish(builder, compare_tile, (void *)copy->directory, diag);
-    if (err == TALLY_OK) tiles_root(builder, &root);
-    free(builder);
-    if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
-    return err == TALLY_OK && hash_equal(&root, &checkpoint->root) ? TALLY_OK : TALLY_E_CORRUPT;
+        err = tile_folder_repair(witness->copy, &source, &witness->halted, ret_changed, diag);
+    source_close(&source);
+    if (*ret_changed)
+        output_note(witness->output, TILE_FOLDER_REPAIRED,
+                    tile_folder_directory(witness->copy));
+    return err;
 }
 
 static void stop_at_fault(struct witness_follower *follower)
@@ -378,6 +350,7 @@ static enum tally_err audit_failed(struct witness_follower *follower, enum tally
                                    struct tally_diag *diag)
 {
     const enum tally_err fault = follower->result.err;
+    bool repaired = false;
 
     close_audit(follower);
     *diag = follower->diag.text[0] != '\0' ? follower->diag : follower->result.diag;
@@ -386,8 +359,9 @@ static enum tally_err audit_failed(struct witness_follower *follower, enum tally
     if (fault == TALLY_OK || fault == TALLY_E_IO || fault == TALLY_E_NO_MEMORY ||
         fault == TALLY_E_BUSY || fault == TALLY_E_CORRUPT)
         return err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
-    err = check_copy(&follower->source, diag);
-    if (err == TALLY_OK) stop_at_fault(follower);
+    /* Only an intact copy shows a fault of the log. */
+    err = repair_copy(follower, &repaired, diag);
+    if (err == TALLY_OK && !repaired) stop_at_fault(follower);
     return err;
 }
 
@@ -699,12 +673,20 @@ static enum tally_err run_round(struct witness_follower *follower, bool *ret_mor
     if (polled == TALLY_OK) follower->reached_ms = follower->polled_ms;
     if (err == TALLY_OK && !witness->halted) err = audit_copy(follower, ret_more, diag);
     if (err == TALLY_OK) err = republish(witness, diag);
-    if (err == TALLY_E_CORRUPT || polled == TALLY_E_CORRUPT)
-        return fail(diag, TALLY_E_CORRUPT,
-                    "the copy of the log is damaged; delete '%s' and start the witness "
-                    "again, which downloads the log",
-                    tile_folder_directory(witness->copy));
     if (witness->halted) return TALLY_OK;
+    /* A repair waits until the log can be reached. */
+    const bool blocked =
+        polled == TALLY_E_CORRUPT || (polled == TALLY_OK && err == TALLY_E_CORRUPT);
+    bool repaired = false;
+
+    if ((blocked || (polled == TALLY_OK && tile_folder_scrub(witness->copy))) &&
+        repair_copy(follower, &repaired, &why) == TALLY_OK && repaired)
+        return TALLY_OK;
+    if (blocked)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the copy of the log is damaged, and the log cannot repair it; delete '%s' "
+                    "and start the witness again, which downloads the log",
+                    tile_folder_directory(witness->copy));
     report_trouble(follower, err != TALLY_OK ? err : polled, err != TALLY_OK ? diag : &why);
     return err == TALLY_OK && polled == TALLY_OK ? alert_if_back(follower, diag)
                                                  : alert_if_silent(follower, diag);
