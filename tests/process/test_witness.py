@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from runner.signed_logs import Logs, static_log
+from runner.tile_server import free_address
 from runner.witness import witness_init, witness_run
 from support import check, good, run, until
 
