@@ -131,6 +131,16 @@ groups:
         annotations:
           summary: "No snapshot has been saved {{ with $labels.instance }}on {{ . }}{{ else }}in the namespace {{ $labels.namespace }}{{ end }} for {{ $value | humanizeDuration }}"
           do: "Read the log of the last run of the timer or the CronJob. Check its trust file, its reader certificate and the free space for the snapshot."
+      # The backup timer adds this metric. Any job that saves its snapshots elsewhere ends the alert.
+      - alert: TallySnapshotOnServerDisk
+        expr: >
+          tally_snapshot_on_server_disk == 1
+          unless on () (tally_snapshot_last_success_timestamp_seconds unless tally_snapshot_on_server_disk == 1)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The only snapshots of the ledger are on the server's own disk, on {{ $labels.instance }}"
+          do: "Mount other storage on the server and run tally-bootstrap again with --backup=DIR, or also save snapshots on another machine."
       - alert: TallySnapshotMissing
         expr: >
           absent(tally_snapshot_last_success_timestamp_seconds)

@@ -43,8 +43,8 @@ static const char usage[] =
     "tallyd init --genesis=FILE --key=FILE --data=DIR [--member=ID] [--config=FILE]\n"
     "    Create a data directory from the ledger's genesis file, and move the node key into\n"
     "    it. With --config, read the three paths from the configuration file instead. A node\n"
-    "    that is not listed in the genesis file needs --member, with the id that\n"
-    "    `tally cluster add` printed.\n"
+    "    that is not listed in the genesis file asks the running members for its id, unless\n"
+    "    --member gives the id that `tally cluster add` printed.\n"
     "\n"
     "tallyd run --config=FILE [--member=ID]\n"
     "    Run a node until it receives SIGTERM or SIGINT. If the configuration has an `init:`\n"
@@ -172,7 +172,7 @@ static int init(const struct options *options)
                            NULL);
     }
     err = run_init(options->data, options->genesis, options->key, (uint32_t)options->member,
-                   &diag);
+                   &(struct node_config){0}, &diag);
     if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("%s is ready for `tallyd run`\n", options->data);
     return 0;

@@ -173,7 +173,7 @@ set(further
   bad_input chaos chaos_checks chaos_logs check damage damage_running hostile lying_node power_cut restored witness_kill9
   # long histories with many features,
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
-  story
+  new_member story
   # the console's other pages and its verifier,
   console console_models console_review console_votes decide incident_page passkeys review_history verifier
   witnessed_console

@@ -62,7 +62,7 @@ tally_area(node
 tally_area(cluster
   TESTS "unit/test_(cli_members|cli_recover|cli_setup|health)"
     "process/test_(five_voters|fork|gates|health|local_cluster|log_key_change|lost|members|missing_links)"
-    "process/test_(bootstrap|move|partitioned|setup|snapshot|trust|trust_require|unit)"
+    "process/test_(bootstrap|move|new_member|partitioned|setup|snapshot|trust|trust_require|unit)"
   PROGRAMS parity member signed_logs steady tally_killed)
 tally_area(operations
   TESTS process/test_routine_operations)

@@ -50,8 +50,8 @@ static void copy_member(const struct ledger_member *from, struct publish_member 
     memcpy(to->tls_key, from->tls_key, sizeof to->tls_key);
 }
 
-static enum tally_err find_self(const struct node_keys *keys, uint32_t join_as,
-                                struct publish_config *config, struct tally_diag *diag)
+enum tally_err publish_find_self(const struct node_keys *keys, uint32_t join_as,
+                                 struct publish_config *config, struct tally_diag *diag)
 {
     struct node_public own;
 
@@ -77,7 +77,8 @@ static enum tally_err find_self(const struct node_keys *keys, uint32_t join_as,
         config->keys = keys;
         return TALLY_OK;
     }
-    return fail(diag, TALLY_E_NOT_FOUND, "the ledger has no member named %s", own.name);
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "the ledger has no member named %s; run `tally cluster add` first", own.name);
 }
 
 /* The publication policy as a trust file: the members' keys, and the Config's own lines. */
@@ -137,7 +138,8 @@ enum tally_err publish_config_load(const struct ledger_identity *identity,
     ret_config->ledger_id = identity->ledger_id;
     strcpy(ret_config->origin, identity->origin);
     err = decode_config(identity->config, ret_config, diag);
-    if (err == TALLY_OK && keys != NULL) err = find_self(keys, join_as, ret_config, diag);
+    if (err == TALLY_OK && keys != NULL)
+        err = publish_find_self(keys, join_as, ret_config, diag);
     return err;
 }
 

@@ -85,6 +85,10 @@ TALLY_NODISCARD enum tally_err publish_config_load(const struct ledger_identity 
                                                    uint32_t join_as,
                                                    struct publish_config *ret_config,
                                                    struct tally_diag *diag);
+/* Set `self` and `keys` of a loaded *config. The arguments and errors are those above. */
+TALLY_NODISCARD enum tally_err publish_find_self(const struct node_keys *keys, uint32_t join_as,
+                                                 struct publish_config *config,
+                                                 struct tally_diag *diag);
 /* Derive this node's configuration under another Config. Errors: TALLY_E_MALFORMED (Config or
  * policy), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err publish_config_change(const struct publish_config *now,

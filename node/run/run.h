@@ -29,6 +29,8 @@
 
 enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR };
 
+struct node_config;
+
 struct run_peer {
     const char *name;
     const char *peer_url, *client_url;
@@ -56,12 +58,15 @@ struct run_config {
 
 /* Create the data directory `data` from a sealed or recovered genesis file. The node's key file
  * `key_path` is moved into it, so that the key cannot be used for a second directory.
- *   join_as  the member id from `tally cluster add`, or 0 if the genesis lists this node
+ *   join_as  the member id from `tally cluster add`, or 0 to take it from the genesis or,
+ *            failing that, from the running members
+ *   node     the configuration, of which only `peers` is used
  * Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no such member or key
  * file), TALLY_E_MISMATCH (the member has different keys), TALLY_E_SIGNERS, TALLY_E_MALFORMED
  * (genesis), TALLY_E_IO (including too little space). */
 TALLY_NODISCARD enum tally_err run_init(const char *data, const char *genesis_path,
                                         const char *key_path, uint32_t join_as,
+                                        const struct node_config *node,
                                         struct tally_diag *diag);
 
 /* Called periodically on the thread that called run_check(). */

@@ -297,6 +297,10 @@ void run_send(struct run *run, uint32_t to, const struct node_message *from);
 /* `data`/`name`, NUL-terminated. Errors: TALLY_E_INVALID (too long). */
 TALLY_NODISCARD enum tally_err run_path(const char *data, const char *name, char ret_path[4096],
                                         struct tally_diag *diag);
+/* Check that this user may read the node's files in `data` and, if `writes` is set, change
+ * them. Missing files pass. Call it before taking a failure for damage. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err run_permitted(const char *data, bool writes,
+                                             struct tally_diag *diag);
 /* Check that no process is using this data directory. Errors: TALLY_E_BUSY, TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err run_stopped(const char *data, struct tally_diag *diag);
 /* data/rebuild.c: rename the closed, damaged database, and build a new one from the genesis and
@@ -390,6 +394,13 @@ const struct run_peer *run_peer_named(const struct run *run, const char *name);
  * ones have been replaced. */
 void run_follow_start(struct run *run);
 void run_follow_stop(struct run *run);
+/* Ask the members for the id of a node that *config, the Config of its genesis file, does not
+ * list, and set config->self. Only a learner gets one, because a voter without data has
+ * forgotten its votes. It blocks for seconds. Errors: TALLY_E_NOT_FOUND, TALLY_E_MISMATCH. */
+TALLY_NODISCARD enum tally_err run_follow_join(const struct node_config *node,
+                                               const struct node_keys *keys,
+                                               struct publish_config *config,
+                                               struct tally_diag *diag);
 /* Return the version of the Config in force in our log, or 0 if it cannot be read. */
 uint64_t run_follow_version(struct run *run);
 /* Apply thread: keep a proof of each Config, from the first checkpoint that covers it. */

@@ -46,7 +46,10 @@ static enum tally_err take_error(char *message, const char *doing, struct tally_
 
     if (message == NULL) return TALLY_OK;
     tally_diag_set(diag, "%s: %s", doing, message);
-    err = text_begins(message, "Corruption") ? TALLY_E_CORRUPT : TALLY_E_IO;
+    /* RocksDB also reports a table that it may not open as corruption. */
+    err = text_begins(message, "Corruption") && strstr(message, "Permission denied") == NULL
+              ? TALLY_E_CORRUPT
+              : TALLY_E_IO;
     rocksdb_free(message);
     return err;
 }

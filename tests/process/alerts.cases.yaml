@@ -144,6 +144,20 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallySnapshotOld", alertstate="firing", instance="backup", severity="warning"}', value: 1}
 
+  - name: the snapshots are on the server's disk, until another machine saves some too
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x40"}
+      - {series: 'tally_snapshot_last_success_timestamp_seconds{instance="server"}', values: "0+60x40"}
+      - {series: 'tally_snapshot_on_server_disk{instance="server"}', values: "1x40"}
+      - {series: 'tally_snapshot_last_success_timestamp_seconds{instance="backup"}', values: "_x20 1200+60x20"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallySnapshotOnServerDisk", alertstate="firing", instance="server", severity="warning"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m}
+
   - name: nobody saves snapshots
     interval: 1m
     input_series:

@@ -43,6 +43,8 @@ def page_commands() -> list[tuple[str, str]]:
 def prepare(network: Network) -> None:
     """Create what "Before you start" lists. Both people's computers trust the certificate."""
     home = network.disk("alice.acme.example") / "home"
+    mounted = network.shell(SERVER, "mkdir /mnt/backup && mount -t tmpfs storage /mnt/backup")
+    check(mounted.status == 0, mounted.text)
     network.write_packages(home / "packages")
     request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
     good("openssl", *request.split(), "-subj", f"/CN={SERVER}", "-addext", f"subjectAltName=DNS:{SERVER}", cwd=home)
@@ -90,6 +92,8 @@ def check_result(people: People) -> None:
     check(people.ask("bob", "TALLY_CERT= tally log").status == NO_ACCESS, "the ledger is not restricted")
     people.type("alice", f"tally snapshot status acme-snapshot && grep -rqF '{CARD}' acme-snapshot")
     check((disk(SERVER) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
+    place = disk(SERVER) / "var/lib/tally-backup/snapshots"
+    check(place.readlink() == Path("/mnt/backup/tally-snapshots"), "the backup is not on the other storage")
     for node in NODES:
         key = (disk(node) / f"var/lib/tally/{node}/node.key").read_bytes()
         files = [path for path in disk("alice.acme.example").rglob("*") if path.is_file()]
@@ -106,6 +110,11 @@ def check_second_run(people: People, bootstrap: str) -> None:
     authority = people.network.disk("n1") / "etc/tally/readers.ca"
     before = authority.read_bytes()
     people.type("alice", bootstrap)
+    for place in ("/var/lib", "/mnt/missing"):
+        refused = people.ask("alice", f"{bootstrap} --backup={place}")
+        check(refused.status == 1 and "mount other storage" in refused.text, refused.text)
+    (people.network.disk(SERVER) / "var/lib/tally-backup/snapshots").unlink()
+    check("warning: the backup" in people.type("alice", re.sub(r"--backup=\S+", "", bootstrap)), "no warning")
     other = people.ask("alice", f"mkdir other && cp -r https.* packages other && cd other && {bootstrap}")
     check(other.status == 1 and "belongs to another ledger" in other.text, other.text)
     check(authority.read_bytes() == before, "a node has another authority")

@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 from pathlib import Path
 
 from machines import Machines
@@ -127,6 +128,11 @@ def the_timer_keeps_good_snapshots(site: Site) -> None:
     days = sorted(path.name for path in site.home.glob("backup/snapshots/2*"))
     check(len(days) == 2 and days[0] == "2020-01-03", days)
     site.run(f"{BACKUP} && tally snapshot status backup/snapshots/{days[1]} && ! grep -r 'PRIVATE KEY' backup")
+    site.run("grep -x 'tally_snapshot_on_server_disk 1' backup/tally-backup.prom")
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as other:
+        shared = int(Path(other).stat().st_dev == site.home.stat().st_dev)
+        site.run(f"mkdir far && ln -s {other} far/snapshots && {BACKUP.replace(' backup ', ' far ')}")
+        site.run(f"grep -x 'tally_snapshot_on_server_disk {shared}' far/tally-backup.prom")
     site.run("cp -r backup/snapshots/current damaged && rm damaged/server-state/*/notify/desk/messages")
     for command in ("status damaged", "drill damaged", f"restore damaged {SERVER}"):
         site.run("tally snapshot " + command, CORRUPT, "server's state")

@@ -85,6 +85,7 @@ static enum tally_err check_files(struct check *check)
     char path[4096];
     enum tally_err err = run_path(check->data, "node.key", path, check->diag);
 
+    if (err == TALLY_OK) err = run_permitted(check->data, false, check->diag);
     if (err == TALLY_OK) err = keyfile_node_load(path, &check->keys, check->diag);
     if (err == TALLY_OK) err = run_stopped(check->data, check->diag);
     if (err == TALLY_OK) err = check_marker(check);

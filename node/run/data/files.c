@@ -196,6 +196,7 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     struct safety_file_data data = {0};
     enum tally_err err = run_path(run->config->data, "node.key", path, diag);
 
+    if (err == TALLY_OK) err = run_permitted(run->config->data, true, diag);
     if (err == TALLY_OK) err = keyfile_node_load(path, &run->keys, diag);
     if (err == TALLY_E_NOT_FOUND) {
         tally_diag_set(diag, "%s is not a data directory; create one with `tallyd init`",

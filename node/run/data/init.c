@@ -1,4 +1,5 @@
-/* Creates a data directory, and provides helpers for its paths and lock. */
+/* Creates a data directory, and provides helpers for its paths, permissions and lock. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -7,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -23,6 +25,42 @@ enum tally_err run_path(const char *data, const char *name, char ret_path[4096],
 {
     if (snprintf(ret_path, 4096, "%s/%s", data, name) < 4096) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID, "the path of the data directory is too long");
+}
+
+static enum tally_err check_access(const char *folder, const char *name, int mode,
+                                   struct tally_diag *diag)
+{
+    char path[4096];
+    struct stat status;
+
+    if (run_path(folder, name, path, NULL) != TALLY_OK) return TALLY_OK;
+    if (access(path, mode) == 0 || errno != EACCES) return TALLY_OK;
+    if (stat(path, &status) != 0 && stat(folder, &status) != 0)
+        return fail(diag, TALLY_E_IO,
+                    "permission denied for %s; check the owners of the directories above it",
+                    folder);
+    return fail(diag, TALLY_E_IO,
+                "permission denied for %s: its owner is user %u and its mode is %03o, but this "
+                "is user %u; run as the owner, or correct the owner with `chown -R`",
+                path, status.st_uid, status.st_mode & 0777, geteuid());
+}
+
+enum tally_err run_permitted(const char *data, bool writes, struct tally_diag *diag)
+{
+    static const char *const changed[] = {"", "witness", "journal", "db", "db/LOCK"};
+    char db[4096];
+    enum tally_err err = run_path(data, "db", db, diag);
+
+    for (size_t i = 0; i < COUNT(changed) && err == TALLY_OK; i++)
+        err = check_access(data, changed[i], writes ? R_OK | W_OK : R_OK, diag);
+    if (err == TALLY_OK) err = check_access(data, "node.key", R_OK, diag);
+    DIR *files = opendir(db);
+
+    if (files == NULL) return err;
+    for (const struct dirent *file; err == TALLY_OK && (file = readdir(files)) != NULL;)
+        err = check_access(db, file->d_name, R_OK, diag);
+    (void)closedir(files);
+    return err;
 }
 
 /* A running node holds RocksDB's lock. */
@@ -163,7 +201,8 @@ static enum tally_err load_key(const char *path, struct node_keys *ret_keys,
 }
 
 enum tally_err run_init(const char *data, const char *genesis_path, const char *key_path,
-                        uint32_t join_as, struct tally_diag *diag)
+                        uint32_t join_as, const struct node_config *node,
+                        struct tally_diag *diag)
 {
     static struct publish_config publish; /* large; one run per process */
     struct start_file file = {.path = genesis_path};
@@ -171,13 +210,17 @@ enum tally_err run_init(const char *data, const char *genesis_path, const char *
     struct node_keys keys;
     enum tally_err err = sign_init();
 
+    if (err == TALLY_OK) err = run_permitted(data, true, diag);
     if (err == TALLY_OK) err = load_key(key_path, &keys, diag);
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);
     if (err == TALLY_OK) err = read_start_file(&file, arena, diag);
     /* Before creating anything, check that the key belongs to a member. */
-    if (err == TALLY_OK)
+    if (err == TALLY_OK) {
         err = publish_config_load(&file.identity, &keys, join_as, &publish, diag);
+        if (err == TALLY_E_NOT_FOUND && join_as == 0)
+            err = run_follow_join(node, &keys, &publish, diag);
+    }
     if (err == TALLY_OK) err = make_directory(data, diag);
     if (err == TALLY_OK) err = run_ballast_init(data, diag);
     if (err == TALLY_OK) err = make_store(data, &file, diag);

@@ -269,6 +269,7 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
 
     if (err == TALLY_OK) err = run_path(data, "witness.damaged", renamed, diag);
     if (err == TALLY_OK) err = run_path(data, "node.key", key, diag);
+    if (err == TALLY_OK) err = run_permitted(data, true, diag);
     if (err == TALLY_OK) err = keyfile_node_load(key, &keys, diag);
     if (err != TALLY_OK) return err;
     err = run_stopped(data, diag);

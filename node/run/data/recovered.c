@@ -265,7 +265,7 @@ void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
     bool replaced = false;
     size_t count = 1;
 
-    if (run_client_open(run, url, timeout_ms, &client) != TALLY_OK) return;
+    if (run_client_open(&run->keys, url, timeout_ms, &client) != TALLY_OK) return;
     for (int page = 0; page < PAGES_MAX && count > 0 && !replaced; page++) {
         if (client_perform(client, &request, 0, &result, NULL) != TALLY_OK) break;
         const struct tally_bytes *proofs = result->response.configs.proofs;

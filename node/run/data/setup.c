@@ -1,9 +1,11 @@
 #include "run/data/setup.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -12,7 +14,7 @@
 #include "crypto/keys/keyfile.h"
 #include "formats/event/event_types.h"
 #include "ledger/apply/drill.h"
-#include "run/run.h"
+#include "run/run_internal.h"
 
 enum { CONFIG_TEXT_SIZE = 4096 };
 
@@ -148,7 +150,7 @@ static enum tally_err load_keys(const struct node_config *config, struct node_ke
     char path[DISK_PATH_MAX];
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
-    if (!disk_exists(path) && config->init.key.text != NULL)
+    if (!disk_exists(path) && errno != EACCES && config->init.key.text != NULL)
         return keyfile_node_load(config->init.key.text, ret_keys, diag);
     return keyfile_node_load(path, ret_keys, diag);
 }
@@ -192,24 +194,30 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
     if (config->init.location.line == 0 || disk_exists(path)) return TALLY_OK;
-    if (disk_exists(config->data) && !disk_is_empty(config->data))
-        return fail(diag, TALLY_E_CONFLICT,
-                    "data directory %s has no node key, so the first start did not finish; "
-                    "remove the directory and start the node again",
-                    config->data);
+    const enum tally_err err = run_permitted(config->data, true, diag);
+
+    if (err != TALLY_OK) return err;
+    if (access(key, R_OK) != 0 && errno == EACCES)
+        return fail(diag, TALLY_E_IO, "permission denied for the node key %s; check its owner",
+                    key);
     if (!disk_exists(key))
         return fail(diag, TALLY_E_NOT_FOUND,
                     "neither %s nor %s exists; the first start moves the key into the data "
                     "directory, so check that its disk is mounted; if the disk is lost, add "
                     "the node as a new member",
                     disk_exists(config->data) ? path : config->data, key);
+    if (disk_exists(config->data) && !disk_is_empty(config->data))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "data directory %s has no node key, so the first start did not finish; "
+                    "remove the directory and start the node again",
+                    config->data);
     if (!disk_exists(genesis_path))
         return fail(
             diag, TALLY_E_NOT_FOUND,
             "genesis file %s does not exist; `tally setup` creates it from the member lines of "
             "all nodes; copy it to that path and start the node again",
             genesis_path);
-    return run_init(config->data, genesis_path, key, member, diag);
+    return run_init(config->data, genesis_path, key, member, config, diag);
 }
 
 static bool is_loopback(const char *url)

@@ -26,7 +26,7 @@ bool run_follow_config(struct run *run, uint64_t version, struct publish_config 
 
 /* Open a client that asks another node for proofs. It presents the node's TLS key, and trusts
  * any server, because the node verifies the proofs. Errors: those of tally_client_open(). */
-TALLY_NODISCARD enum tally_err run_client_open(const struct run *run, const char *url,
+TALLY_NODISCARD enum tally_err run_client_open(const struct node_keys *keys, const char *url,
                                                uint32_t timeout_ms,
                                                struct tally_client **ret_client);
 

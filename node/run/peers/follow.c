@@ -5,13 +5,18 @@
  * Every member stores these proofs, which are ordinary receipts, as configs/VERSION.tlog-proof
  * in its data directory, and serves them on the client port. They are verified on receipt, so
  * their source need not be trusted. A node also fetches the proofs of earlier Configs that it
- * lacks, because clients with older trust files need them. */
+ * lacks, because clients with older trust files need them.
+ *
+ * A new node follows the same chain before its first start, to learn its member id. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
+#include "config/node_config.h"
 #include "formats/event/ledger_config.h"
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
@@ -31,7 +36,8 @@ enum {
 };
 
 struct follower {
-    struct run *run;
+    struct run *run; /* NULL before the first start */
+    const struct node_keys *keys;
     struct publish_config *known,
         *next;               /* the newest proven Config, and a buffer for the next */
     uint64_t lacks_since_ms; /* 0: nothing is missing */
@@ -185,7 +191,7 @@ static bool ask(struct follower *follower, const char *url)
     struct result *result = NULL;
     bool further = false;
 
-    follower->answered = run_client_open(follower->run, url, ASK_MS, &client) == TALLY_OK &&
+    follower->answered = run_client_open(follower->keys, url, ASK_MS, &client) == TALLY_OK &&
                          client_perform(client, &request, 0, &result, NULL) == TALLY_OK;
     if (follower->answered) {
         const struct rpc_configs *configs = &result->response.configs;
@@ -195,9 +201,10 @@ static bool ask(struct follower *follower, const char *url)
                 bytes_of(configs->proofs[i].data, configs->proofs[i].size);
 
             if (!follow(follower, proof)) break;
+            further = true;
+            if (follower->run == NULL) continue;
             if (!follower->fills || !run_follow_has(follower->run, follower->known->version))
                 keep(follower->run, follower->known->version, proof);
-            further = true;
         }
         tally_client_result_free(&result->response.append);
     }
@@ -246,6 +253,65 @@ static bool ask_around(struct follower *follower, uint64_t own)
         run_log(run, RUN_LOG_INFO, "configs_followed", "version=%llu from=%llu",
                 (unsigned long long)follower->known->version, (unsigned long long)before);
     return answered;
+}
+
+/* ---- the id of a new member ---- */
+
+/* Follow the chain to its end. Returns true if a majority of the last Config's voters have no
+ * later proof, so that one member that is behind cannot hide a promotion. */
+static bool ask_voters(struct follower *follower, const struct node_config *node)
+{
+    const struct publish_config *known = follower->known;
+    uint32_t voters = 0, answers = 0;
+
+    for (uint32_t i = 0; i < known->members_count; i++) {
+        const char *url = known->members[i].client_url;
+
+        if (!known->members[i].voter) continue;
+        for (uint32_t p = 0; p < node->peers_count; p++)
+            if (strcmp(node->peers[p].name.text, known->members[i].name) == 0)
+                url = node->peers[p].client_url.text;
+        if (ask(follower, url)) return false;
+        voters++;
+        answers += follower->answered;
+    }
+    return 2 * answers > voters;
+}
+
+enum tally_err run_follow_join(const struct node_config *node, const struct node_keys *keys,
+                               struct publish_config *config, struct tally_diag *diag)
+{
+    static struct publish_config configs[2]; /* large; one run per process */
+    struct follower follower = {.keys = keys, .known = &configs[0], .next = &configs[1]};
+    const uint64_t until_ms = clock_monotonic_ms() + PATIENCE_MS;
+    enum tally_err err = TALLY_E_NOT_FOUND;
+    bool current = false;
+
+    configs[0] = *config;
+    /* The proof of an addition is made a moment after the addition takes effect. */
+    for (bool again = true; again; (void)usleep(GLANCE_MS * 1000)) {
+        const uint64_t before = follower.known->version;
+
+        for (uint32_t i = 0; i < node->peers_count; i++)
+            (void)ask(&follower, node->peers[i].client_url.text);
+        current = ask_voters(&follower, node);
+        err = publish_find_self(keys, 0, follower.known, diag);
+        again = follower.known->version > before ||
+                (err == TALLY_E_NOT_FOUND && clock_monotonic_ms() < until_ms);
+    }
+    if (!current)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "the genesis has no member named %s, and no majority of the voters told it "
+                    "its id; run `tally cluster add` first, and check that their client ports "
+                    "can be reached",
+                    keys->name);
+    if (err != TALLY_OK) return err;
+    if (publish_member(follower.known, follower.known->self)->voter)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "%s is already a voter, so it must not start without its data; check that "
+                    "its disk is mounted; if the disk is lost, add a new member with a new key",
+                    keys->name);
+    return publish_find_self(keys, follower.known->self, config, diag);
 }
 
 /* ---- detecting missed Configs ---- */
@@ -384,10 +450,13 @@ static void look_for_recovery(struct follower *follower)
 
 static void *follow_main(void *context)
 {
-    struct follower follower = {.run = context,
+    struct run *run = context;
+    struct follower follower = {.run = run,
+                                .keys = &run->keys,
                                 .known = calloc(1, sizeof *follower.known),
                                 .next = calloc(1, sizeof *follower.next)};
-    struct follower filler = {.run = context,
+    struct follower filler = {.run = run,
+                              .keys = &run->keys,
                               .known = calloc(1, sizeof *filler.known),
                               .next = calloc(1, sizeof *filler.next),
                               .fills = true};

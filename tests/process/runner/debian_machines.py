@@ -29,7 +29,7 @@ STAND_INS = {
     "apt": INSTALL,
     "apt-get": INSTALL,
     "systemctl": """for unit; do :; done
-        case $unit in *.timer) : >>"/tmp/$unit.log" ;; esac
+        case $unit in *.timer | *.service | daemon-reload) : >>"/tmp/$unit.log" ;; esac
         [ ! -e "/tmp/$unit.log" ] || exit 0
         start=$(sed -n "s/%i/${unit#*@}/; s|^ExecStart=/usr/s*bin/||p" "/etc/$(echo "$unit" | sed 's/@.*/@/').service")
         cd / && setsid --fork $start </dev/null >"/tmp/$unit.log" 2>&1""",

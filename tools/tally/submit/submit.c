@@ -339,6 +339,7 @@ static enum tally_err open_output(struct submit *submit)
             : TALLY_E_NOT_FOUND;
     if (err == TALLY_E_NOT_FOUND)
         return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
+    if (err == TALLY_E_IO) return output_failf(output, err, "%s", diag.text);
     if (err != TALLY_OK)
         return output_failf(output, err,
                             "cannot resume the event in '%s': %s; delete that file, or choose "

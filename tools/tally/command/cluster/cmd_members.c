@@ -56,9 +56,9 @@ static enum tally_err say(const struct change *change, const char *what,
                      (unsigned)member->id);
         else
             out_line(cli->output, "next",
-                     "on %s, in the directory with ledger.genesis: tallyd run --config=%s.yaml "
-                     "--member=%u",
-                     member->name, member->name, (unsigned)member->id);
+                     "on %s, with ledger.genesis beside its configuration: start the unit "
+                     "tallyd@%s, or run tallyd run --config=%s.yaml --member=%u",
+                     member->name, member->name, member->name, (unsigned)member->id);
         out_line(cli->output, "then",
                  "tally cluster promote %s, with the same --key and --with", member->name);
     }
@@ -266,8 +266,8 @@ const struct cli_command command_cluster_add = {
     .summary = "add a node to the cluster as a learner",
     .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
                    "records a ledger.member_changed event and waits until the new membership "
-                   "takes effect. It prints the node's member id, which the node needs for its "
-                   "first start: tallyd run --member=ID. A learner receives every block but "
+                   "takes effect. It prints the node's member id. At its first start, the node "
+                   "asks the members for that id. A learner receives every block but "
                    "does not vote or count towards a quorum.\n\n"
                    "The command is idempotent: if the node is already a member, it prints the "
                    "node's current role.",

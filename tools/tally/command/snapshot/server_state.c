@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/count.h"
 #include "base/fail.h"
@@ -258,6 +259,8 @@ enum tally_err server_state_open(struct output *output, const struct source *sna
 static enum tally_err check_empty(const char *folder, struct tally_diag *diag)
 {
     if (folder == NULL || !disk_exists(folder) || disk_is_empty(folder)) return TALLY_OK;
+    if (access(folder, R_OK) != 0)
+        return fail(diag, TALLY_E_IO, "cannot read '%.120s'; check its owner", folder);
     return fail(diag, TALLY_E_CONFLICT,
                 "'%.120s' is not empty; stop the server, and move that folder away if the "
                 "snapshot is to replace it",

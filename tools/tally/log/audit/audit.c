@@ -127,8 +127,10 @@ static enum tally_err resume(const struct audit_options *options,
                 options->state, why.text);
     err = open_state(options, sink, ret_replay, diag);
     if (err != TALLY_OK || replay_size(*ret_replay) == 0) return err;
-    return fail(diag, TALLY_E_IO, "cannot delete the saved state; remove the folder %s",
-                options->state);
+    return fail(
+        diag, TALLY_E_IO,
+        "cannot replace the saved state in %s; check the folder's owner and permissions",
+        options->state);
 }
 
 /* ---- a window -------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/fail.h"
@@ -93,7 +94,7 @@ static enum tally_err check_trust(struct bytes text, const struct vkey *vkey,
 static enum tally_err make_folder(const char *folder, struct tally_diag *diag)
 {
     if (mkdir(folder, 0700) == 0) return file_sync_directory(folder, diag);
-    if (errno != EEXIST)
+    if (errno != EEXIST || access(folder, R_OK) != 0)
         return fail(diag, TALLY_E_IO, "cannot create the folder '%s': %s", folder,
                     strerror(errno));
     if (disk_is_empty(folder)) return TALLY_OK;
