@@ -224,6 +224,7 @@ static int run_node(const struct node_config *node)
         .election_ms = node->profile == NODE_PROFILE_WAN ? 1000 : 150,
         .heartbeat_ms = node->profile == NODE_PROFILE_WAN ? 200 : 30,
         .future_ms = node->future_ms,
+        .leader_priority = node->leader_priority,
         .log_level = (enum run_log_level)node->log_level,
         .watch = node->watch,
         .rate_limits = rate_limits_of(&node->rate_limits, overrides),

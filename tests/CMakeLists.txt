@@ -171,6 +171,7 @@ endforeach()
 set(further
   # campaigns of faults and of hostile input,
   bad_input chaos chaos_checks chaos_logs check damage damage_running hostile lying_node power_cut restored witness_kill9
+  site_loss
   # long histories with many features,
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
   story

@@ -67,8 +67,8 @@ tally_area(cluster
 tally_area(operations
   TESTS process/test_routine_operations)
 tally_area(chaos
-  TESTS "process/test_chaos.*"
-  PROGRAMS network_faults steady tallyd_faults)
+  TESTS "process/test_(chaos.*|site_loss)"
+  PROGRAMS network_faults steady tallyd_faults watchers)
 
 tally_area(client
   TESTS unit/client/ unit/recorder/ unit/wire/ unit/workflow/ fuzz/rpc "conformance/.*" "process/test_(gate_files|library|recorder|watchers)"

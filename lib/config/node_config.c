@@ -135,12 +135,13 @@ struct node_file {
     struct config_maps peers;
     struct tls_section tls;
     struct config_text profile, log, watch;
-    struct config_number future_ms, memory_mib;
+    struct config_number future_ms, memory_mib, leader_priority;
     struct node_config_rates rate_limits;
     struct config_maps readers;
 };
 
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
+enum { PRIORITY_DEFAULT = 50, PRIORITY_MAX = 100 };
 enum { MEMORY_MIB_MAX = 1 << 20 };
 
 #define URL(name, is_required, structure, member)                                              \
@@ -209,6 +210,8 @@ static const struct config_field node_fields[] = {
                .max = FUTURE_MS_MAX),
     CONFIG_KEY("memory_mib", struct node_file, memory_mib, NUMBER, .min = NODE_MEMORY_MIB_MIN,
                .max = MEMORY_MIB_MAX),
+    CONFIG_KEY("leader_priority", struct node_file, leader_priority, NUMBER,
+               .max = PRIORITY_MAX),
     CONFIG_KEY("log", struct node_file, log, CHOICE, .choices = log_levels),
     URL("watch", false, struct node_file, watch),
     CONFIG_KEY("rate_limits", struct node_file, rate_limits, MAP, .table = &rates_table),
@@ -348,6 +351,9 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .future_ms = file.future_ms.value != 0 ? file.future_ms.value : FUTURE_MS_DEFAULT,
         .memory_mib =
             file.memory_mib.value != 0 ? file.memory_mib.value : NODE_MEMORY_MIB_DEFAULT,
+        .leader_priority = file.leader_priority.location.line != 0
+                               ? (uint32_t)file.leader_priority.value
+                               : PRIORITY_DEFAULT,
         .log_level =
             (enum node_log_level)index_of_choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
@@ -444,6 +450,7 @@ void node_config_print(const struct node_config *config, FILE *out)
         (void)fputs("tls:\n", out);
     print_tls(out, "peers", &config->tls_peers);
     print_tls(out, "clients", &config->tls_clients);
+    (void)fprintf(out, "leader_priority: %u\n", (unsigned)config->leader_priority);
     (void)fprintf(out, "memory_mib: %u\n", (unsigned)config->memory_mib);
     (void)fprintf(out, "profile: %s\nfuture_ms: %u\nlog: %s\n", profiles[config->profile],
                   (unsigned)config->future_ms, log_levels[config->log_level]);

@@ -13,6 +13,7 @@
  *     peers: {cert: n1.crt, key: n1.key, ca: members.crt}
  *     clients: {cert: n1.crt, key: n1.key}
  *   profile: lan                            or wan; selects the election timing
+ *   leader_priority: 50                     0 to 100; the highest healthy voter leads
  *   future_ms: 5000                         how far a block's time may be ahead of the clock
  *   memory_mib: 512                         the memory budget
  *   log: info                               or debug, warning, error
@@ -124,6 +125,7 @@ struct node_config {
     struct node_config_tls tls_peers, tls_clients;
     enum node_profile profile;
     uint64_t future_ms, memory_mib;
+    uint32_t leader_priority;
     enum node_log_level log_level;
     const char *watch; /* NULL: off */
     struct node_config_rates rate_limits;

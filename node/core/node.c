@@ -495,6 +495,7 @@ static void on_raft_message(struct node *node, uint32_t from,
         return;
     }
     event.message = message->raft;
+    node_prefer_message(node, &message->raft);
     if (message->raft.type == RAFT_APPEND_REPLY) {
         node_fit_clock(node, from, message->raft.wall_ms);
     }
@@ -590,6 +591,7 @@ static void on_session(struct node *node, uint32_t member)
     reset.peer = member;
     node_feed(node, &reset);
     node_forward_abandon(node, member);
+    node_prefer_restart(node, member);
 }
 
 static void on_transfer(struct node *node, const struct node_event *event)
@@ -597,6 +599,7 @@ static void on_transfer(struct node *node, const struct node_event *event)
     struct raft_event transfer = {.type = RAFT_EVENT_TRANSFER};
 
     transfer.transfer_to = event->transfer.to;
+    if (raft_successor(node->raft) == RAFT_NOBODY) node->prefer.operator_asked = true;
     node_feed(node, &transfer);
     node_forward_transfer(node, event->transfer.request);
 }
@@ -608,6 +611,7 @@ static void on_tick(struct node *node, const struct node_event *event)
     node->reading = event->reading;
     node_feed(node, &tick);
     node_fit_tick(node);
+    node_prefer_tick(node);
     node_members_tick(node);
     node_memory_tick(node);
     node_client_expire(node);

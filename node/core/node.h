@@ -57,9 +57,10 @@ struct node_setup {
     /* The origin, keys and applied membership. Borrowed for the node's lifetime. */
     const struct publish_config *publish;
     uint32_t election_ms, heartbeat_ms;
-    uint64_t future_ms;    /* NODE_FUTURE_MS unless a test says otherwise */
-    uint64_t cache_size;   /* bytes of blocks in memory; uncommitted ones may exceed it */
-    uint64_t backlog_size; /* bytes of unapplied blocks that would delay a check too long */
+    uint32_t leader_priority; /* a leader hands over to a healthy voter with a higher one */
+    uint64_t future_ms;       /* NODE_FUTURE_MS unless a test says otherwise */
+    uint64_t cache_size;      /* bytes of blocks in memory; uncommitted ones may exceed it */
+    uint64_t backlog_size;    /* bytes of unapplied blocks that would delay a check too long */
     /* The store cannot be written. The node serves reads from its current data, sends nothing
      * to other members and requests no jobs. */
     bool read_only;

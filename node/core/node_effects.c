@@ -17,6 +17,7 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
     message->raft = *raft;
     message->raft.commit = node_backlog_commit(node, raft->commit);
     if (raft->type == RAFT_APPEND_REPLY) message->raft.wall_ms = node->wall_ms;
+    node_prefer_fill(node, &message->raft);
     for (uint32_t i = 0; raft->type == RAFT_APPEND && i < raft->entries_count; i++) {
         const struct slot *slot = node_slot(node, raft->prev_index + 1 + i);
 

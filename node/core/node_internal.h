@@ -85,6 +85,23 @@ struct node_peer {
     uint64_t leave_at_ms; /* when a removed member is dropped; 0 for a current one */
 };
 
+/* What this node knows of a member as a possible leader (node_prefer.c). */
+struct contender {
+    uint32_t id, priority;
+    bool ready;                /* according to its last reply */
+    uint32_t attempts;         /* to lead, since the last one that lasted */
+    uint64_t attempt_term;     /* of the last attempt */
+    uint64_t healthy_since_ms; /* 0: it is not healthy */
+};
+
+struct preference {
+    struct contender contenders[LIMIT_MEMBERS]; /* in raft_members() order */
+    uint64_t term, term_since_ms;               /* the newest term with a known leader */
+    uint64_t check_at_ms, checked_commit;
+    bool operator_asked;  /* for the transfer that is in progress */
+    uint64_t pinned_term; /* an operator chose this node to lead in this term */
+};
+
 struct node {
     struct node_setup config;
     struct raft *raft;
@@ -168,6 +185,7 @@ struct node {
     } clocks[LIMIT_MEMBERS]; /* the voters' clocks against ours */
     int64_t clock_off_ms;
     uint64_t future_at_ms; /* when blocks were rejected for a future timestamp */
+    struct preference prefer;
 
     /* leading */
     uint64_t lead_term;         /* the term we lead and whose TermStart we proposed; 0: none */
@@ -265,6 +283,13 @@ void node_fit_tick(struct node *node);
 void node_fit_space(struct node *node, enum space_state space);
 void node_fit_written(struct node *node, uint64_t took_ms); /* a write is durable */
 void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);
+bool node_fit_slow(const struct node *node); /* writes are slow for over an election timeout */
+
+/* node_prefer.c */
+void node_prefer_tick(struct node *node);
+void node_prefer_fill(struct node *node, struct raft_message *message);          /* outgoing */
+void node_prefer_message(struct node *node, const struct raft_message *message); /* incoming */
+void node_prefer_restart(struct node *node, uint32_t id); /* restart its waiting time */
 
 /* node_lead.c: propose any blocks that are due. */
 void node_lead(struct node *node);

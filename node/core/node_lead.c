@@ -363,6 +363,12 @@ void node_fit_written(struct node *node, uint64_t took_ms)
     }
 }
 
+bool node_fit_slow(const struct node *node)
+{
+    return node->slow_since_ms > 0 && node->now_ms <= node->slow_at_ms + SLOW_APART_MS &&
+           node->slow_at_ms - node->slow_since_ms > node->config.election_ms;
+}
+
 /* ---- fitness: the clock ---------------------------------------------------------------- */
 
 void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms)

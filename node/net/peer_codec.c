@@ -99,6 +99,8 @@ static void fill_raft(const struct peer_message *from, struct wire *wire)
         wire->raft.round = raft->round;
         wire->raft.lost = raft->lost;
         wire->raft.wall_ms = raft->wall_ms;
+        wire->raft.priority = raft->priority;
+        wire->raft.ready = raft->ready;
         return;
     case RAFT_HEARTBEAT:
         wire->raft.commit = raft->commit;
@@ -106,6 +108,7 @@ static void fill_raft(const struct peer_message *from, struct wire *wire)
         wire->raft.successor = raft->successor;
         return;
     case RAFT_TIMEOUT_NOW:
+        wire->raft.pinned = raft->pinned;
         return;
     }
     UNREACHABLE("type of a raft message");
@@ -268,6 +271,8 @@ static enum tally_err take_raft(const Tally__RaftMessage *from, struct peer_mess
         to->raft.round = from->round;
         to->raft.lost = from->lost != 0;
         to->raft.wall_ms = from->wall_ms;
+        to->raft.priority = from->priority;
+        to->raft.ready = from->ready != 0;
         return TALLY_OK;
     case TALLY__RAFT_TYPE__RAFT_TYPE_HEARTBEAT:
         to->raft.commit = from->commit;
@@ -275,6 +280,7 @@ static enum tally_err take_raft(const Tally__RaftMessage *from, struct peer_mess
         to->raft.successor = from->successor;
         return TALLY_OK;
     case TALLY__RAFT_TYPE__RAFT_TYPE_TIMEOUT_NOW:
+        to->raft.pinned = from->pinned != 0;
         return TALLY_OK;
     case TALLY__RAFT_TYPE__RAFT_TYPE_UNSPECIFIED:
     default:

@@ -136,6 +136,11 @@ struct raft_message {
     uint64_t match;    /* durable, verified and the same as the leader's up to here */
     uint64_t received; /* the same as the leader's up to here, in memory at least */
     uint64_t hint_index, hint_term; /* rejected: where to look next, and our term there */
+
+    /* For node/core, not for Raft */
+    uint32_t priority; /* APPEND_REPLY: the sender's `leader_priority` */
+    bool ready;        /* APPEND_REPLY: the sender is fit to lead */
+    bool pinned;       /* TIMEOUT_NOW: an operator chose the receiver against the priorities */
 };
 
 enum raft_event_type {

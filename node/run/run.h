@@ -46,7 +46,7 @@ struct run_config {
     const struct run_peer *peers; /* the other members */
     uint32_t peers_count;
     struct wire_tls peer_tls, client_tls;
-    uint32_t election_ms, heartbeat_ms;
+    uint32_t election_ms, heartbeat_ms, leader_priority;
     uint64_t future_ms; /* how far a block may be ahead of our clock */
     enum run_log_level log_level;
     const char *watch; /* address:port of the monitoring endpoint, or NULL */

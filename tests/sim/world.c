@@ -190,7 +190,7 @@ static void happen(struct world *world, struct happening *happening)
     }
 }
 
-static void run_until(struct world *world, uint64_t end_ms)
+void world_run_until(struct world *world, uint64_t end_ms)
 {
     while (world->heap[0]->at_ms <= end_ms) {
         struct happening *next = take_next(world);
@@ -204,7 +204,7 @@ static void run_until(struct world *world, uint64_t end_ms)
     world->now_ms = end_ms;
 }
 
-static void world_close(struct world *world)
+void world_close(struct world *world)
 {
     while (world->heap_count > 0) happening_free(take_next(world));
     free(world->heap);
@@ -216,6 +216,38 @@ static void world_close(struct world *world)
     free(world);
 }
 
+void world_open(struct world *world)
+{
+    fixture_open_level(&world->fixture, world->nodes_count, world->level);
+    for (uint32_t i = 0; i < world->nodes_count; i++) machine_open(world, i, 0);
+    members_open(world);
+    for (uint32_t i = 0; i < CLIENTS; i++) client_open(world, i);
+}
+
+static void settle(struct world *world)
+{
+    const uint64_t end_ms = world->now_ms + CALM_MS;
+
+    while (!(clients_done(world) && check_converged(world))) {
+        if (world->now_ms >= end_ms) check_no_agreement(world);
+        world_run_until(world, world->now_ms + 100);
+    }
+}
+
+void world_finish(struct world *world)
+{
+    world_trace(world, "--- calm ---");
+    faults_heal(world);
+    settle(world);
+    /* Leadership moves by priority only after a waiting time. Some runs wait for that. */
+    if (world->seed % 8 == 2) {
+        world_run_until(world, world->now_ms + 12000);
+        settle(world);
+    }
+    if (world->options->broken != SIM_CHECKS) break_check(world, world->options->broken);
+    check_end(world);
+}
+
 /* By seed. Followers serve appends and reads only from level 4 on. */
 static const uint32_t levels[] = {LEVEL_NEWEST, LEVEL_ROOT_KEYS, LEVEL_NEWEST,
                                   LEVEL_STATUS_PROOFS};
@@ -223,7 +255,7 @@ static const uint32_t levels[] = {LEVEL_NEWEST, LEVEL_ROOT_KEYS, LEVEL_NEWEST,
 uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_totals *totals)
 {
     struct world *world = calloc(1, sizeof *world);
-    uint64_t end_ms, digest;
+    uint64_t digest;
 
     ASSERT(world != NULL);
     world->seed = seed;
@@ -233,22 +265,15 @@ uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_to
     world->now_ms = 1;
     faults_draw(world);
     world->level = levels[seed % 4];
-    fixture_open_level(&world->fixture, world->nodes_count, world->level);
-    for (uint32_t i = 0; i < world->nodes_count; i++) machine_open(world, i, 0);
-    members_open(world);
-    for (uint32_t i = 0; i < CLIENTS; i++) client_open(world, i);
+    for (uint32_t i = 0; i < NODES_MAX; i++)
+        world->machines[i].priority = (uint32_t)(mixed(seed * NODES_MAX + i) % 3) * 50;
+    world_open(world);
     world_add(world, HAPPEN_FAULTS, FAULTS_MS);
 
-    run_until(world, STORM_MS + world_draw(world, STORM_MS));
-    world_trace(world, "--- calm ---");
-    faults_heal(world);
-    end_ms = world->now_ms + CALM_MS;
-    while (!(clients_done(world) && check_converged(world))) {
-        if (world->now_ms >= end_ms) check_no_agreement(world);
-        run_until(world, world->now_ms + 100);
-    }
-    if (options->broken != SIM_CHECKS) break_check(world, options->broken);
-    check_end(world);
+    /* A long storm gives transfers by priority the time to begin among the faults. */
+    world_run_until(world,
+                    STORM_MS + world_draw(world, STORM_MS) + (seed % 16 == 4 ? 12000 : 0));
+    world_finish(world);
 
     totals->seeds++;
     totals->virtual_ms += world->now_ms;

@@ -91,6 +91,7 @@ struct machine {
     struct node *node; /* NULL: down */
     struct node_actions actions;
     uint32_t epoch;
+    uint32_t priority; /* its leader_priority */
     bool gone; /* for good: its data directory was lost, or it was removed and switched off */
     enum space_state space;
     bool damaged, broken;     /* something on its disk; it met that and stopped */
@@ -221,6 +222,14 @@ struct happening *world_add(struct world *world, enum happening_kind kind, uint6
 struct happening *world_writing(struct world *world, const struct machine *machine);
 /* Messages between these two are lost. */
 void world_drop(struct world *world, uint32_t a, uint32_t b);
+
+/* Open a world in which nothing has happened yet; `world->faults` and the number of nodes must
+ * be set. world_close() frees it. */
+void world_open(struct world *world);
+void world_run_until(struct world *world, uint64_t end_ms);
+/* Heal all faults, wait until all members agree, and run the final checks. */
+void world_finish(struct world *world);
+void world_close(struct world *world);
 
 /* faults.c */
 void faults_draw(struct world *world);

@@ -66,7 +66,7 @@ class Weather:
 class World:
     """A cluster of `nodes` members n1, n2, ... in `folder`; `close` ends all of it."""
 
-    def __init__(self, folder, nodes, seed, profile="lan", policy=""):
+    def __init__(self, folder, nodes, seed, profile="lan", policy="", sites=()):
         self.dir, self.count = folder, nodes
         self.names = ["n%d" % n for n in range(1, nodes + 1)]
         self.history = chaos_history.History()
@@ -80,7 +80,7 @@ class World:
             with open(self.path("chaos-policy.yaml"), "w", encoding="utf-8") as file:
                 file.write(policy)
         support.good(os.path.join(support.SOURCE, "cluster/local"), "make", "--dir=" + folder, "--nodes=%d" % nodes,
-                     "--net=198.18.0", "--profile=" + profile, "--certificates",
+                     "--net=198.18.0", "--profile=" + profile, "--certificates", "--sites=" + ",".join(sites),
                      *(["--policy=" + self.path("chaos-policy.yaml")] if policy else []))
         with open("/proc/%d/ns/net" % self.weather.holders[self.clients_place - 1], "rb") as space:
             if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0) != 0:

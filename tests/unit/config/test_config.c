@@ -142,7 +142,7 @@ START_TEST(node_printed)
     char *again = print_node();
     config_close(config);
     ck_assert_str_eq(text, again);
-    ck_assert_ptr_nonnull(strstr(text, "memory_mib: 512\n"
+    ck_assert_ptr_nonnull(strstr(text, "leader_priority: 50\nmemory_mib: 512\n"
                                        "profile: lan\nfuture_ms: 5000\nlog: info\n"
                                        "watch: \"[::1]:7600\"\n"));
     ck_assert_ptr_nonnull(strstr(text,
@@ -192,6 +192,8 @@ static const struct row node_rows[] = {
     {TLS "readers: [{ca: a, crl: b, access: full}, {ca: a, access: gate}]\n",
      "etc/n1.yaml:8:42: rules with the same 'ca' must have the same 'crl', or one of them "
      "would admit a revoked certificate\n"},
+    {PLAIN "leader_priority: 101\n",
+     "etc/n1.yaml:4:18: 'leader_priority' must be between 0 and 100, not 101\n"},
     {PLAIN "memory_mib: 255\n",
      "etc/n1.yaml:4:13: 'memory_mib' must be between 256 and 1048576, not 255\n"},
     {PLAIN "memory_mib: 99999999999\n",

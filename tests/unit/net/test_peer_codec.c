@@ -57,9 +57,11 @@ static const struct raft_message raft_messages[] = {
      .hint_term = 66,
      .round = 67,
      .lost = true,
-     .wall_ms = 68},
+     .wall_ms = 68,
+     .priority = 69,
+     .ready = true},
     {.type = RAFT_HEARTBEAT, .term = 71, .commit = UINT64_MAX, .round = 72, .successor = 73},
-    {.type = RAFT_TIMEOUT_NOW, .term = 81},
+    {.type = RAFT_TIMEOUT_NOW, .term = 81, .pinned = true},
     {.type = RAFT_HEARTBEAT}, /* every field zero */
 };
 
@@ -95,6 +97,8 @@ START_TEST(raft_round_trip)
     ck_assert(again.raft.handover == want.handover);
     ck_assert(again.raft.lost == want.lost);
     ck_assert_uint_eq(again.raft.wall_ms, want.wall_ms);
+    ck_assert_uint_eq(again.raft.priority, want.priority);
+    ck_assert(again.raft.ready == want.ready && again.raft.pinned == want.pinned);
     for (uint32_t i = 0; i < want.entries_count; i++)
         ck_assert(bytes_equal(again.blocks[i], message.blocks[i]));
     ck_assert_int_eq(peer_message_channel(&again),
