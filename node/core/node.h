@@ -47,6 +47,7 @@ enum {
     NODE_FUTURE_MS = 5000,              /* how far a block may be ahead of our clock */
     NODE_CACHE_SIZE = 16 * 1024 * 1024, /* the usual node_setup.cache_size */
     NODE_BACKLOG_SIZE = 512 * 1024,     /* the usual node_setup.backlog_size */
+    NODE_PREFER_MS = 10000,             /* the usual node_setup.prefer_ms */
     /* A leader proposes no appends while it has this many bytes of blocks to apply. */
     NODE_UNAPPLIED_SIZE = 4 * 1024 * 1024,
     NODE_PEERS_MAX = RAFT_PEERS_MAX, /* members, plus recently removed ones */
@@ -58,6 +59,7 @@ struct node_setup {
     const struct publish_config *publish;
     uint32_t election_ms, heartbeat_ms;
     uint32_t leader_priority; /* a leader hands over to a healthy voter with a higher one */
+    uint64_t prefer_ms;       /* the shortest time for which that voter must be healthy */
     uint64_t future_ms;       /* NODE_FUTURE_MS unless a test says otherwise */
     uint64_t cache_size;      /* bytes of blocks in memory; uncommitted ones may exceed it */
     uint64_t backlog_size;    /* bytes of unapplied blocks that would delay a check too long */

@@ -13,8 +13,7 @@
 #include "formats/event/level.h"
 
 enum {
-    WAIT_MS = 10000,     /* the waiting time after at most one attempt */
-    ATTEMPTS_MAX = 7,    /* limits the waiting time to 640 s */
+    ATTEMPTS_MAX = 7,    /* so the waiting time doubles at most six times */
     LASTED_MS = 600000,  /* leading for this long cancels a member's earlier attempts */
     CHECK_ELECTIONS = 2, /* election timeouts between checks of the voters */
 };
@@ -108,7 +107,7 @@ static bool has_waited(struct node *node, struct contender *voter)
         return false;
     }
     if (voter->healthy_since_ms == 0) voter->healthy_since_ms = node->now_ms;
-    return node->now_ms - voter->healthy_since_ms >= (uint64_t)WAIT_MS << doublings;
+    return node->now_ms - voter->healthy_since_ms >= node->config.prefer_ms << doublings;
 }
 
 static void check_voters(struct node *node)

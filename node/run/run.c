@@ -498,6 +498,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         .election_ms = run->config->election_ms,
         .heartbeat_ms = run->config->heartbeat_ms,
         .leader_priority = run->config->leader_priority,
+        .prefer_ms = NODE_PREFER_MS,
         .future_ms = run->config->future_ms,
         .cache_size = budget_get().recent_blocks,
         .backlog_size = NODE_BACKLOG_SIZE,

@@ -41,6 +41,7 @@ void faults_draw(struct world *world)
     faults->favourite_per_100000 = some(world, 4000);
     faults->cache_size = world_chance(world, 50) ? NODE_CACHE_SIZE : 5000;
     faults->backlog_size = world_chance(world, 50) ? NODE_BACKLOG_SIZE : 1500;
+    faults->prefer_ms = world->seed % 8 < 4 ? NODE_PREFER_MS : 0;
     for (uint32_t i = 0; i < (world->nodes_count - 1) / 2; i++) {
         const uint64_t at = world_draw(world, world->nodes_count);
 

@@ -89,6 +89,7 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
         .election_ms = ELECTION_MS,
         .heartbeat_ms = ELECTION_MS / 5,
         .leader_priority = machine->priority,
+        .prefer_ms = world->faults.prefer_ms,
         .future_ms = NODE_FUTURE_MS,
         .cache_size = world->faults.cache_size,
         .backlog_size = world->faults.backlog_size,

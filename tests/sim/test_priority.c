@@ -67,6 +67,7 @@ static void begin(uint32_t level, uint32_t priority)
     world->level = level;
     world->faults.cache_size = NODE_CACHE_SIZE;
     world->faults.backlog_size = NODE_BACKLOG_SIZE;
+    world->faults.prefer_ms = NODE_PREFER_MS;
     for (uint32_t i = 0; i < NODES; i++) world->machines[i].priority = 50;
     preferred = &world->machines[PREFERRED - 1];
     preferred->priority = priority;

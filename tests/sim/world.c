@@ -239,11 +239,6 @@ void world_finish(struct world *world)
     world_trace(world, "--- calm ---");
     faults_heal(world);
     settle(world);
-    /* Leadership moves by priority only after a waiting time. Some runs wait for that. */
-    if (world->seed % 8 == 2) {
-        world_run_until(world, world->now_ms + 12000);
-        settle(world);
-    }
     if (world->options->broken != SIM_CHECKS) break_check(world, world->options->broken);
     check_end(world);
 }
@@ -270,9 +265,7 @@ uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_to
     world_open(world);
     world_add(world, HAPPEN_FAULTS, FAULTS_MS);
 
-    /* A long storm gives transfers by priority the time to begin among the faults. */
-    world_run_until(world,
-                    STORM_MS + world_draw(world, STORM_MS) + (seed % 16 == 4 ? 12000 : 0));
+    world_run_until(world, STORM_MS + world_draw(world, STORM_MS));
     world_finish(world);
 
     totals->seeds++;

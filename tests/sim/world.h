@@ -142,6 +142,7 @@ struct faults {
     uint32_t churn_percent;
     uint64_t cache_size;   /* small: older blocks come from the disk */
     uint64_t backlog_size; /* small: the leader often withholds its commit index */
+    uint64_t prefer_ms;    /* short: transfers by priority happen during the storm */
 };
 
 /* One version of the Config. */

@@ -171,9 +171,10 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:4:6: YAML aliases (*...) are not supported\n"},
     {"data: !!str d\n" LISTEN "peers: []\n",
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
-    {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
-                          "advertise, peers, tls, "
-                          "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"},
+    {PLAIN "lok: info\n",
+     "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
+     "advertise, peers, tls, "
+     "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"},
     {PLAIN "rate_limits: {default: {burst: 1}}\n",
      "etc/n1.yaml:4:24: key 'events_per_second' is missing\n"},
     {PLAIN
@@ -229,7 +230,7 @@ static const struct row node_rows[] = {
     {"lok: 1\npeers: 3\ndata: ''\n",
      "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
-     "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"
+     "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
      "etc/n1.yaml:2:8: 'peers' must be a list of mappings\n"
      "etc/n1.yaml:3:7: 'data' must have 1 to 1024 characters, not 0\n"},
