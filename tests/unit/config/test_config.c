@@ -142,7 +142,7 @@ START_TEST(node_printed)
     char *again = print_node();
     config_close(config);
     ck_assert_str_eq(text, again);
-    ck_assert_ptr_nonnull(strstr(text, "memory_mib: 512\n"
+    ck_assert_ptr_nonnull(strstr(text, "leader_priority: 50\nmemory_mib: 512\n"
                                        "profile: lan\nfuture_ms: 5000\nlog: info\n"
                                        "watch: \"[::1]:7600\"\n"));
     ck_assert_ptr_nonnull(strstr(text,
@@ -171,9 +171,10 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:4:6: YAML aliases (*...) are not supported\n"},
     {"data: !!str d\n" LISTEN "peers: []\n",
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
-    {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
-                          "advertise, peers, tls, "
-                          "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"},
+    {PLAIN "lok: info\n",
+     "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
+     "advertise, peers, tls, "
+     "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"},
     {PLAIN "rate_limits: {default: {burst: 1}}\n",
      "etc/n1.yaml:4:24: key 'events_per_second' is missing\n"},
     {PLAIN
@@ -192,6 +193,8 @@ static const struct row node_rows[] = {
     {TLS "readers: [{ca: a, crl: b, access: full}, {ca: a, access: gate}]\n",
      "etc/n1.yaml:8:42: rules with the same 'ca' must have the same 'crl', or one of them "
      "would admit a revoked certificate\n"},
+    {PLAIN "leader_priority: 101\n",
+     "etc/n1.yaml:4:18: 'leader_priority' must be between 0 and 100, not 101\n"},
     {PLAIN "memory_mib: 255\n",
      "etc/n1.yaml:4:13: 'memory_mib' must be between 256 and 1048576, not 255\n"},
     {PLAIN "memory_mib: 99999999999\n",
@@ -227,7 +230,7 @@ static const struct row node_rows[] = {
     {"lok: 1\npeers: 3\ndata: ''\n",
      "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
-     "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"
+     "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
      "etc/n1.yaml:2:8: 'peers' must be a list of mappings\n"
      "etc/n1.yaml:3:7: 'data' must have 1 to 1024 characters, not 0\n"},
