@@ -38,12 +38,12 @@ static ProtobufCBinaryData data_of(const void *data, size_t size)
 
 enum peer_channel peer_message_channel(const struct peer_message *message)
 {
-    const bool blocks = message->kind == PEER_MESSAGE_RAFT &&
-                        message->raft.type == RAFT_APPEND && message->raft.entries_count > 0;
+    /* A probe without blocks must not overtake the blocks that it asks about. */
+    const bool append = message->kind == PEER_MESSAGE_RAFT && message->raft.type == RAFT_APPEND;
 
     if (message->kind == PEER_MESSAGE_FORWARD)
         return message->payload.size > PEER_FORWARD_CONTROL_SIZE ? PEER_BULK : PEER_CONTROL;
-    return blocks || (message->kind == PEER_MESSAGE_BLOCK && message->block.block.size > 0)
+    return append || (message->kind == PEER_MESSAGE_BLOCK && message->block.block.size > 0)
                ? PEER_BULK
                : PEER_CONTROL;
 }

@@ -100,7 +100,8 @@ struct peer_message {
     struct bytes payload; /* FORWARD: borrowed; empty except in a REQUEST or RESPONSE */
 };
 
-/* The channel a message travels on: blocks and large payloads are bulk, all else is control. */
+/* The channel a message travels on: appends, blocks and large payloads are bulk, and all else
+ * is control. */
 enum peer_channel peer_message_channel(const struct peer_message *message);
 
 /* Encode a message. `raft.from`, `to` and `after_persist` are not sent, nor are fields that

@@ -132,8 +132,9 @@ static void feed(struct raft *raft, struct raft_progress *peer)
             break;
         }
         if (peer->feed == RAFT_FEED_PROBE && peer->next - 1 < raft->first && !peer->below) {
-            /* Probe first, so that the disk is read only for a peer that replies. */
-            peer->next = raft->first + 1;
+            /* Probe first, so that the disk is read only for a peer that replies. Name the
+             * newest block, which is still in the ring when the reply arrives. */
+            peer->next = raft->last + 1;
             peer->probe_again = true;
         }
         if (peer->next - 1 < raft->first) {
@@ -181,10 +182,12 @@ void raft_heartbeats(struct raft *raft)
             peer->probe_sent = false;
             peer->probe_again = true;
         }
-        /* Probe again if the messages in flight made no progress for an election timeout. */
+        /* Messages that made no progress for an election timeout are lost, or on a slow link.
+         * A probe without blocks follows them on their connection, so its reply tells which. */
         if (peer->feed == RAFT_FEED_STREAM && peer->sent_count > 0 &&
             raft->now_ms - peer->progress_ms >= raft->config.election_ms) {
-            probe(raft, peer, peer->received + 1);
+            probe(raft, peer, peer->next);
+            peer->probe_again = true;
         }
     }
 }
@@ -231,6 +234,7 @@ static void on_rejection(struct raft *raft, struct raft_progress *peer,
     uint64_t next = m->hint_index < m->prev_index ? m->hint_index + 1 : m->prev_index;
 
     if (m->prev_index <= peer->match) return; /* a reply to a stale message */
+    if (m->prev_index >= peer->next) return;  /* to one from before we last went back */
     if (peer->feed == RAFT_FEED_PROBE && m->prev_index != peer->next - 1) return;
     if (peer->feed == RAFT_FEED_BACKFILL) return;
     while (next - 1 > peer->match && next - 1 >= raft->first && next - 1 <= raft->last &&

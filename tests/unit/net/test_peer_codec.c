@@ -98,7 +98,7 @@ START_TEST(raft_round_trip)
     for (uint32_t i = 0; i < want.entries_count; i++)
         ck_assert(bytes_equal(again.blocks[i], message.blocks[i]));
     ck_assert_int_eq(peer_message_channel(&again),
-                     want.entries_count > 0 ? PEER_BULK : PEER_CONTROL);
+                     want.type == RAFT_APPEND ? PEER_BULK : PEER_CONTROL);
 }
 END_TEST
 
