@@ -7,11 +7,11 @@ import sys
 SOURCE = pathlib.Path(__file__).resolve().parent.parent.parent.parent
 
 
-def build() -> None:
-    """In build/chaos, unless $TALLY_BIN_DIR names them."""
+def build(*more: str) -> None:
+    """In build/chaos, unless $TALLY_BIN_DIR names them. `more` are further targets."""
     if "TALLY_BIN_DIR" in os.environ:
         return
     folder = SOURCE / "build/chaos"
     subprocess.run([SOURCE / "tools/dev/build", folder, "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "--", "tally", "tallyd",
-                    "tallyd_faults", "network_faults", "steady", "watchers"], check=True, stdout=sys.stderr)
+                    "tallyd_faults", "network_faults", "steady", "watchers", *more], check=True, stdout=sys.stderr)
     os.environ["TALLY_BIN_DIR"] = str(folder / "bin")
