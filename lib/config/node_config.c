@@ -141,7 +141,6 @@ struct node_file {
 };
 
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
-enum { PRIORITY_DEFAULT = 50, PRIORITY_MAX = 100 };
 enum { MEMORY_MIB_MAX = 1 << 20 };
 
 #define URL(name, is_required, structure, member)                                              \
@@ -211,7 +210,7 @@ static const struct config_field node_fields[] = {
     CONFIG_KEY("memory_mib", struct node_file, memory_mib, NUMBER, .min = NODE_MEMORY_MIB_MIN,
                .max = MEMORY_MIB_MAX),
     CONFIG_KEY("leader_priority", struct node_file, leader_priority, NUMBER,
-               .max = PRIORITY_MAX),
+               .max = NODE_PRIORITY_MAX),
     CONFIG_KEY("log", struct node_file, log, CHOICE, .choices = log_levels),
     URL("watch", false, struct node_file, watch),
     CONFIG_KEY("rate_limits", struct node_file, rate_limits, MAP, .table = &rates_table),
@@ -353,7 +352,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
             file.memory_mib.value != 0 ? file.memory_mib.value : NODE_MEMORY_MIB_DEFAULT,
         .leader_priority = file.leader_priority.location.line != 0
                                ? (uint32_t)file.leader_priority.value
-                               : PRIORITY_DEFAULT,
+                               : NODE_PRIORITY_DEFAULT,
         .log_level =
             (enum node_log_level)index_of_choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,

@@ -91,6 +91,7 @@ struct node_config_reader {
 /* ---- node config ----------------------------------------------------------------------- */
 
 enum { NODE_MEMORY_MIB_MIN = 256, NODE_MEMORY_MIB_DEFAULT = 512 };
+enum { NODE_PRIORITY_DEFAULT = 50, NODE_PRIORITY_MAX = 100 };
 
 enum node_profile { NODE_PROFILE_LAN, NODE_PROFILE_WAN };
 enum node_log_level { NODE_LOG_DEBUG, NODE_LOG_INFO, NODE_LOG_WARNING, NODE_LOG_ERROR };

@@ -25,7 +25,9 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "config/node_config.h"
 #include "crypto/secret.h"
+#include "formats/event/level.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -517,6 +519,9 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
                 (unsigned long long)store_last(run->store),
                 (unsigned long long)start.lost.index, (unsigned long long)start.lost.term);
     }
+    if (start.level < LEVEL_APPLICATIONS && setup.leader_priority != NODE_PRIORITY_DEFAULT)
+        run_log(run, RUN_LOG_WARNING, "priority_ignored",
+                "why=\"leader_priority needs feature level 6; see 'tally cluster upgrade'\"");
     run->random = secret_random_u64();
     err = node_open(&setup, &start, clock_monotonic_ms(), run->random, &run->node, diag);
     free(blocks);

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Setup, the status, the membership commands and the metrics say which losses of a site the ledger survives."""
+"""Setup, the status, the membership commands and the metrics say which losses of a site the ledger survives.
+A node says when its priority for leading has no effect."""
 
 import json
 import re
@@ -51,7 +52,21 @@ def settles(machines, wanted):
     until(lambda: survived(machines) == series, f"the metric is 1 for {series}")
 
 
+def warns_of_an_ignored_priority(level, priority, warnings):
+    with Machines() as machines:
+        prepare(machines, 1, "berlin")
+        with Path(machines.path("n1", "n1.yaml")).open("a", encoding="utf-8") as file:
+            file.write(f"leader_priority: {priority}\n")
+        machines.type("n1", f"tally setup --name=acme --policy=none --people=alice:admin --feature-level={level} LINE1")
+        start(machines, 1)
+        machines.type("n1", "tally cluster status")
+        log = Path(machines.path("n1", "log")).read_text(encoding="utf-8")
+        check(log.count("priority_ignored") == warnings, log)
+
+
 def main():
+    for level, priority, warnings in (5, 100, 1), (5, 0, 1), (5, 50, 0), (6, 100, 0):
+        warns_of_an_ignored_priority(level, priority, warnings)
     setup = "setup --name=acme --policy=none --people=alice:admin"
     with Machines() as machines:
         for number, site in enumerate(("berlin", "berlin", "paris", "oslo", None, None), 1):
