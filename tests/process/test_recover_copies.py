@@ -115,6 +115,18 @@ def the_longest_is_taken(machines: Machines) -> None:
     check("only one copy" in takes(machines, "a,b", "a,b", "latest").stderr, "nothing asks for further copies")
 
 
+def the_new_sites_are_judged(machines: Machines) -> None:
+    for number, site in (4, "rome"), (8, "oslo"):
+        machines.type(f"n{number}", f"tallyd setup --name=n{number} --site={site} --address=10.0.{number - 1}.1")
+    command = "rm -rf trial && tally cluster recover --snapshot=early --key=root --out=trial LINE2 LINE4 LINE8"
+    text = machines.type("n9", command)
+    check("if rome is lost (2 voters): events stop, proofs stop" in text, text)
+    check("if oslo is lost (1 voter): events continue, proofs continue" in text, text)
+    sites = json.loads(machines.type("n9", command + " --json"))["sites"]
+    found = [(loss["site"], loss["voters"], loss["events"], loss["proofs"]) for loss in sites["losses"]]
+    check(found == [("rome", 2, "stop", "stop"), ("oslo", 1, "continue", "continue")], sites)
+
+
 def damage_is_never_silent(machines: Machines) -> None:
     longer = f"states {size(machines, 'server-log/latest')} records"
     for damage in ("rm -r tile/entries", "rm -r tile/0", "sed -i s/scorer/scorex/ tile/entries/*/*"):
@@ -166,6 +178,7 @@ def main() -> None:
     with Machines() as machines:
         lose_the_nodes_after_a_revocation(machines)
         the_longest_is_taken(machines)
+        the_new_sites_are_judged(machines)
         damage_is_never_silent(machines)
         the_guide_keeps_the_revocation(machines)
         another_history_is_refused(machines)

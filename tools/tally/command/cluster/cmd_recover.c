@@ -157,7 +157,6 @@ struct recover {
     struct signer signers[LIMIT_EVENT_SIGNERS];
     size_t copies_count;
     struct copy *copies, *taken;
-    struct source source; /* moved here from the copy that is taken */
     struct snapshot_manifest manifest;
     struct recovery_build build;
     struct pending pending;
@@ -323,8 +322,6 @@ static enum tally_err take_longest(struct recover *recover)
     for (const struct copy *copy = copies; copy < copies + count && err == TALLY_OK; copy++)
         if (copy != taken) err = check_prefix(cli, copy, taken);
     recover->taken = taken;
-    recover->source = taken->source;
-    taken->source = (struct source){0};
     return err;
 }
 
@@ -334,7 +331,7 @@ static enum tally_err take_longest(struct recover *recover)
 static enum tally_err resume_event(struct recover *recover, struct tally_diag *diag)
 {
     const struct event *event = &recover->pending.event;
-    struct arena *arena = recover->source.arena;
+    struct arena *arena = recover->taken->source.arena;
     struct tally_hash ids[LIMIT_EVENT_SIGNERS];
     struct bytes again = {0};
     enum tally_err err = pending_read(recover->pending_path, arena, &recover->pending, diag);
@@ -363,8 +360,9 @@ static enum tally_err begin_event(struct recover *recover, struct tally_diag *di
     const enum tally_err err =
         recovery_build_event(&recover->build, now_ms > newest_ms ? now_ms : newest_ms + 1, ids,
                              recover->signers_count, &event, diag);
-    return err == TALLY_OK ? pending_new(event, recover->source.arena, &recover->pending, diag)
-                           : err;
+    return err == TALLY_OK
+               ? pending_new(event, recover->taken->source.arena, &recover->pending, diag)
+               : err;
 }
 
 static enum tally_err sign_event(struct recover *recover, struct tally_diag *diag)
@@ -413,7 +411,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         complete ? recover->genesis_path : NULL, "trust", complete ? recover->trust_path : NULL,
         "pending", complete ? NULL : recover->pending_path, "missing",
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
-        former_members_need_proofs(&build->past, recover->source.trust));
+        former_members_need_proofs(&build->past, recover->taken->source.trust));
 
     (void)json_object_set_new(object, "sites", sites);
     (void)json_object_set_new(object, "copies", copies);
@@ -440,7 +438,7 @@ static enum tally_err print(struct recover *recover, bool complete)
         out_line(cli->output, copy == recover->taken ? "taken" : "copy", "%s: %llu records%s",
                  copy->directory, copy->size, copy->err == TALLY_OK ? "" : ", not verified");
     }
-    recovery_print(cli->output, &recover->pending.event, recover->source.arena);
+    recovery_print(cli->output, &recover->pending.event, recover->taken->source.arena);
     out_line(cli->output, "lost", "all records after %s",
              out_time_ms(recover->build.newest_ms, time));
     publication_print(cli->output, &margin);
@@ -450,9 +448,10 @@ static enum tally_err print(struct recover *recover, bool complete)
              recover->genesis_path);
     out_line(cli->output, "trust", "%s (a trust file for the new and the former members)",
              recover->trust_path);
-    requirement_print(cli->output,
-                      former_members_need_proofs(&recover->build.past, recover->source.trust),
-                      recover->build.past.feature_level);
+    requirement_print(
+        cli->output,
+        former_members_need_proofs(&recover->build.past, recover->taken->source.trust),
+        recover->build.past.feature_level);
     print_settings(&recover->build, cli->output);
     (void)fputs(
         "Copy the genesis next to each node's configuration file, and start the node:\n",
@@ -484,8 +483,8 @@ static enum tally_err sign_and_write(struct recover *recover)
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (recover->pending.signers_count < recover->pending.event.signers_count) {
-        err = pending_write(recover->pending_path, &recover->pending, recover->source.arena,
-                            &diag);
+        err = pending_write(recover->pending_path, &recover->pending,
+                            recover->taken->source.arena, &diag);
         if (err != TALLY_OK) return cli_fail(cli, err, &diag);
         err = print(recover, false);
         if (err != TALLY_OK) return err;
@@ -503,12 +502,12 @@ static enum tally_err sign_and_write(struct recover *recover)
 /* A damaged manifest must not prevent a recovery. */
 static void warn_of_newer(struct recover *recover)
 {
-    const struct trust *trust = recover->source.trust;
+    const struct trust *trust = recover->taken->source.trust;
     struct tally_diag diag = {""};
 
-    if (snapshot_manifest_read(recover->source.directory,
-                               &recover->source.checkpoint.checkpoint, &recover->manifest,
-                               &diag) != TALLY_OK)
+    if (snapshot_manifest_read(recover->taken->source.directory,
+                               &recover->taken->source.checkpoint.checkpoint,
+                               &recover->manifest, &diag) != TALLY_OK)
         cli_note(recover->cli, "%s", diag.text);
     snapshot_manifest_warn(recover->cli->output, &recover->manifest);
     if (recover->copies_count == 1)
@@ -537,13 +536,12 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = take_authorities(recover);
     if (err == TALLY_OK) err = take_paths(recover);
     if (err == TALLY_OK)
-        err = recovery_build_audit(&recover->build, cli->output, &recover->source,
+        err = recovery_build_audit(&recover->build, cli->output, &recover->taken->source,
                                    options_threads(cli), recover->genesis_path);
     if (err == TALLY_OK) warn_of_newer(recover);
     if (err == TALLY_OK) warn_of_readers(&recover->build, cli->output);
     if (err == TALLY_OK) err = sign_and_write(recover);
     recovery_build_close(&recover->build);
-    source_close(&recover->source);
     for (size_t i = 0; i < recover->copies_count; i++) source_close(&recover->copies[i].source);
     for (uint32_t i = 0; i < recover->signers_count; i++)
         keyfile_user_wipe(&recover->signers[i].key);
