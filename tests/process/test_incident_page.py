@@ -118,7 +118,8 @@ def open_and_contain(person):
     person.wait("#data-sets td .mark.proven, #data-sets td .mark.checking")
     check(not person.browser.ask("document.querySelectorAll('td [data-action=quarantine-data]').length"), "it repeats")
     record("incident update --key=bob --incident=inc-2026-0042 --severity=serious --status=contained")  # unseen
-    sign(person, "[data-action=attach-report]", "attach a report", '"contained" and the severity "serious"', report="cause")
+    kept = '"contained" and the severity "serious"'
+    sign(person, "[data-action=attach-report]", "attach a report", kept, report="cause")
     check(is_stored(REPORTS["cause"]), "the attached report is not stored")
 
 

@@ -43,9 +43,9 @@ static uint32_t list_losses(const struct recovery_build *build,
         ret_losses[count++] = "the custom publication policy named former members, so the new "
                               "members have the default one";
     ret_losses[count++] =
-        "the nodes' configuration files are not in the snapshot; copy any `readers`, "
-        "`rate_limits`, `tls` and `watch` settings into the new files before you start the "
-        "nodes";
+        "the nodes' configuration files are not in the snapshot; copy any `leader_priority`, "
+        "`readers`, `rate_limits`, `tls` and `watch` settings into the new files before you "
+        "start the nodes";
     if (build->reader_authorities.size > 0) return count;
     ret_losses[count++] =
         build->restricted
