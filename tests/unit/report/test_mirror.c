@@ -8,6 +8,7 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -261,6 +262,28 @@ START_TEST(invalid_signature)
 }
 END_TEST
 
+/* A second download could fail, and its error would replace the conflict. */
+static void expect_conflict_after_one_download(void)
+{
+    struct source source = {0};
+    struct inotify_event events[8];
+    char path[TILES_PATH_SIZE + 8] = "other/";
+    const uint64_t last = (records.count - 1) / TILES_WIDTH;
+    const int watch = inotify_init1(IN_NONBLOCK);
+
+    ck_assert_int_eq(mkdir("other", 0755), 0);
+    log_dir_write(&records, "other");
+    MUST(
+        source_open_directory(&output, &(struct source_options){.location = "other"}, &source));
+    tiles_path(TILES_BUNDLE, last, tiles_width(TILES_BUNDLE, last, records.count),
+               path + strlen(path));
+    ck_assert_int_ge(inotify_add_watch(watch, path, IN_OPEN | IN_CLOSE_NOWRITE), 0);
+    ck_assert_int_eq(mirror_update(mirror, &source, &result), TALLY_E_SPLIT_VIEW);
+    ck_assert_int_eq(read(watch, events, sizeof events), 2 * sizeof *events);
+    (void)close(watch);
+    source_close(&source);
+}
+
 START_TEST(log_that_does_not_extend_the_copy)
 {
     make_history(1, SHORT_BLOCKS, NEWEST);
@@ -271,6 +294,7 @@ START_TEST(log_that_does_not_extend_the_copy)
     ck_assert_int_eq(update(checkpoint_after(0)), TALLY_E_STALE);
     random_history_close(&history);
     make_history(2, 2 * SHORT_BLOCKS, NEWEST); /* the same genesis */
+    expect_conflict_after_one_download();
     ck_assert_int_eq(update(records.count), TALLY_E_SPLIT_VIEW);
     ck_assert_int_eq(update(checkpoint_after(size / 3)), TALLY_E_SPLIT_VIEW);
     ck_assert(result.err == TALLY_E_SPLIT_VIEW && mirror_size(mirror) == size);

@@ -214,33 +214,32 @@ static bool is_note_damaged(struct mirror *mirror, const struct source *source)
     return false;
 }
 
-/* Damage to the copy causes the same errors as a source that contradicts it, so the whole copy
- * is compared with its own checkpoint before a new conflict is reported. */
+/* Damage causes the same errors as a conflict, so the whole copy is first compared with its own
+ * checkpoint. If it is intact, the first result stands: a retry could fail, and so hide it. */
 static enum tally_err extend_or_repair(struct mirror *mirror, struct source *source,
                                        struct tally_diag *diag)
 {
-    enum tally_err err = extend_copy(mirror, source, diag);
+    const enum tally_err err = extend_copy(mirror, source, diag);
     const bool unexplained =
         err == TALLY_E_CORRUPT || (mirror->conflict == TALLY_OK &&
                                    (err == TALLY_E_SPLIT_VIEW || err == TALLY_E_WRONG_LEDGER));
     bool changed = false;
 
     if (err != TALLY_OK && is_note_damaged(mirror, source))
-        return fail(
-            diag, TALLY_E_CORRUPT,
-            "the saved checkpoint '%.80s/latest' is damaged; move its directory away to "
-            "copy the log again",
-            tile_folder_directory(mirror->folder));
-    if (!tile_folder_scrub(mirror->folder) && !unexplained) return err;
-    err = tile_folder_repair(mirror->folder, source, &mirror->stop, &changed, diag);
-    if (changed) {
-        output_note(mirror->output, TILE_FOLDER_REPAIRED,
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the saved checkpoint '%.80s/latest' is damaged; move its directory "
+                    "away to copy the log again",
                     tile_folder_directory(mirror->folder));
-        (void)pthread_mutex_lock(&mirror->lock);
-        mirror->repaired = true;
-        (void)pthread_mutex_unlock(&mirror->lock);
-    }
-    return err == TALLY_OK ? extend_copy(mirror, source, diag) : err;
+    if (!tile_folder_scrub(mirror->folder) && !unexplained) return err;
+    const enum tally_err failure =
+        tile_folder_repair(mirror->folder, source, &mirror->stop, &changed, diag);
+
+    if (!changed) return failure == TALLY_OK ? err : failure;
+    output_note(mirror->output, TILE_FOLDER_REPAIRED, tile_folder_directory(mirror->folder));
+    (void)pthread_mutex_lock(&mirror->lock);
+    mirror->repaired = true;
+    (void)pthread_mutex_unlock(&mirror->lock);
+    return extend_copy(mirror, source, diag);
 }
 
 enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
