@@ -98,6 +98,8 @@ def responses(log):
         expect(log, path, 200)
     for name in re.findall(r"\btally_tiles_(?!witness)\w+", Path(SOURCE, "cluster/alerts.yaml").read_text()):
         check(f"\n{name} ".encode() in log.get("metrics").body, f"an alert needs {name}")
+    # The workers of the main address would race for the probes, and anyone may ask a public log.
+    check(b"tally_recovery_unacknowledged" not in log.get("metrics").body, "the main address starts probes")
     for path in "tile/0/000.p/1", "tile/entries/000.p/2":
         whole, head = expect(log, path, 200, cache=public), log.get(path, "HEAD")
         check(head.headers["Content-Length"] == str(len(whole.body)) and head.status == 200, path)

@@ -86,7 +86,9 @@ static void put_metrics(void *context, FILE *out)
                 (double)runtime.requests);
     metrics_put(out, "tally_http_failures_total", "Requests with a status of 500 or more.",
                 (double)runtime.failures);
-    if (!runtime.detached) runtime.monitored->metrics(context, out);
+    if (runtime.detached) return;
+    if (runtime.monitored->probe != NULL) runtime.monitored->probe(context, out);
+    runtime.monitored->metrics(context, out);
 }
 
 static struct http_response readiness(void)

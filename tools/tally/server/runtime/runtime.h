@@ -32,7 +32,8 @@ struct monitored {
     const char *(*unready)(void *context);
     void (*metrics)(void *context, FILE *out); /* see metrics.h */
     void *context;
-    struct expiring expiring; /* reported in the metrics, and in the log */
+    struct expiring expiring;                /* reported in the metrics, and in the log */
+    void (*probe)(void *context, FILE *out); /* NULL, or metrics that only this listener has */
 };
 
 /* Returns a response with the metrics of `monitored`, for a server that also has them on its

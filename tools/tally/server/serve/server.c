@@ -178,8 +178,8 @@ static const char *readiness_of_files(const struct server *server)
 /* ---- shared resources ------------------------------------------------------------------ */
 
 /* These do not affect readiness, because all replicas would fail together. A mount or a bucket
- * can hang, so each probe runs in a thread of its own, which a request for the metrics starts.
- * That request waits briefly, and then reports the previous result. */
+ * can hang, so each probe runs in a thread of its own, which the monitoring listener starts.
+ * Its one worker waits briefly, and then reports the previous result. */
 enum { PROBE_WAIT_MS = 500, PROBE_STEP_MS = 5, PROBE_HUNG_MS = 30 * 1000 };
 
 static bool documents_fail(const struct server *server)
@@ -239,7 +239,7 @@ static enum tally_err run_probe(void *context)
     return TALLY_OK;
 }
 
-static void put_resources(const struct server *server, FILE *out)
+static void put_resources(void *server, FILE *out)
 {
     static const struct metrics_family failing = {"resource_failing", "1 if it is unusable."};
     const uint64_t now_ms = clock_monotonic_ms();
@@ -319,7 +319,6 @@ static void put_metrics(void *context, FILE *out)
 {
     const struct server *server = context;
 
-    put_resources(server, out);
     if (server->follower != NULL) put_mirror(server, out);
     if (server->settings->api.bucket != NULL)
         metrics_put(out, "tally_bucket_failures_total", "Failed requests to the bucket.",
@@ -535,7 +534,8 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     struct server server = {
         .output = output,
         .settings = settings,
-        .monitored = {unready, put_metrics, &server, expiring_of(settings, &server.callers)},
+        .monitored = {unready, put_metrics, &server, expiring_of(settings, &server.callers),
+                      put_resources},
         .readiness = {.cluster = settings->api.cluster,
                       .reads_log = settings->console || !settings->gateway ||
                                    settings->tiles != NULL || settings->notifier != NULL}};

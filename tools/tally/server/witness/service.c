@@ -390,16 +390,16 @@ enum tally_err witness_serve(struct witness *witness, const struct witness_setti
 {
     struct service *service = &the_service;
 
-    *service =
-        (struct service){.witness = witness,
-                         .follower = {.witness = witness,
-                                      .interval_ms = settings->interval_ms,
-                                      .patience_ms = settings->alert_after_ms},
-                         .monitored = {unready,
-                                       put_metrics,
-                                       service,
-                                       {.files[EXPIRY_HTTPS] = settings->listen.certificate}},
-                         .wait_ms = settings->wait_ms};
+    *service = (struct service){
+        .witness = witness,
+        .follower = {.witness = witness,
+                     .interval_ms = settings->interval_ms,
+                     .patience_ms = settings->alert_after_ms},
+        .monitored = {.unready = unready,
+                      .metrics = put_metrics,
+                      .context = service,
+                      .expiring.files[EXPIRY_HTTPS] = settings->listen.certificate},
+        .wait_ms = settings->wait_ms};
     witness->threads = settings->threads;
     enum tally_err err = open_follower(service, settings, diag);
 
