@@ -16,6 +16,7 @@ import re
 import resource
 import secrets
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -174,6 +175,15 @@ def failed_requests_are_counted():
     until(lambda: counts() == [before[0] + 2, before[1] + 1], "one of two requests has failed")
 
 
+def idle_connections_end():
+    """The default of 75 seconds exceeds the client's time-out."""
+    with serving("idle_timeout: 50ms"), socket.create_connection((HOST, 7700), timeout=60) as kept:
+        kept.sendall(f"GET /v1/health HTTP/1.1\r\nHost: {SERVER}\r\n\r\n".encode())
+        with kept.makefile("rb") as stream:
+            response = stream.read().lower()
+        check(response.startswith(b"http/1.1 200") and b"connection: close" not in response, response)
+
+
 def a_bucket_leaves_it_ready(public):
     Path("credentials").touch(0o600)
     Path("credentials").write_text(f"[default]\naws_access_key_id={ROOT.name}\naws_secret_access_key={ROOT.secret}\n")
@@ -247,6 +257,7 @@ def main():
             its_own_files_make_it_unready(public)
             a_full_disk_makes_it_unready(pid, public)
             a_copy_that_cannot_grow_makes_it_unready(public)
+        idle_connections_end()
         a_bucket_leaves_it_ready(public)
         a_sidecar_reports_its_key_and_its_folder(bearer)
         a_recovery_shows_until_it_is_acknowledged(other)
