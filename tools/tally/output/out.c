@@ -87,7 +87,8 @@ void out_table(struct output *output, const char *label, struct json_t *rows)
 
     JSON_EACH (rows, row)
         for (size_t i = 0; i + 1 < min_u64(json_array_size(row), COUNT(widths)); i++)
-            widths[i] = max_u64(widths[i], json_string_length(json_array_get(row, i)) + 2);
+            widths[i] =
+                (size_t)max_u64(widths[i], json_string_length(json_array_get(row, i)) + 2);
     JSON_EACH (rows, row) {
         char line[LINE_SIZE] = "";
         struct text text = text_begin(line, sizeof line);
