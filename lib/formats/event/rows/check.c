@@ -35,7 +35,8 @@ wrong(const struct key_path *key_path, const char *format, ...)
     (void)vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
 
-    for (const struct key_path *at = key_path; at != NULL && depth < DEPTH_MAX;
+    names[depth++] = key_path->name;
+    for (const struct key_path *at = key_path->above; at != NULL && depth < DEPTH_MAX;
          at = at->above) {
         names[depth++] = at->name;
     }
