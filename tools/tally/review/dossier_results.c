@@ -580,7 +580,7 @@ static bool is_same(const struct event *other, const struct event *own)
 {
     struct hosted hosted;
 
-    if (!compare_same_weights(other, own)) return false;
+    if (own == NULL || !compare_same_weights(other, own)) return false;
     if (!event_is_hosted(own) || hosted_parse(own->hosted, &hosted, NULL) != TALLY_OK ||
         hosted.is_tuned || hash_equal(&other->files_root, &own->files_root))
         return true;
