@@ -18,7 +18,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from support import good, until
+from support import good, run, until
 from test_eligibility import people  # noqa: F401
 from test_gate import false_behaviour_copy, root_only_copy
 from test_import import read, write
@@ -628,13 +628,12 @@ def test_a_registry_is_imported_by_its_client_and_then_gated(
         main([*link, "--dry-run", *more])
         assert ("nobody has stated the risk tier" in capsys.readouterr().err) == warns
 
-    good(
-        "tally",
-        "import",
-        f"--from=mlflow:{server.client.tracking_uri}",
-        "--live=good=staging",
-        plan,
-    )
+    origin = f"--from=mlflow:{server.client.tracking_uri}"
+    planned = run("tally", "import", origin, "--live=good=staging", plan)
+    # Other tests leave versions in this registry that cannot be imported.
+    failed = [row for row in read(plan) if row["status"] in ("failed", "changed")]
+    assert planned.status == (1 if failed else 0), planned.text
+    assert name not in [row["name"] for row in failed]
     rows = [row for row in read(plan) if row["name"] in (name, "TinyLlama-1.1B")]
     assert [(row["base"], row["risk_tier"], row["environment"]) for row in rows] == [
         ("", "", ""),
