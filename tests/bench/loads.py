@@ -17,23 +17,25 @@ Figures = dict[str, Any]  # as `tally bench --json` has them
 
 
 @contextlib.contextmanager
-def etcd_cluster(tls: bool = False) -> Iterator[list[str]]:
-    """Its URLs for clients. With `tls`, each node also has an https URL."""
+def etcd_cluster(tls: bool = False, peer_tls: bool = False) -> Iterator[list[str]]:
+    """Its URLs for clients. With `tls`, each node also has an https URL. With `peer_tls`, the nodes use TLS with each other."""
+    scheme = "https" if peer_tls else "http"
     net = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}"
     nodes, urls = [], []
     with tempfile.TemporaryDirectory(prefix="etcd-") as folder:
         try:
             for n in (1, 2, 3):
-                peer, client = f"http://{net}.{n}:2380", f"http://{net}.{n}:2379"
+                peer, client = f"{scheme}://{net}.{n}:2380", f"http://{net}.{n}:2379"
                 # Without a port of its own for HTTP, etcd serves gRPC over TLS through a slower server.
                 options = ["--auto-tls", f"--listen-client-http-urls=http://{net}.{n}:2382"] if tls else []
+                options += ["--peer-auto-tls"] if peer_tls else []
                 client += f",https://{net}.{n}:2381" if tls else ""
                 urls += client.split(",")
                 nodes.append(subprocess.Popen([
                     ETCD / "server", f"--name=n{n}", f"--data-dir={folder}/n{n}", "--log-level=error", *options,
                     f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
                     f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--quota-backend-bytes={8 << 30}",
-                    "--initial-cluster=" + ",".join(f"n{i}=http://{net}.{i}:2380" for i in (1, 2, 3))]))
+                    "--initial-cluster=" + ",".join(f"n{i}={scheme}://{net}.{i}:2380" for i in (1, 2, 3))]))
             yield urls
         finally:
             for node in nodes:

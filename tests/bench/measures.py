@@ -94,15 +94,17 @@ def afterwards(cluster: Cluster, loads: list[Figures]) -> Afterwards:
                       last["disk"]["fdatasync_per_second"])
 
 
-def beside_etcd(rounds: int, seconds: int) -> tuple[dict[Mode, Turns], list[Afterwards]]:
-    """etcd is the first side. Each round has new nodes."""
+def beside_etcd(rounds: int, seconds: int, tls: bool) -> tuple[dict[Mode, Turns], list[Afterwards]]:
+    """etcd is the first side. Each round has new nodes. Only the rounds without `tls` examine their ledger afterwards."""
     turns, ledgers = {mode: Turns() for mode in MODES}, []
     for number in range(1, rounds + 1):
-        say(f"comparing with etcd: round {number} of {rounds}")
-        with etcd_cluster() as etcd, Cluster() as cluster:
+        say(f"comparing with etcd{' over TLS' if tls else ''}: round {number} of {rounds}")
+        with etcd_cluster(tls, peer_tls=tls) as urls, Cluster() as cluster:
+            etcd = [url for url in urls if url.startswith("https:") == tls]
             for mode in MODES:
                 turns[mode].take(partial(load_etcd, etcd, mode, seconds), partial(load_tally, cluster, mode, seconds))
-            ledgers.append(afterwards(cluster, [turns[mode].rounds[-1][1] for mode in MODES]))
+            if not tls:
+                ledgers.append(afterwards(cluster, [turns[mode].rounds[-1][1] for mode in MODES]))
     return turns, ledgers
 
 

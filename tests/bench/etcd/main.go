@@ -1,7 +1,7 @@
 // etcdload SECONDS CLIENTS BATCH URL...: puts of 1 KiB into an etcd cluster, measured as `tally bench` measures appends.
 //
 // Each client has a connection to the leader and one request at a time: a put, or a transaction of BATCH puts. Connecting
-// counts. Prints a line of JSON with the names that `tally bench --json` has.
+// counts for the rate, but not for the latencies. Prints a line of JSON with the names that `tally bench --json` has.
 //
 // If BATCH is "get", each request is a linearizable read of one key of 1 KiB, connecting does not count, and the names are
 // those of bench_check.
@@ -67,6 +67,8 @@ func load(ctx context.Context, url, name string, batch int, start func() time.Ti
 	}
 	if err == nil && batch == reads {
 		_, err = client.Put(ctx, name, value)
+	} else if err == nil {
+		_, err = client.Get(ctx, name, clientv3.WithSerializable())
 	}
 	end := start()
 	if err != nil {

@@ -30,7 +30,7 @@ struct worker {
     struct arena *arena;
     uint32_t number; /* from 0 */
     uint64_t begin_us, deadline_us, events, refused;
-    struct bench_times commit, proof;
+    struct bench_times connect, commit, proof;
     struct tally_diag diag; /* of the first request that failed */
     enum tally_err err;
 };
@@ -154,10 +154,15 @@ static bool wait_for_turn(const struct worker *worker, uint64_t number)
     return now_us < worker->deadline_us;
 }
 
+/* The first response includes the TLS handshake, which would be the p99 of a short run. */
 static void *work(void *context)
 {
     struct worker *worker = context;
+    const struct tally_status_result *status = NULL;
 
+    if (tally_client_status(worker->client, &status, NULL) == TALLY_OK)
+        times_add(&worker->connect, clock_monotonic_us() - worker->begin_us);
+    tally_client_result_free(status);
     for (uint64_t number = 1; wait_for_turn(worker, number); number++) request(worker, number);
     return NULL;
 }
@@ -167,6 +172,7 @@ static void collect(struct worker *worker, struct bench_result *result, bool *re
 {
     result->events += worker->events;
     result->refused += worker->refused;
+    times_merge(&result->connect, &worker->connect);
     times_merge(&result->commit, &worker->commit);
     times_merge(&result->proof, &worker->proof);
     if (worker->err == TALLY_OK || *reported) return;
@@ -207,11 +213,13 @@ enum tally_err bench_run(const struct bench_load *load, const struct cluster_opt
         arena_close(workers[i].arena);
     }
     free(workers);
+    times_sort(&result.connect);
     times_sort(&result.commit);
     times_sort(&result.proof);
     if (err == TALLY_OK) {
         *ret_result = result;
     } else {
+        bench_times_free(&result.connect);
         bench_times_free(&result.commit);
         bench_times_free(&result.proof);
     }

@@ -35,7 +35,7 @@ struct bench_result {
     uint64_t events;  /* committed */
     uint64_t refused; /* failed requests; the first error was printed */
     double seconds;
-    struct bench_times commit, proof; /* sorted; free with bench_times_free() */
+    struct bench_times connect, commit, proof; /* sorted; free with bench_times_free() */
 };
 
 /* Runs the load. Errors, reported through cli_fail: TALLY_E_NO_MEMORY, and TALLY_E_INVALID or

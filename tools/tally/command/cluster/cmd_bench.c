@@ -162,13 +162,14 @@ static enum tally_err print_json(struct cli *cli, const struct report *report)
 {
     const struct bench_result *result = report->result;
     json_t *object = json_pack(
-        "{s:i, s:i, s:o, s:f, s:o, s:o, s:f, s:o, s:o, s:f}", "clients",
+        "{s:i, s:i, s:o, s:f, s:o, s:o, s:f, s:o, s:o, s:o, s:f}", "clients",
         (int)report->load->clients, "batch", (int)report->load->batch_events, "event_bytes",
         out_json_number(report->load->event.size), "seconds", result->seconds, "events",
         out_json_number(result->events), "requests_failed", out_json_number(result->refused),
-        "events_per_second", (double)result->events / result->seconds, "commit",
-        json_times(&result->commit), "proof", json_times(&result->proof),
-        "node_bytes_written_per_event_byte", per_event_byte(report));
+        "events_per_second", (double)result->events / result->seconds, "connect",
+        json_times(&result->connect), "commit", json_times(&result->commit), "proof",
+        json_times(&result->proof), "node_bytes_written_per_event_byte",
+        per_event_byte(report));
 
     if (object != NULL && report->disk != NULL)
         (void)json_object_set_new(object, "disk",
@@ -200,6 +201,7 @@ static void print_text(struct cli *cli, const struct report *report)
     out_line(cli->output, "committed", "%.0f events/s (%llu events, %llu requests failed)",
              (double)result->events / result->seconds, (unsigned long long)result->events,
              (unsigned long long)result->refused);
+    print_times(cli, "to connect", &result->connect);
     print_times(cli, "to commit", &result->commit);
     print_times(cli, "to proof", &result->proof);
     if (report->written > 0)
@@ -262,6 +264,7 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
         print_text(cli, &report);
     if (err == TALLY_OK && result.events == 0)
         err = cli_failf(cli, TALLY_E_TIMEOUT, "no event was committed during the benchmark");
+    bench_times_free(&result.connect);
     bench_times_free(&result.commit);
     bench_times_free(&result.proof);
     return err;
@@ -350,7 +353,8 @@ const struct cli_command command_bench = {
         "The other requests wait only for the commit and are reported under 'to commit'. Each "
         "node reports the bytes written by its own process, so list every node in --cluster. "
         "Disk writes are not measured if a node restarts. The clients start at the leader if "
-        "it is listed. With --json, a figure that was not measured is 0.",
+        "it is listed. The time until their first response is reported under 'to connect', and "
+        "counts for the throughput. With --json, a figure that was not measured is 0.",
     .examples =
         "tally bench --key=alice --clients=8 --batch=64 --duration=10s --disk=/var/lib/tally",
     CLI_EXITS(exits),
