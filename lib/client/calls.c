@@ -80,22 +80,26 @@ static enum tally_err node_too_old(struct tally_diag *diag)
                 "tallyd on every node");
 }
 
-enum tally_err client_answer_cosigned(struct tally_client *client,
-                                      const struct tally_question *question,
-                                      uint32_t cosignatures_min,
-                                      const struct tally_answer **ret_answer,
-                                      struct tally_diag *diag)
+enum tally_err client_answer_proven(struct tally_client *client,
+                                    const struct tally_question *question,
+                                    struct proof_terms terms,
+                                    const struct tally_answer **ret_answer,
+                                    struct tally_diag *diag)
 {
     const bool needs_new_node = question->base_root != NULL || question->strict;
-    struct rpc_request request = {.kind = RPC_CHECK,
-                                  .fresh = question->check.proof,
-                                  .cosignatures_min = cosignatures_min,
-                                  .question = *question};
+    struct rpc_request request = {
+        .kind = RPC_CHECK,
+        .fresh = question->check.proof,
+        .cosignatures_min = terms.cosignatures_min,
+        .earlier_size_min = client_demands_newest(client) ? 0 : terms.earlier_size_min,
+        .question = *question};
     struct result *result = NULL;
     enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_E_MALFORMED && cosignatures_min > 0) {
-        request.cosignatures_min = 0;
+    if (err == TALLY_E_MALFORMED &&
+        (request.cosignatures_min > 0 || request.earlier_size_min > 0)) {
+        client_demand_newest(client); /* or each check would take two requests */
+        request.earlier_size_min = request.cosignatures_min = 0;
         err = client_perform(client, &request, 0, &result, diag);
     }
     if (err == TALLY_E_MALFORMED && !needs_new_node && question->weights_count > 0) {
@@ -114,7 +118,7 @@ enum tally_err client_answer_cosigned(struct tally_client *client,
 enum tally_err client_answer(struct tally_client *client, const struct tally_question *question,
                              const struct tally_answer **ret_answer, struct tally_diag *diag)
 {
-    return client_answer_cosigned(client, question, 0, ret_answer, diag);
+    return client_answer_proven(client, question, (struct proof_terms){0}, ret_answer, diag);
 }
 
 enum tally_err tally_client_answer(struct tally_client *client,

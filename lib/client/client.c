@@ -45,7 +45,7 @@ struct tally_client {
     struct trust_memo trust_memo;
     uint32_t timeout_ms;
     uint32_t answer_ms; /* a decaying maximum of the response times */
-    bool fresh;
+    bool fresh, demands_newest;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
 
@@ -440,6 +440,16 @@ void client_set_terms(struct tally_client *client, struct client_terms terms)
 {
     client->timeout_ms = terms.timeout_ms;
     client->fresh = terms.fresh;
+}
+
+void client_demand_newest(struct tally_client *client)
+{
+    client->demands_newest = true;
+}
+
+bool client_demands_newest(const struct tally_client *client)
+{
+    return client->demands_newest;
 }
 
 const char *client_ca_file(const struct tally_client *client)

@@ -21,13 +21,20 @@ TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
                                              const struct tally_question *question,
                                              const struct tally_answer **ret_answer,
                                              struct tally_diag *diag);
-/* Works like client_answer(), but the node waits until this many members have cosigned
- * the proof. An older node does not wait. */
-TALLY_NODISCARD enum tally_err client_answer_cosigned(struct tally_client *client,
-                                                      const struct tally_question *question,
-                                                      uint32_t cosignatures_min,
-                                                      const struct tally_answer **ret_answer,
-                                                      struct tally_diag *diag);
+/* The checkpoint that a status proof must have. An older node ignores both fields. */
+struct proof_terms {
+    uint32_t cosignatures_min; /* the node waits until this many members have cosigned */
+    uint64_t earlier_size_min; /* in records; if not 0, a yes need not have the newest one */
+};
+/* Makes the client ignore `earlier_size_min` from now on, and tells whether it does. */
+void client_demand_newest(struct tally_client *client);
+bool client_demands_newest(const struct tally_client *client);
+/* Works like client_answer(), with these terms for its proof. */
+TALLY_NODISCARD enum tally_err client_answer_proven(struct tally_client *client,
+                                                    const struct tally_question *question,
+                                                    struct proof_terms terms,
+                                                    const struct tally_answer **ret_answer,
+                                                    struct tally_diag *diag);
 /* Lists one page of records with their validity. Free it with tally_client_result_free(). An
  * older node refuses the request as TALLY_E_MALFORMED. */
 struct validity_page;

@@ -338,19 +338,28 @@ TALLY_NODISCARD enum tally_err ledger_check_until(struct store *store, struct ar
 
 struct state_tree *
 ledger_state_tree(const struct ledger *ledger); /* thread-safe while the ledger is open */
-/* Like ledger_check(), but as of the published checkpoint of `size` records. *ret_extra
- * receives the state entries that the answer depends on and their state tree proof. All results
+/* Like ledger_check(), but at the time of the published checkpoint of `size` records.
+ * *ret_notes receives the entries of the current state that the answer depends on. All results
  * live in `arena`. Errors:
- *   TALLY_E_BUSY       retry with a newer checkpoint: an entry has changed, the answer may have
- *                      changed with time by `now_ms`, or that version of the state tree is not
- *                      retained
+ *   TALLY_E_BUSY       retry with a newer checkpoint: the answer may have changed with time, by
+ *                      `now_ms` or by the newest record
  *   TALLY_E_LEVEL      the feature level is below 3, or below 4 for a question with a base or
  *                      `strict`
  *   TALLY_E_TOO_LARGE  the entries do not fit in one proof file */
-TALLY_NODISCARD enum tally_err ledger_prove_check(
-    struct store *store, struct state_tree *state_tree, struct arena *arena,
-    const struct tally_question *question, uint64_t size, uint64_t now_ms,
-    struct tally_answer *ret_answer, struct proof_extra *ret_extra, struct tally_diag *diag);
+struct status_notes;
+TALLY_NODISCARD enum tally_err ledger_note_check(struct store *store, struct arena *arena,
+                                                 const struct tally_question *question,
+                                                 uint64_t size, uint64_t now_ms,
+                                                 struct tally_answer *ret_answer,
+                                                 const struct status_notes **ret_notes,
+                                                 struct tally_diag *diag);
+/* Prove that the state tree at `size` records contained these entries. Errors: as above, where
+ * TALLY_E_BUSY means that an entry has changed, or that this tree is not retained. */
+TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
+                                                  const struct status_notes *notes,
+                                                  struct arena *arena,
+                                                  struct proof_extra *extra,
+                                                  struct tally_diag *diag);
 
 /* Prove how many records were about exactly this subject in the tree of `size` records, and
  * which. Errors as above. */

@@ -31,7 +31,6 @@
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
-#include "run/serve/prove.h"
 #include "store/budget.h"
 #include "wire/listener.h"
 #include "wire/wire.h"

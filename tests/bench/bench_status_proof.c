@@ -306,9 +306,8 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
         enum tally_verdict verdict;
         double begin = now_us();
 
-        ASSERT(ledger_prove_check(run->store, ledger_state_tree(run->ledger),
-                                  run->fixture.arena, &question, run->result.size, 0, &answer,
-                                  &shown, NULL) == TALLY_OK);
+        ASSERT(ledger_run_prove(run, run->fixture.arena, &question, run->result.size, 0,
+                                &answer, &shown, NULL) == TALLY_OK);
         make[i] = now_us() - begin;
         const struct bytes file = status_run_file(run, &shown);
 

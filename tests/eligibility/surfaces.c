@@ -122,9 +122,8 @@ static struct bytes prove(struct driver *driver, const struct asked *asked)
 
     for (int try = run->result.boundary ? 0 : 1; try < 2 && err == TALLY_E_BUSY; try++) {
         if (try == 1) driver_checkpoint(driver);
-        err = ledger_prove_check(run->store, ledger_state_tree(run->ledger), driver->scratch,
-                                 &question, run->result.size, asked->internal.time_ms, &answer,
-                                 &shown, &driver->diag);
+        err = ledger_run_prove(run, driver->scratch, &question, run->result.size,
+                               asked->internal.time_ms, &answer, &shown, &driver->diag);
     }
     driver_must(driver, err);
     return status_run_file(run, &shown);

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <tally/status.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/gate/fetch.h"
@@ -221,8 +222,9 @@ struct asking {
     const struct trust *trust; /* its parsed form */
     const struct tally_question *asked;
     struct gate_memory *memory;
-    bool keeps_proof; /* the caller stores the proof */
-    bool lenient;     /* an unverified yes is acceptable */
+    bool keeps_proof;         /* the caller stores the proof */
+    bool lenient;             /* an unverified yes is acceptable */
+    struct proof_terms terms; /* of the next round */
     uint64_t deadline_ms;
     uint64_t cosign_until_ms; /* the end of the wait for cosignatures; 0: it has not begun */
     struct gate_result *fallback; /* the last unverified answer that is acceptable, or NULL */
@@ -259,9 +261,9 @@ static enum tally_err ask_node(const struct asking *asking, bool proof, uint32_t
     question.check.proof = proof;
     cluster_set_terms(cluster, (struct client_terms){left_ms(asking, limit_ms), true});
     const enum tally_err err =
-        proof && asking->cosign_until_ms != 0 && cluster.calls->answer_cosigned != NULL
-            ? cluster.calls->answer_cosigned(cluster.client, &question,
-                                             trust_members_needed(asking->trust), &answer, diag)
+        proof && cluster.calls->answer_proven != NULL
+            ? cluster.calls->answer_proven(cluster.client, &question, asking->terms, &answer,
+                                           diag)
             : cluster.calls->answer(cluster.client, &question, &answer, diag);
 
     if (err != TALLY_OK) return err;
@@ -372,6 +374,7 @@ static enum tally_err fetch_witnessed(const struct asking *asking, const struct 
  * wait. */
 static void await_cosignatures(struct asking *asking, struct round *round, uint32_t wait_ms)
 {
+    asking->terms.cosignatures_min = trust_members_needed(asking->trust);
     if (asking->cosign_until_ms == 0) asking->cosign_until_ms = clock_monotonic_ms() + wait_ms;
     if (clock_monotonic_ms() < asking->cosign_until_ms) round->rounds_max = UINT32_MAX;
 }
@@ -563,6 +566,7 @@ static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret
         struct round round = {.number = number, .rounds_max = 1};
         const enum tally_err err = run_round(asking, &round);
 
+        asking->terms.earlier_size_min = 0;
         gate_reply_free(&round.reply);
         if (err == TALLY_OK) {
             *ret_result = round.result;
@@ -629,6 +633,10 @@ static enum tally_err ask_with_trust(struct asking *asking, const struct tally_g
     asking->trust = trust_chain_now(asking->chain);
     asking->lenient = !gate->needs_proof && gate->cache == NULL &&
                       !asking->trust->needs_proofs && !trust_needs_outsiders(asking->trust);
+    /* An earlier checkpoint saves only a client that checks repeatedly its signatures. A stored
+     * proof is compared with others, and ages, so it must be the newest. */
+    if (trust_memo_has_checkpoint(cluster_trust_memo(asking->cluster)) && !asking->keeps_proof)
+        asking->terms.earlier_size_min = max_u64(asking->trust->checkpoint_size, 1);
     err = run_rounds(asking, ret_result, &why);
     if (err == TALLY_OK)
         (*ret_result)->public.lacks_required_proof =

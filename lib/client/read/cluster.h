@@ -60,11 +60,11 @@ struct cluster_calls {
                               struct tally_diag *diag);
     void (*free_result)(const void *result);
     /* Those of client/terms.h. A substitute may leave them NULL. */
-    enum tally_err (*answer_cosigned)(struct tally_client *client,
-                                      const struct tally_question *question,
-                                      uint32_t cosignatures_min,
-                                      const struct tally_answer **ret_answer,
-                                      struct tally_diag *diag);
+    enum tally_err (*answer_proven)(struct tally_client *client,
+                                    const struct tally_question *question,
+                                    struct proof_terms terms,
+                                    const struct tally_answer **ret_answer,
+                                    struct tally_diag *diag);
     enum tally_err (*validity)(struct tally_client *client, const struct validity_query *query,
                                const struct validity_page **ret_page, struct tally_diag *diag);
     struct client_terms (*terms)(const struct tally_client *client);

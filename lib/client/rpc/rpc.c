@@ -305,6 +305,7 @@ static const struct binding_row check_rows[] = {
     HASH_LIST(CHECK, weights, question.weights, question.weights_count, "a weight digest"),
     U32(CHECK, wait_ms, hold_ms),
     U32(CHECK, cosignatures_min, cosignatures_min),
+    U64(CHECK, earlier_size_min, earlier_size_min),
 };
 static const struct binding check = {BINDING(CHECK, check_request, check_rows)};
 

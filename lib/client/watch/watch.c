@@ -644,6 +644,8 @@ static enum tally_err start_workers(struct tally_watch *watch,
         *worker = (struct watch_worker){watch, .listens = i == 0, .confirms = i == count - 1};
         err =
             tally_client_open_as(&options->nodes, options->certificate, &worker->client, diag);
+        /* The lease takes a smaller checkpoint than the last for a replay. */
+        if (err == TALLY_OK) client_demand_newest(worker->client);
     }
     pthread_mutex_lock(&watch->lock);
     while (watch->started < count && err == TALLY_OK) {

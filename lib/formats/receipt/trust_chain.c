@@ -420,6 +420,11 @@ void trust_memo_clear(struct trust_memo *memo)
     *memo = (struct trust_memo){0};
 }
 
+bool trust_memo_has_checkpoint(const struct trust_memo *memo)
+{
+    return memo != NULL && memo->checked != NULL;
+}
+
 enum tally_err trust_memo_parse(struct trust_memo *memo, struct bytes file,
                                 struct trust_chain **ret_chain, struct tally_diag *diag)
 {

@@ -97,6 +97,7 @@ struct trust_memo {
     struct trust_signed by;      /* borrows from `checked` */
 };
 void trust_memo_clear(struct trust_memo *memo);
+bool trust_memo_has_checkpoint(const struct trust_memo *memo); /* NULL is accepted */
 
 /* Works like trust_chain_open(). `memo` may be NULL. */
 TALLY_NODISCARD enum tally_err trust_memo_parse(struct trust_memo *memo, struct bytes file,

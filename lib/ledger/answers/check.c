@@ -7,6 +7,7 @@
  * proven against the state tree of a checkpoint. */
 #include "ledger/answers/check.h"
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
@@ -336,7 +337,7 @@ enum tally_err ledger_check_until(struct store *store, struct arena *arena,
 struct proving {
     struct store *store;
     const struct tally_question *asked;
-    uint64_t checkpoint_ms;
+    uint64_t checkpoint_ms, applied_ms;
     struct status_notes notes;
     struct status_answer found;
 };
@@ -349,7 +350,7 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     struct eligibility_question question;
     struct status_answer unlimited;
 
-    (void)applied;
+    proving->applied_ms = applied->time_ms;
     proving->notes.from = stored;
     proving->notes.count = 0;
     enum tally_err err = resolve(stored, &noted, proving->asked, &question);
@@ -369,11 +370,10 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     return err;
 }
 
-enum tally_err ledger_prove_check(struct store *store, struct state_tree *state_tree,
-                                  struct arena *arena, const struct tally_question *question,
-                                  uint64_t size, uint64_t now_ms,
-                                  struct tally_answer *ret_answer,
-                                  struct proof_extra *ret_extra, struct tally_diag *diag)
+enum tally_err ledger_note_check(struct store *store, struct arena *arena,
+                                 const struct tally_question *question, uint64_t size,
+                                 uint64_t now_ms, struct tally_answer *ret_answer,
+                                 const struct status_notes **ret_notes, struct tally_diag *diag)
 {
     const struct entries stored = entries_stored(store, arena, diag);
     struct proving *proving = arena_alloc(arena, sizeof *proving); /* too large to zero */
@@ -387,9 +387,10 @@ enum tally_err ledger_prove_check(struct store *store, struct state_tree *state_
     proving->checkpoint_ms = locator.time_ms;
     err = consistent_read(store, arena, read_proven, proving, diag);
     if (err != TALLY_OK) return err;
-    if (status_outdated(&proving->found, now_ms))
+    if (status_outdated(&proving->found, max_u64(now_ms, proving->applied_ms)))
         return fail(diag, TALLY_E_BUSY, "the answer may have changed since this checkpoint");
     *ret_answer = proving->found.eligibility.answer;
     ret_answer->check.size = size;
-    return ledger_prove_notes(state_tree, size, &proving->notes, arena, ret_extra, diag);
+    *ret_notes = &proving->notes;
+    return TALLY_OK;
 }

@@ -1,5 +1,5 @@
 /* check - What the node's eligibility queries (ledger/ledger.h) share: facts about endpoints,
- * answers, proofs of entries and consistent reads. Thread-safe if each thread has its own
+ * answers and consistent reads. Thread-safe if each thread has its own
  * arena. */
 #ifndef ANSWERS_CHECK_H
 #define ANSWERS_CHECK_H
@@ -36,17 +36,6 @@ TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *a
                                             const struct eligibility_question *question,
                                             struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
-
-/* ---- proofs of entries ---- */
-
-/* Prove that the state tree at `size` records contained the entries in
- * `notes`. They may have changed since. Errors: as ledger_prove_check(). */
-struct status_notes;
-TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
-                                                  const struct status_notes *notes,
-                                                  struct arena *arena,
-                                                  struct proof_extra *extra,
-                                                  struct tally_diag *diag);
 
 /* ---- consistent reads ---- */
 

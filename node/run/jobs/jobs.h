@@ -18,6 +18,7 @@
 #include "formats/receipt/recovery_proof.h"
 #include "formats/record/block.h"
 #include "ledger/ledger.h"
+#include "run/jobs/proof_cache.h"
 #include "store/store.h"
 
 /* ---- verify.c -------------------------------------------------------------------------- */
@@ -116,9 +117,9 @@ TALLY_NODISCARD enum tally_err job_receipt(struct store *store, uint64_t index,
                                            struct ledger_leaf *leaf, struct bytes *ret_proof,
                                            struct tally_diag *diag);
 /* The answer to a check as of a published checkpoint, with its proof file. Errors: as
- * ledger_prove_check(). */
+ * ledger_note_check() and ledger_prove_notes(). */
 TALLY_NODISCARD enum tally_err
-job_prove_check(struct store *store, struct state_tree *state_tree,
+job_prove_check(struct store *store, struct state_tree *state_tree, struct proof_cache *cache,
                 const struct tally_question *question, struct bytes checkpoint, uint64_t now_ms,
                 struct arena *arena, struct tally_answer *ret_answer, struct tally_diag *diag);
 /* How many records are about a subject, as of a published checkpoint: the proof file. Errors:

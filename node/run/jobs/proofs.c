@@ -109,21 +109,33 @@ enum tally_err job_receipt(struct store *store, uint64_t index, struct bytes che
 }
 
 enum tally_err job_prove_check(struct store *store, struct state_tree *state_tree,
-                               const struct tally_question *question, struct bytes checkpoint,
-                               uint64_t now_ms, struct arena *arena,
+                               struct proof_cache *cache, const struct tally_question *question,
+                               struct bytes checkpoint, uint64_t now_ms, struct arena *arena,
                                struct tally_answer *ret_answer, struct tally_diag *diag)
 {
     struct proof_extra shown = {.shown_count = 0};
     struct ledger_leaf leaf = {.block = 0};
+    const struct status_notes *notes = NULL;
     struct bytes proof = {0};
     uint64_t size = 0;
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
     if (err == TALLY_OK)
-        err = ledger_prove_check(store, state_tree, arena, question, size, now_ms, ret_answer,
-                                 &shown, diag);
-    if (err == TALLY_OK)
-        err = make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf, &proof, diag);
+        err = ledger_note_check(store, arena, question, size, now_ms, ret_answer, &notes, diag);
+    if (err != TALLY_OK) return err;
+    const struct tally_hash key = proof_cache_key(checkpoint, notes);
+    struct buffer *cached = proof_cache_get(cache, &key);
+
+    if (cached != NULL) {
+        proof = arena_copy(arena, buffer_bytes(cached));
+        buffer_release(cached);
+        if (proof.data == NULL) return TALLY_E_NO_MEMORY;
+    } else {
+        err = ledger_prove_notes(state_tree, size, notes, arena, &shown, diag);
+        if (err == TALLY_OK)
+            err = make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf, &proof, diag);
+        if (err == TALLY_OK) proof_cache_put(cache, &key, proof);
+    }
     ret_answer->check.proof = (struct tally_bytes){proof.data, proof.size};
     return err;
 }

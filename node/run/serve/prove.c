@@ -1,131 +1,18 @@
 /* Serves receipts and status proofs.
  *
  * A proof needs a published checkpoint, so each request has two halves: one that asks the loop
- * to wait for a suitable checkpoint, and one that builds the response from it. The cache keeps
- * proofs by the hash of their request. They are all for one checkpoint, and the cache is
- * bounded in items and in bytes. */
-#include "run/serve/prove.h"
-
-#include <pthread.h>
-#include <stdlib.h>
-
-#include "base/alloc.h"
+ * to wait for a suitable checkpoint, and one that builds the response from it. 
+ *
+ * On a busy ledger nearly every check would meet a new checkpoint, which costs the node a proof
+ * and the client its signatures. A client may therefore accept an earlier one. Invariant: a
+ * proof contains exactly the entries that the node read from its current state after the read
+ * round, so its answer is the current one, whichever checkpoint it is for. */
 #include "base/fail.h"
 #include "base/os/clock.h"
-#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "run/run_internal.h"
 
-/* ---- the cache ---- */
-
-enum {
-    ITEMS_MAX = 4096,
-    SLOTS = 2 * ITEMS_MAX, /* a power of two; a search therefore always meets a free slot */
-    SIZE_MAX_TOTAL = 8 << 20,
-};
-
-struct item {
-    struct tally_hash request;
-    struct buffer *answer;
-    uint64_t until_ms;
-    uint16_t slot;
-};
-
-struct proof_cache {
-    pthread_mutex_t lock;
-    struct buffer *checkpoint; /* of all items; NULL while there are none */
-    size_t count, size;        /* items, and bytes of their answers */
-    uint16_t slots[SLOTS];     /* 1 + the position of an item; 0: free */
-    struct item items[ITEMS_MAX];
-};
-
-struct proof_cache *proof_cache_open(void)
-{
-    struct proof_cache *cache = calloc(1, sizeof *cache);
-
-    ALLOCATED(cache != NULL);
-    pthread_mutex_init(&cache->lock, NULL);
-    return cache;
-}
-
-static void clear_cache(struct proof_cache *cache)
-{
-    for (size_t i = 0; i < cache->count; i++) {
-        cache->slots[cache->items[i].slot] = 0;
-        buffer_release(cache->items[i].answer);
-    }
-    buffer_release(cache->checkpoint);
-    cache->checkpoint = NULL;
-    cache->count = cache->size = 0;
-}
-
-void proof_cache_close(struct proof_cache *cache)
-{
-    if (cache == NULL) return;
-    clear_cache(cache);
-    pthread_mutex_destroy(&cache->lock);
-    free(cache);
-}
-
-static bool is_for(const struct proof_cache *cache, struct bytes checkpoint)
-{
-    return cache->checkpoint != NULL &&
-           bytes_equal(buffer_bytes(cache->checkpoint), checkpoint);
-}
-
-/* Returns the request's slot, or the free one that it would take. */
-static uint16_t find_slot(const struct proof_cache *cache, const struct tally_hash *request)
-{
-    uint32_t slot = ((uint32_t)request->bytes[0] << 8 | request->bytes[1]) % SLOTS;
-
-    while (cache->slots[slot] != 0 &&
-           !hash_equal(&cache->items[cache->slots[slot] - 1].request, request))
-        slot = (slot + 1) % SLOTS;
-    return (uint16_t)slot;
-}
-
-struct buffer *proof_cache_get(struct proof_cache *cache, struct bytes checkpoint,
-                               struct bytes request, uint64_t now_ms)
-{
-    struct buffer *answer = NULL;
-    struct tally_hash hash;
-
-    hash_sha256(request.data, request.size, &hash);
-    pthread_mutex_lock(&cache->lock);
-    const uint16_t number =
-        is_for(cache, checkpoint) ? cache->slots[find_slot(cache, &hash)] : 0;
-
-    if (number != 0 && now_ms < cache->items[number - 1].until_ms)
-        answer = buffer_hold(cache->items[number - 1].answer);
-    pthread_mutex_unlock(&cache->lock);
-    return answer;
-}
-
-void proof_cache_put(struct proof_cache *cache, struct bytes checkpoint, struct bytes request,
-                     struct buffer *answer, uint64_t until_ms)
-{
-    const size_t size = buffer_bytes(answer).size;
-    struct tally_hash hash;
-
-    hash_sha256(request.data, request.size, &hash);
-    pthread_mutex_lock(&cache->lock);
-    if (!is_for(cache, checkpoint) || cache->count == ITEMS_MAX ||
-        cache->size + size > SIZE_MAX_TOTAL) {
-        clear_cache(cache);
-        cache->checkpoint = buffer_copy(checkpoint);
-        ALLOCATED(cache->checkpoint != NULL);
-    }
-    const uint16_t slot = find_slot(cache, &hash);
-
-    if (cache->slots[slot] == 0) {
-        cache->items[cache->count++] = (struct item){hash, buffer_hold(answer), until_ms, slot};
-        cache->slots[slot] = (uint16_t)cache->count;
-        cache->size += size;
-    }
-    pthread_mutex_unlock(&cache->lock);
-}
-
-/* ---- receipts and status proofs ---- */
+/* ---- receipts ---- */
 
 /* The limit on proof bytes in one answer. The last proof may exceed it by up to
  * LIMIT_PROOF_FILE_SIZE. */
@@ -241,46 +128,47 @@ void serve_prove_status_proof(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
 }
 
+static enum tally_err prove_check(struct run *run, struct served_request *request,
+                                  struct bytes checkpoint, struct rpc_response *response,
+                                  struct tally_diag *diag)
+{
+    return job_prove_check(run->store, ledger_state_tree(run->ledger), run->proofs,
+                           &request->rpc.question, checkpoint, clock_wall_ms(), request->arena,
+                           &response->answer, diag);
+}
+
+/* Returns false unless the shared checkpoint proves a yes. A no always gets the newest one,
+ * because clients refuse any yes that is older than a no. */
+static bool answer_from_shared(struct run *run, struct served_request *request)
+{
+    struct buffer *shared = proof_cache_shared(run->proofs, clock_monotonic_ms());
+    struct rpc_response response = {.kind = RPC_CHECK};
+    const bool proven =
+        shared != NULL &&
+        prove_check(run, request, buffer_bytes(shared), &response, NULL) == TALLY_OK &&
+        response.answer.check.answer == TALLY_OK &&
+        response.answer.check.size >= request->rpc.earlier_size_min;
+
+    if (proven) serve_answer_proofs(run, request, buffer_bytes(shared), &response);
+    buffer_release(shared);
+    return proven;
+}
+
 bool serve_prove_after_read(struct run *run, struct served_request *request,
                             const struct node_action *read)
 {
     uint32_t level = 0;
 
     if (request->rpc.kind != RPC_CHECK || !request->rpc.question.check.proof ||
-        !job_checkpoint_is_current(run->store, read) || request->rpc.cosignatures_min > 0 ||
+        request->rpc.cosignatures_min > 0)
+        return false;
+    if (request->rpc.earlier_size_min > 0 && answer_from_shared(run, request)) return true;
+    if (!job_checkpoint_is_current(run->store, read) ||
         read->answer_wait.boundary_ms + YOUNG_MS < clock_wall_ms() ||
         ledger_read_level(run->store, &level, NULL) != TALLY_OK || level < LEVEL_STATUS_PROOFS)
         return false;
     serve_prove_status_proof_answer(run, request, buffer_bytes(read->answer_wait.checkpoint));
     return true;
-}
-
-/* A proof is cached only if no deadline changes its answer while its checkpoint is young. */
-static enum tally_err prove_check(struct run *run, struct served_request *request,
-                                  struct bytes checkpoint, struct rpc_response *response,
-                                  struct tally_diag *diag)
-{
-    struct state_tree *state_tree = ledger_state_tree(run->ledger);
-    const struct tally_question *question = &request->rpc.question;
-    const struct bytes key = client_request_bytes(request->client);
-    const uint64_t now_ms = clock_wall_ms(), until_ms = now_ms + YOUNG_MS;
-    struct buffer *encoded = proof_cache_get(run->proofs, checkpoint, key, now_ms);
-    enum tally_err err;
-
-    if (encoded != NULL) {
-        err = rpc_response_decode(buffer_bytes(encoded), request->arena, response, diag);
-        buffer_release(encoded);
-        return err;
-    }
-    err = job_prove_check(run->store, state_tree, question, checkpoint, until_ms,
-                          request->arena, &response->answer, diag);
-    if (err == TALLY_E_BUSY)
-        return job_prove_check(run->store, state_tree, question, checkpoint, now_ms,
-                               request->arena, &response->answer, diag);
-    if (err == TALLY_OK && rpc_response_encode(response, &encoded, NULL) == TALLY_OK)
-        proof_cache_put(run->proofs, checkpoint, key, encoded, until_ms);
-    buffer_release(encoded);
-    return err;
 }
 
 static enum tally_err prove_status_proof(struct run *run, struct served_request *request,
@@ -291,6 +179,8 @@ static enum tally_err prove_status_proof(struct run *run, struct served_request 
     struct bytes proof = {0};
     enum tally_err err;
 
+    if (request->rpc.fresh && request->rpc.earlier_size_min > 0)
+        proof_cache_share(run->proofs, checkpoint, clock_monotonic_ms());
     if (request->rpc.kind == RPC_CHECK)
         return prove_check(run, request, checkpoint, response, diag);
     err = job_prove_subject(run->store, state_tree, request->rpc.subject, checkpoint,

@@ -47,8 +47,8 @@ TALLY_NODISCARD enum tally_err serve_find_subject(struct run *run,
                                                   struct rpc_response *response,
                                                   struct tally_diag *diag);
 void serve_prove_status_proof(struct run *run, struct served_request *request);
-/* Answer a check with a proof from the checkpoint of its read, if that is young enough. Returns
- * false, having done nothing, for any other request. */
+/* Answer a check with a proof from the shared checkpoint, or from that of its read if that is
+ * young enough. Returns false, having done nothing, for any other request. */
 bool serve_prove_after_read(struct run *run, struct served_request *request,
                             const struct node_action *read);
 void serve_prove_status_proof_answer(struct run *run, struct served_request *request,

@@ -201,3 +201,17 @@ struct tally_hash ledger_run_contents(struct store *store)
     hash_finish(&state, &hash);
     return hash;
 }
+
+enum tally_err ledger_run_prove(struct ledger_run *run, struct arena *arena,
+                                const struct tally_question *question, uint64_t size,
+                                uint64_t now_ms, struct tally_answer *ret_answer,
+                                struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    const struct status_notes *notes = NULL;
+    const enum tally_err err =
+        ledger_note_check(run->store, arena, question, size, now_ms, ret_answer, &notes, diag);
+
+    if (err != TALLY_OK) return err;
+    return ledger_prove_notes(ledger_state_tree(run->ledger), size, notes, arena, ret_extra,
+                              diag);
+}

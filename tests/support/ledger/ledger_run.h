@@ -52,4 +52,10 @@ void ledger_run_audit(struct ledger_run *run);
 struct tally_hash ledger_run_family(struct store *store, enum store_family family);
 struct tally_hash ledger_run_contents(struct store *store);
 
+/* ledger_note_check(), and then ledger_prove_notes(). */
+enum tally_err ledger_run_prove(struct ledger_run *run, struct arena *arena,
+                                const struct tally_question *question, uint64_t size,
+                                uint64_t now_ms, struct tally_answer *ret_answer,
+                                struct proof_extra *ret_extra, struct tally_diag *diag);
+
 #endif

@@ -56,8 +56,8 @@ struct tally_answer status_run_answer(struct ledger_run *run,
     struct bytes file;
 
     end_checkpoint(run);
-    must(ledger_prove_check(run->store, ledger_state_tree(run->ledger), run->fixture.arena,
-                            question, run->result.size, 0, &answer, &shown, &diag),
+    must(ledger_run_prove(run, run->fixture.arena, question, run->result.size, 0, &answer,
+                          &shown, &diag),
          &diag);
     file = status_run_file(run, &shown);
     answer.check.proof = (struct tally_bytes){file.data, file.size};

@@ -208,9 +208,8 @@ START_TEST(a_deadline_passes_without_a_record)
     ck_assert_int_eq(verify_at(&answer, end_ms - 1), TALLY_OK);
     ck_assert_int_eq(verify_at(&answer, end_ms), TALLY_E_STALE);
     /* The node does not serve that checkpoint's yes any more. */
-    ck_assert_int_eq(ledger_prove_check(run->store, ledger_state_tree(run->ledger),
-                                        run->fixture.arena, &question, answer.check.size,
-                                        end_ms, &again, &shown, NULL),
+    ck_assert_int_eq(ledger_run_prove(run, run->fixture.arena, &question, answer.check.size,
+                                      end_ms, &again, &shown, NULL),
                      TALLY_E_BUSY);
     run->chain.time_ms = end_ms - 1;
     cli_serving_ask(0, CHECK "adapter");

@@ -51,14 +51,15 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
 
 static const struct tally_answer *cosigned_answer; /* NULL: the node does not wait */
 
-static enum tally_err answer_cosigned(struct tally_client *client,
-                                      const struct tally_question *question,
-                                      uint32_t cosignatures_min,
-                                      const struct tally_answer **ret_answer,
-                                      struct tally_diag *diag)
+static enum tally_err answer_proven(struct tally_client *client,
+                                    const struct tally_question *question,
+                                    struct proof_terms terms,
+                                    const struct tally_answer **ret_answer,
+                                    struct tally_diag *diag)
 {
-    ck_assert_uint_gt(cosignatures_min, 0);
-    if (cosigned_answer == NULL) return answer(client, question, ret_answer, diag);
+    ck_assert_uint_eq(terms.earlier_size_min, 0);
+    if (cosigned_answer == NULL || terms.cosignatures_min == 0)
+        return answer(client, question, ret_answer, diag);
     *ret_answer = cosigned_answer;
     return TALLY_OK;
 }
@@ -71,7 +72,7 @@ static void free_result(const void *result)
 static const struct cluster_calls calls = {.open = open_node,
                                            .close = close_node,
                                            .answer = answer,
-                                           .answer_cosigned = answer_cosigned,
+                                           .answer_proven = answer_proven,
                                            .free_result = free_result};
 
 static struct tally_answer prove(const char *model, uint64_t minutes_ago)

@@ -288,9 +288,8 @@ START_TEST(a_restart_behind_an_empty_block)
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     ck_assert_uint_eq(ledger_size(run.run.ledger), size);
     ledger_run_restart(&run.run);
-    ck_assert_int_eq(ledger_prove_check(run.run.store, ledger_state_tree(run.run.ledger),
-                                        run.run.fixture.arena, &question, size, 0, &answer,
-                                        &shown, NULL),
+    ck_assert_int_eq(ledger_run_prove(&run.run, run.run.fixture.arena, &question, size, 0,
+                                      &answer, &shown, NULL),
                      TALLY_OK);
 }
 END_TEST

@@ -273,9 +273,8 @@ START_TEST(a_node_cannot_change_the_entries)
     open_level(LEVEL_ENDPOINTS);
     ck_assert(start(0, 0));
     (void)prove(question.check);
-    ck_assert_int_eq(ledger_prove_check(run.run.store, ledger_state_tree(run.run.ledger),
-                                        run.run.fixture.arena, &question, run.run.result.size,
-                                        0, &answer, &extra, NULL),
+    ck_assert_int_eq(ledger_run_prove(&run.run, run.run.fixture.arena, &question,
+                                      run.run.result.size, 0, &answer, &extra, NULL),
                      TALLY_OK);
     for (uint32_t i = 0; i < extra.shown_count; i++) {
         struct shown_entry items[PROOF_EXTRA_SHOWN_MAX];
