@@ -12,6 +12,7 @@ enum {
     PROBES = 4, /* a key is in one of this many consecutive slots */
     DATA_SIZE = 3 << 20,
     ITEM_SIZE_MAX = 16 * 1024, /* of a key and its value */
+    PUTS_MAX = 256,            /* a larger write empties the cache, which costs it nothing */
     ABSENT = UINT16_MAX,       /* as the size of a value */
 };
 
@@ -24,6 +25,7 @@ struct slot {
 struct read_cache {
     pthread_mutex_t lock;
     uint64_t epoch;  /* grows whenever the cache is emptied */
+    uint64_t ended;  /* writes */
     uint32_t writes; /* in progress */
     uint32_t used;   /* bytes of `data` */
     struct slot slots[SLOTS + PROBES];
@@ -53,27 +55,19 @@ static void empty(struct read_cache *cache)
     cache->used = 0;
 }
 
-void read_cache_begin_write(struct read_cache *cache)
-{
-    pthread_mutex_lock(&cache->lock);
-    cache->writes++;
-    empty(cache);
-    pthread_mutex_unlock(&cache->lock);
-}
-
-void read_cache_end_write(struct read_cache *cache)
-{
-    pthread_mutex_lock(&cache->lock);
-    cache->writes--;
-    empty(cache);
-    pthread_mutex_unlock(&cache->lock);
-}
-
 struct lookup {
     enum store_family family;
     struct bytes key;
     uint32_t home; /* its first slot */
 };
+
+static struct lookup lookup_of(enum store_family family, struct bytes key)
+{
+    uint8_t hash[8];
+
+    hash_short(family, key.data, key.size, hash);
+    return (struct lookup){family, key, ((uint32_t)hash[0] << 8 | hash[1]) % SLOTS};
+}
 
 static bool has_key(const struct read_cache *cache, const struct slot *slot,
                     const struct lookup *lookup)
@@ -82,6 +76,31 @@ static bool has_key(const struct read_cache *cache, const struct slot *slot,
 
     return slot->epoch == cache->epoch && item[0] == lookup->family &&
            bytes_equal(bytes_of(item + 1, slot->key_size), lookup->key);
+}
+
+void read_cache_begin_write(struct read_cache *cache, const struct store_put *puts,
+                            size_t count)
+{
+    pthread_mutex_lock(&cache->lock);
+    cache->writes++;
+    if (puts == NULL || count > PUTS_MAX) empty(cache);
+    for (size_t i = 0; puts != NULL && i < count && cache->used > 0; i++) {
+        const struct lookup lookup = lookup_of(puts[i].family, puts[i].key);
+        struct slot *slots = &cache->slots[lookup.home];
+
+        /* A key behind a slot that became free can have been stored twice. */
+        for (int k = 0; k < PROBES; k++)
+            if (has_key(cache, &slots[k], &lookup)) slots[k].epoch = 0;
+    }
+    pthread_mutex_unlock(&cache->lock);
+}
+
+void read_cache_end_write(struct read_cache *cache)
+{
+    pthread_mutex_lock(&cache->lock);
+    cache->writes--;
+    cache->ended++;
+    pthread_mutex_unlock(&cache->lock);
 }
 
 /* Returns the key's slot, or else a free one, or else the one to replace. */
@@ -132,13 +151,10 @@ enum tally_err read_cache_get(struct read_cache *cache, read_cache_source *sourc
                               struct store *store, enum store_family family, struct bytes key,
                               struct store_value *ret_value, struct tally_diag *diag)
 {
-    uint8_t hash[8];
-
-    hash_short(family, key.data, key.size, hash);
-    const struct lookup lookup = {family, key, ((uint32_t)hash[0] << 8 | hash[1]) % SLOTS};
+    const struct lookup lookup = lookup_of(family, key);
 
     pthread_mutex_lock(&cache->lock);
-    const uint64_t epoch = cache->epoch;
+    const uint64_t ended = cache->ended;
     const struct slot *slot = find(cache, &lookup);
     const bool known = has_key(cache, slot, &lookup);
     enum tally_err err = known ? copy_value(cache, slot, ret_value) : TALLY_OK;
@@ -148,7 +164,7 @@ enum tally_err read_cache_get(struct read_cache *cache, read_cache_source *sourc
     err = source(store, family, key, ret_value, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
     pthread_mutex_lock(&cache->lock);
-    if (cache->epoch == epoch && cache->writes == 0)
+    if (cache->ended == ended && cache->writes == 0)
         keep(cache, &lookup, err == TALLY_OK ? ret_value : NULL);
     pthread_mutex_unlock(&cache->lock);
     return err;

@@ -1,9 +1,10 @@
-/* read_cache - Keeps the small values that were read from a database since its last write.
+/* read_cache - Keeps the small values that were read from a database.
  *
  * Every check reads the same governance entries and tree nodes, and a lookup in RocksDB costs
  * many times as much as one here. Invariant: the cache returns exactly what the database would
- * return at that moment. Each write therefore empties it, and it takes no value whose read may
- * have overlapped a write. It needs 4 MiB, and starts again when it is full. Thread-safe. */
+ * return at that moment. Each write therefore removes its keys first, and the cache takes no
+ * value whose read may have overlapped a write. It needs 4 MiB, and starts again when it is
+ * full. Thread-safe. */
 #ifndef STORE_READ_CACHE_H
 #define STORE_READ_CACHE_H
 
@@ -15,8 +16,10 @@ struct read_cache;
 struct read_cache *read_cache_open(void);
 void read_cache_close(struct read_cache *cache); /* NULL is accepted */
 
-/* Call these before and after every change of the database. */
-void read_cache_begin_write(struct read_cache *cache);
+/* Call these before and after every change of the database. If `puts` is NULL, any key may
+ * change. */
+void read_cache_begin_write(struct read_cache *cache, const struct store_put *puts,
+                            size_t count);
 void read_cache_end_write(struct read_cache *cache);
 
 /* Reads a key from the database, like store_get(). */

@@ -251,10 +251,11 @@ static struct bytes put_key(uint64_t number, uint8_t ret_key[PUT_KEY_SIZE])
 
 /* Every change to a family of enum store_family must go through here. */
 static enum tally_err write_derived(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
+                                    const struct store_put *puts, size_t puts_count,
                                     const rocksdb_writeoptions_t *options, const char *doing,
                                     struct tally_diag *diag)
 {
-    read_cache_begin_write(self->read_cache);
+    read_cache_begin_write(self->read_cache, puts, puts_count);
     const enum tally_err err = write_batch(self, batch, options, doing, diag);
 
     read_cache_end_write(self->read_cache);
@@ -283,7 +284,8 @@ static enum tally_err put_rocksdb(struct store *store, const struct store_put *p
                                       puts[i].value.size);
         }
     }
-    return write_derived(self, batch, number % PUT_SLOTS == 0 ? self->synced : self->unsynced,
+    return write_derived(self, batch, puts, puts_count,
+                         number % PUT_SLOTS == 0 ? self->synced : self->unsynced,
                          "cannot write derived data", diag);
 }
 
@@ -301,7 +303,8 @@ static enum tally_err clear_rocksdb(struct store *store, struct tally_diag *diag
     for (int i = 0; i < STORE_FAMILIES; i++)
         rocksdb_writebatch_delete_range_cf(batch, self->families[STORE_FIRST_FAMILY + i], "", 0,
                                            last, sizeof last);
-    return write_derived(self, batch, self->synced, "cannot delete derived data", diag);
+    return write_derived(self, batch, NULL, 0, self->synced, "cannot delete derived data",
+                         diag);
 }
 
 /* The value of a key of any family. Errors: as store_get. */
@@ -407,7 +410,7 @@ static void forget_rocksdb(struct store *store)
 {
     const size_t capacity = rocksdb_cache_get_capacity(rocks(store)->cache);
 
-    read_cache_begin_write(rocks(store)->read_cache);
+    read_cache_begin_write(rocks(store)->read_cache, NULL, 0);
     rocksdb_cache_set_capacity(rocks(store)->cache, 0);
     rocksdb_cache_set_capacity(rocks(store)->cache, capacity);
     read_cache_end_write(rocks(store)->read_cache);

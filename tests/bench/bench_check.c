@@ -8,9 +8,9 @@
  * manifest roots of 32 bytes each. Checks ask for each in turn whether it may run in
  * `production`, and fail unless the answer is yes and, for `proof`, verified. KEYFILE signs the
  * appends for the ledger LEDGER_ID (hex); for `denied`, its principal must have no role. The
- * program prints one line of JSON. The time starts when all clients are connected. If
- * BENCH_NODES has the process ids of the nodes, it also reports their processor time for each
- * request. */
+ * one client of `note` annotates the checked versions in turn. The program prints one line of
+ * JSON. The time starts when all clients are connected. If BENCH_NODES has the process ids of
+ * the nodes, it also reports their processor time for each request. */
 #include <arpa/inet.h>
 #include <poll.h>
 #include <pthread.h>
@@ -33,11 +33,11 @@ enum { ROOTS_MAX = 1 << 20 };
 enum { CLIENTS_MAX = 1024, SAMPLES_MAX = 4 << 20, EVENT_SIZE = 1024 };
 enum { MEDIUM_EVENTS = 64, BATCH_EVENTS = 900 };
 
-enum load { CHECK, PROOF, APPEND, MEDIUM, BATCH, DENIED, FORGED, LOG, PROVE, LOADS };
-static const char *const loads[LOADS] = {"check",  "proof",  "append", "medium", "batch",
-                                         "denied", "forged", "log",    "prove"};
+enum load { CHECK, PROOF, APPEND, NOTE, MEDIUM, BATCH, DENIED, FORGED, LOG, PROVE, LOADS };
+static const char *const loads[LOADS] = {"check", "proof",  "append", "note", "medium",
+                                         "batch", "denied", "forged", "log",  "prove"};
 
-/* Constant while the threads run. */
+/* Constant while the threads run, except that `note` replaces the event. */
 static enum load load;
 static uint64_t duration_us, pause_ms;
 static struct sockaddr_in source = {.sin_family = AF_INET};
@@ -71,11 +71,16 @@ static void must(enum tally_err err, const struct tally_diag *diag)
     _exit((int)err);
 }
 
+static size_t next_root(void)
+{
+    return atomic_fetch_add(&asked, 1) % (roots.size / TALLY_HASH_BYTES);
+}
+
 /* Ask as `tally check` does: without a trust file for CHECK, and with one for PROOF. `size` is
  * that of the client's last verified checkpoint. */
 static enum tally_err ask(struct tally_client *client, uint64_t *size, struct tally_diag *diag)
 {
-    const size_t number = atomic_fetch_add(&asked, 1) % (roots.size / TALLY_HASH_BYTES);
+    const size_t number = next_root();
     const struct tally_question question = {
         .check = {.manifest_root = roots.data + number * TALLY_HASH_BYTES,
                   .environment = "production"}};
@@ -126,6 +131,13 @@ static enum tally_err append(struct tally_client *client, struct arena *arena,
 
     if (load != FORGED || batch->data == NULL) {
         arena_reset(arena, 0);
+        if (load == NOTE) {
+            const char *version = arena_printf(arena, "model/scorer%zu/version/1", next_root());
+
+            must(bench_event(&key, &ledger_id, version, EVENT_SIZE, arena, &event, &id_offset,
+                             diag),
+                 diag);
+        }
         *batch = make_batch(load == BATCH    ? BATCH_EVENTS
                             : load == MEDIUM ? MEDIUM_EVENTS
                                              : 1,

@@ -20,6 +20,7 @@ APPEND_PAUSE_MS = 10  # of the one client that appends beside verified checks
 ETCD_PLAIN, ETCD_TLS = "etcd: linearizable read without TLS", "etcd: linearizable read"
 UNVERIFIED, VERIFIED = "Tally: unverified check", "Tally: verified check"
 CHANGING = "Tally: verified check, during appends"
+ANNOTATED = "Tally: verified check, during notes on the checked versions"
 FLOODER, OTHER = "127.0.0.2", "127.0.0.3"  # source addresses
 PROBE_CLIENTS, PROBE_PAUSE_MS = 2, 5
 HEAD_START_S = 2  # in which a flood connects
@@ -57,9 +58,9 @@ class Gate:
         check(figures["failed"] == 0, f"{figures['failed']} checks failed")
         return figures
 
-    def checks_beside_appends(self, seconds: int) -> Figures:
+    def checks_beside_appends(self, what: str, seconds: int) -> Figures:
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            appends = pool.submit(self.load, self.urls(), "append", FLOODER, 1, seconds + HEAD_START_S, APPEND_PAUSE_MS)
+            appends = pool.submit(self.load, self.urls(), what, FLOODER, 1, seconds + HEAD_START_S, APPEND_PAUSE_MS)
             return {**self.checks("proof", seconds), "appends_per_second": appends.result()["requests_per_second"]}
 
 
@@ -119,7 +120,8 @@ def beside_etcd(rounds: int, seconds: int, artifacts: int) -> dict[str, list[Fig
             VERIFIED: partial(gate.checks, "proof"),
             ETCD_TLS: partial(read_etcd, [url for url in etcd if url.startswith("https:")]),
             UNVERIFIED: partial(gate.checks, "check"),
-            CHANGING: gate.checks_beside_appends,
+            CHANGING: partial(gate.checks_beside_appends, "append"),
+            ANNOTATED: partial(gate.checks_beside_appends, "note"),
         }
         found: dict[str, list[Figures]] = {title: [] for title in loads}
         for number in range(1, rounds + 1):

@@ -25,11 +25,18 @@ static size_t size_of(uint32_t key)
     return (size_t)key * 7919 % VALUE_SIZE_MAX;
 }
 
-/* Begins a write, changes the key, or ends the write. */
+/* Begins a write, changes its key, or ends the write. */
 static void write_step(uint32_t family, uint32_t key)
 {
-    if (!writing) read_cache_begin_write(cache);
-    if (random_below(2) == 0) versions[family][key]++;
+    static uint32_t *written;
+    const struct store_put put = {.family = (enum store_family)family,
+                                  .key = bytes_of(&key, sizeof key)};
+
+    if (!writing) {
+        written = &versions[family][key];
+        read_cache_begin_write(cache, random_below(8) == 0 ? NULL : &put, 1);
+    }
+    if (random_below(2) == 0) (*written)++;
     writing = random_below(2) == 0;
     if (!writing) read_cache_end_write(cache);
 }
@@ -99,6 +106,36 @@ START_TEST(returns_what_the_source_has)
 }
 END_TEST
 
+/* Returns true if the cache had to read the key, which has no value. */
+static bool misses(uint32_t number)
+{
+    const uint32_t key[] = {0, number}, before = reads;
+    struct store_value value;
+
+    (void)!read_cache_get(cache, source, NULL, (enum store_family)0, bytes_of(key, sizeof key),
+                          &value, NULL);
+    return reads > before;
+}
+
+/* With this many keys, neighbours displace each other. */
+START_TEST(a_write_removes_its_key_and_keeps_others)
+{
+    enum { CROWD = 30000, STEPS = 20 * CROWD };
+    static bool written[CROWD];
+
+    for (int step = 0; step < STEPS; step++) {
+        const uint32_t key[] = {0, random_below(CROWD)}, read = random_below(CROWD);
+
+        if (!misses(read) && written[read]) ck_abort_msg("step %d", step);
+        written[read] = false;
+        read_cache_begin_write(cache, &(struct store_put){.key = bytes_of(key, sizeof key)}, 1);
+        read_cache_end_write(cache);
+        written[key[1]] = true;
+    }
+    ck_assert_uint_lt(reads, STEPS * 2 / 3);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("read_cache");
@@ -106,6 +143,7 @@ int main(void)
 
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, returns_what_the_source_has, 0, 4);
+    tcase_add_test(tests, a_write_removes_its_key_and_keeps_others);
     suite_add_tcase(suite, tests);
     return check_main(suite);
 }

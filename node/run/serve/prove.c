@@ -1,7 +1,7 @@
 /* Serves receipts and status proofs.
  *
  * A proof needs a published checkpoint, so each request has two halves: one that asks the loop
- * to wait for a suitable checkpoint, and one that builds the response from it. 
+ * to wait for a suitable checkpoint, and one that builds the response from it.
  *
  * On a busy ledger nearly every check would meet a new checkpoint, which costs the node a proof
  * and the client its signatures. A client may therefore accept an earlier one. Invariant: a

@@ -1,6 +1,6 @@
-/* Goal: whichever checkpoint a node proves a check with, and whatever its cache holds, the proof
- * gives the answer of the current state. Method: seeded histories, after each step of which
- * every question is proven with every checkpoint so far. */
+/* Goal: whichever checkpoint a node proves a check with, and whatever its cache holds, the
+ * proof gives the answer of the current state. Method: seeded histories, after each step of
+ * which every question is proven with every checkpoint so far. */
 #include <check.h>
 #include <stdlib.h>
 #include <tally/status.h>
