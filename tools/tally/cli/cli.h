@@ -22,7 +22,7 @@
 
 #include "base/arena.h"
 #include "base/count.h"
-#include "output/output.h"
+#include "output/out.h"
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */
@@ -156,6 +156,11 @@ bool cli_parse_duration(const struct cli_option *option, const char *text, uint6
 #define cli_fail(cli, ...)  output_fail((cli)->output, __VA_ARGS__)
 #define cli_failf(cli, ...) output_failf((cli)->output, __VA_ARGS__)
 #define cli_note(cli, ...)  output_note((cli)->output, __VA_ARGS__)
+/* Prints why the command refuses its input, and yields TALLY_E_INVALID. */
+#define cli_invalid(cli, ...) cli_failf(cli, TALLY_E_INVALID, __VA_ARGS__)
+/* Abbreviations of out_line(), and of out_json() for the arguments of json_pack(). */
+#define cli_line(cli, ...) out_line((cli)->output, __VA_ARGS__)
+#define cli_json(cli, ...) out_json((cli)->output, json_pack(__VA_ARGS__))
 /* Prints why a command line is invalid, and yields the status CLI_USAGE. */
 #define cli_usage(cli, ...) (cli_note(cli, __VA_ARGS__), (enum tally_err)CLI_USAGE)
 

@@ -93,13 +93,14 @@ enum tally_err cli_time(struct cli *cli, const char *name, uint64_t *ret_time_ms
     if (duration_parse(text, &ms))
         ms += now_ms;
     else if (!moment_parse(text, &ms))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--%s=%s: the value must be a date such as 2027-12-31, or a duration "
-                         "from now such as 400d",
-                         name, text);
+        return cli_invalid(
+            cli,
+            "--%s=%s: the value must be a date such as 2027-12-31, or a duration "
+            "from now such as 400d",
+            name, text);
     if (ms <= now_ms)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--%s=%s is in the past; give a time in the future", name, text);
+        return cli_invalid(cli, "--%s=%s is in the past; give a time in the future", name,
+                           text);
     *ret_time_ms = ms;
     return TALLY_OK;
 }

@@ -107,9 +107,8 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
         if (name[0] == '\0' || (only != NULL && strcmp(name, only) != 0)) continue;
         if (workflow_subject(&(struct command_context){0}, "version", SUBJECT_VERSION, version,
                              subject) != TALLY_OK)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "line %u of the list: '%.200s' is not MODEL/VERSION", line->line,
-                             version);
+            return cli_invalid(cli, "line %u of the list: '%.200s' is not MODEL/VERSION",
+                               line->line, version);
         const char *key = arena_printf(cli->arena, "%s %s", subject, name);
         struct row *row = key == NULL ? NULL : MAP_PUT(cli->arena, &list->rows, key);
 
@@ -142,10 +141,10 @@ static enum tally_err read_rows(struct list *list)
                    environment = column_of(&header, "environment", &environments);
 
     if (versions != 1 || environments > 1 || (environments == 0 && given == NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%s: the first row must name one column 'version', and one column "
-                         "'environment' unless --environment is given",
-                         path);
+        return cli_invalid(cli,
+                           "%s: the first row must name one column 'version', and one column "
+                           "'environment' unless --environment is given",
+                           path);
     for (uint32_t i = 1; err == TALLY_OK && i < table.count; i++) {
         const char *const *cells = table.rows[i].cells;
 
@@ -154,8 +153,8 @@ static enum tally_err read_rows(struct list *list)
                            environments == 0 ? given : cells[environment]);
     }
     if (err != TALLY_OK || list->rows.map.count > 0) return err;
-    return cli_failf(cli, TALLY_E_INVALID, "%s: no row has both a version and %s environment",
-                     path, given == NULL ? "an" : "that");
+    return cli_invalid(cli, "%s: no row has both a version and %s environment", path,
+                       given == NULL ? "an" : "that");
 }
 
 static enum tally_err take_included(struct list *list)
@@ -172,8 +171,7 @@ static enum tally_err take_included(struct list *list)
         MAP_EACH (&list->rows, row)
             if (strcmp(row->subject, subject) == 0) found = row->included = true;
         if (!found)
-            return cli_failf(list->cli, TALLY_E_INVALID,
-                             "--include: the list has no row for %s", name);
+            return cli_invalid(list->cli, "--include: the list has no row for %s", name);
     }
     return TALLY_OK;
 }

@@ -99,11 +99,10 @@ void submit_workflow_close(struct submit_workflow *made)
 enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_run *run)
 {
     if (cli_flag(cli, "json"))
-        return out_json(
-            cli->output,
-            json_pack("{s:b, s:s, s:o*}", "sent", 0, "unchanged", run->unchanged, "recorded",
-                      run->repeated == NULL ? NULL : out_json_number(run->repeated->index)));
-    out_line(cli->output, "unchanged", "%s; nothing was recorded", run->unchanged);
+        return cli_json(cli, "{s:b, s:s, s:o*}", "sent", 0, "unchanged", run->unchanged,
+                        "recorded",
+                        run->repeated == NULL ? NULL : out_json_number(run->repeated->index));
+    cli_line(cli, "unchanged", "%s; nothing was recorded", run->unchanged);
     return TALLY_OK;
 }
 
@@ -372,7 +371,7 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
     if (err != TALLY_OK) return err;
     if (run->next[0] == '\0' && run->row->next != NULL) fill_next(run);
     if (!cli_flag(cli, "json"))
-        out_line(cli->output, "event", "%s of %s by %s", type, run->subject,
+        cli_line(cli, "event", "%s of %s by %s", type, run->subject,
                  out_actor(submit->pending.event.actor));
     submit->extra = json_pack("{s:s, s:s}", "event", type, "subject", run->subject);
     submit->next = run->next;
@@ -389,9 +388,9 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
 
     made->submit.may_race = skip < RACES_MAX;
     if (err == TALLY_OK && cli_flag(cli, "draft") && cli_flag(cli, "dry-run"))
-        err = cli_failf(cli, TALLY_E_INVALID,
-                        "--draft prints the event and --dry-run prints its decision; give only "
-                        "one of them");
+        err = cli_invalid(
+            cli, "--draft prints the event and --dry-run prints its decision; give only "
+                 "one of them");
     if (err == TALLY_OK)
         err = signers_open(&made->submit, row->type, made->run.event, &signers);
     if (err == TALLY_OK && cli_flag(cli, "draft") && made->run.staged != NULL)

@@ -29,16 +29,17 @@ enum tally_err change_check_url(struct cli *cli, const char *url)
 
     if ((!six && strspn(host, letters) != size) || *end != '\0' || port == 0 ||
         port > UINT16_MAX)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "the URL '%s' has an invalid host or port; a host is a name or an address "
             "without a port, such as 10.0.0.1 or [2001:db8::1]",
             url);
     if (strspn(host, "[]0.:") > size)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "the URL '%s' has a wildcard address; give the address at which other "
-                         "nodes and clients reach the member",
-                         url);
+        return cli_invalid(
+            cli,
+            "the URL '%s' has a wildcard address; give the address at which other "
+            "nodes and clients reach the member",
+            url);
     return TALLY_OK;
 }
 
@@ -62,10 +63,10 @@ static enum tally_err choose_policy(struct change *change, const struct ledger_m
     } else if (!publication_is_custom(&change->now.config, change->stolen_keys)) {
         publication_default(next, change->stolen_keys, next->publication);
     } else if (!publication_is_valid(next)) {
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "the custom publication policy names %s; pass --policy=FILE with a "
-                         "policy for the remaining voters; the policy in force is:\n%s",
-                         member->name, next->publication);
+        return cli_invalid(cli,
+                           "the custom publication policy names %s; pass --policy=FILE with a "
+                           "policy for the remaining voters; the policy in force is:\n%s",
+                           member->name, next->publication);
     } else if (ledger_config_voters(next) > ledger_config_voters(&change->now.config)) {
         cli_note(cli,
                  "the custom publication policy stays in force, so the cosignatures of %s do "
@@ -139,8 +140,8 @@ enum tally_err change_carry_out(struct change *change, const char *action,
 
     if (err != TALLY_OK) return err;
     if (new_log_key && now->status->feature_level < LEVEL_STATUS_PROOFS)
-        return cli_failf(
-            change->cli, TALLY_E_INVALID,
+        return cli_invalid(
+            change->cli,
             "--new-log-key requires feature level 3; at lower levels each member has its own "
             "log key, which is retired with the member, so omit the option");
     (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);

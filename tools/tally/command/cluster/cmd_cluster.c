@@ -59,12 +59,12 @@ static void print_members(struct cli *cli, const struct tally_status_result *lea
 static void print_scrubbed(struct cli *cli, const struct tally_status_result *status)
 {
     if (status->scrubbed_ms == 0) {
-        out_line(cli->output, NULL,
-                 "%-10s no full disk scrub has completed since the node started", "");
+        cli_line(cli, NULL, "%-10s no full disk scrub has completed since the node started",
+                 "");
     } else {
-        out_line(
-            cli->output, NULL, "%-10s disk scrub of %llu records found everything intact at %s",
-            "", (unsigned long long)status->scrubbed_records, OUT_TIME_MS(status->scrubbed_ms));
+        cli_line(cli, NULL, "%-10s disk scrub of %llu records found everything intact at %s",
+                 "", (unsigned long long)status->scrubbed_records,
+                 OUT_TIME_MS(status->scrubbed_ms));
     }
 }
 
@@ -73,25 +73,24 @@ static void print_node(struct cli *cli, const struct node *node, bool readers)
     const struct tally_status_result *status = node->status;
 
     if (status == NULL) {
-        out_line(cli->output, NULL, "%-10s %-10s %47s  %.*s", "?",
+        cli_line(cli, NULL, "%-10s %-10s %47s  %.*s", "?",
                  node->err == TALLY_E_ACCESS ? "refused" : "no answer", "", (int)node->url_size,
                  node->url);
-        out_line(cli->output, NULL, "%-10s %s", "", node->diag.text);
+        cli_line(cli, NULL, "%-10s %s", "", node->diag.text);
         return;
     }
     (void)fprintf(cli->output->out, "%-10s %-10s %8llu %12llu %12llu %12llu  %.*s\n",
                   status->node_name, status->role, (unsigned long long)status->term,
                   (unsigned long long)status->records, (unsigned long long)status->published,
                   (unsigned long long)status->blocks_applied, (int)node->url_size, node->url);
-    out_line(cli->output, NULL, "%-10s version %s", "", status->version);
-    if (status->trouble[0] != '\0')
-        out_line(cli->output, NULL, "%-10s %s", "", status->trouble);
+    cli_line(cli, NULL, "%-10s version %s", "", status->version);
+    if (status->trouble[0] != '\0') cli_line(cli, NULL, "%-10s %s", "", status->trouble);
     if ((status->reading_flags & TALLY_READING_BEHIND) != 0)
-        out_line(cli->output, NULL, "%-10s it serves no records until it has caught up", "");
+        cli_line(cli, NULL, "%-10s it serves no records until it has caught up", "");
     else if (readers && status->readers == 0)
-        out_line(cli->output, NULL, "%-10s anyone can read from it", "");
+        cli_line(cli, NULL, "%-10s anyone can read from it", "");
     else if (readers)
-        out_line(cli->output, NULL, "%-10s its rules for readers have the checksum %08x", "",
+        cli_line(cli, NULL, "%-10s its rules for readers have the checksum %08x", "",
                  (unsigned)status->readers);
     print_scrubbed(cli, status);
 }
@@ -103,20 +102,19 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
         best == NULL ? NULL : nodes_answer(nodes, best->leader_id);
     struct restriction restriction = {.reading = READING_OPEN};
 
-    out_line(cli->output, "events", "%s", health->why);
-    if (health->todo[0] != '\0') out_line(cli->output, "do", "%s", health->todo);
+    cli_line(cli, "events", "%s", health->why);
+    if (health->todo[0] != '\0') cli_line(cli, "do", "%s", health->todo);
     if (any != NULL) {
-        out_line(cli->output, "ledger", "%s, feature level %u", any->origin,
+        cli_line(cli, "ledger", "%s, feature level %u", any->origin,
                  (unsigned)any->feature_level);
-        out_line(cli->output, "leader", "%s",
+        cli_line(cli, "leader", "%s",
                  best == NULL ? "unknown" : nodes_name(best, best->leader_id));
         publication_print(cli->output, &health->margin);
         restriction_of(nodes, &restriction);
-        out_line(cli->output, "reading", "%s", restriction.text);
-        if (restriction.todo[0] != '\0')
-            out_line(cli->output, "warning", "%s", restriction.todo);
+        cli_line(cli, "reading", "%s", restriction.text);
+        if (restriction.todo[0] != '\0') cli_line(cli, "warning", "%s", restriction.todo);
         if ((restriction.flags & TALLY_READING_EXPIRES) != 0)
-            out_line(cli->output, "warning", "%s",
+            cli_line(cli, "warning", "%s",
                      "a reader certificate in use, or its authority, expires soon; the nodes "
                      "log such a reader as reader_expires, and 'tally reader renew' renews it");
     }
@@ -186,7 +184,7 @@ static void print_rate(struct screen *screen, const struct nodes *nodes)
 
     if (screen->at_ms > 0 && now_ms > screen->at_ms && records >= screen->records &&
         screen->records > 0)
-        out_line(screen->cli->output, "rate", "%llu records per second",
+        cli_line(screen->cli, "rate", "%llu records per second",
                  (unsigned long long)((records - screen->records) * 1000 /
                                       (now_ms - screen->at_ms)));
     screen->records = records;
@@ -206,7 +204,7 @@ static enum tally_err show_frame(struct screen *screen, const struct nodes *node
         print_text(cli, nodes, health);
         (void)fputc('\n', cli->output->out);
         print_rate(screen, nodes);
-        out_line(cli->output, "now", "%s (press q to quit)", OUT_TIME_MS(clock_wall_ms()));
+        cli_line(cli, "now", "%s (press q to quit)", OUT_TIME_MS(clock_wall_ms()));
         (void)fclose(cli->output->out);
     }
     cli->output->out = terminal;
@@ -230,11 +228,10 @@ static enum tally_err print_change(struct cli *cli, const struct health *health,
     *last = *health;
     (void)out_time_ms(clock_wall_ms(), time);
     if (cli_flag(cli, "json"))
-        err = out_json(cli->output, json_pack("{s:s, s:b, s:s, s:s}", "time", time,
-                                              "takes_events", health->err == TALLY_OK, "why",
-                                              health->why, "do", health->todo));
+        err = cli_json(cli, "{s:s, s:b, s:s, s:s}", "time", time, "takes_events",
+                       health->err == TALLY_OK, "why", health->why, "do", health->todo);
     else
-        out_line(cli->output, NULL, "%s events %s%s%s", time, health->why,
+        cli_line(cli, NULL, "%s events %s%s%s", time, health->why,
                  health->todo[0] == '\0' ? "" : "; do: ", health->todo);
     return fflush(cli->output->out) == 0 ? err : cli_fail(cli, TALLY_E_IO, NULL);
 }

@@ -40,31 +40,31 @@ static enum tally_err say(const struct change *change, const char *what,
         if (!already) (void)json_object_set(json, "effects", change->submit.effects);
         return out_json(cli->output, json);
     }
-    out_line(cli->output, "member", "%s is %s%s", member->name,
-             already && !removed ? "already " : "", removed ? "not a member" : what);
-    out_line(cli->output, "id", "%u", (unsigned)member->id);
-    if (!already) out_line(cli->output, "record", "%llu", (unsigned long long)record);
+    cli_line(cli, "member", "%s is %s%s", member->name, already && !removed ? "already " : "",
+             removed ? "not a member" : what);
+    cli_line(cli, "id", "%u", (unsigned)member->id);
+    if (!already) cli_line(cli, "record", "%llu", (unsigned long long)record);
     publication_print(cli->output, &margin);
     if (removed && !already)
-        out_line(cli->output, "next",
+        cli_line(cli, "next",
                  "remove its URL from TALLY_CLUSTER, and from `cluster` in the configuration "
                  "of 'tally serve'");
     if (cli_has(cli, "node") && strcmp(what, "a learner") == 0) {
         if (cli_text(cli, "node") != NULL)
-            out_line(cli->output, "next",
+            cli_line(cli, "next",
                      "run 'tallyd init --genesis=G --key=K --data=D --member=%u', then start "
                      "the node",
                      (unsigned)member->id);
         else
-            out_line(cli->output, "next",
+            cli_line(cli, "next",
                      "on %s, with ledger.genesis beside its configuration: start the unit "
                      "tallyd@%s, or run tallyd run --config=%s.yaml --member=%u",
                      member->name, member->name, member->name, (unsigned)member->id);
-        out_line(cli->output, "then",
-                 "tally cluster promote %s, with the same --key and --with", member->name);
+        cli_line(cli, "then", "tally cluster promote %s, with the same --key and --with",
+                 member->name);
     }
     if (removed && !already)
-        out_line(cli->output, "next",
+        cli_line(cli, "next",
                  "stop %s once all other members are running and have caught up (see 'tally "
                  "cluster status'), then destroy its keys, or run 'tally trust update' on each "
                  "trust file",
@@ -92,9 +92,8 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
     enum tally_err err;
 
     if (cli->arguments_count > 0 && file != NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "pass either --node or the line that 'tallyd setup' printed, not both");
+        return cli_invalid(
+            cli, "pass either --node or the line that 'tallyd setup' printed, not both");
     if (cli->arguments_count == 0 && (file == NULL || site == NULL))
         return cli_usage(
             cli, "no node is specified; pass the line that 'tallyd setup' printed on it "
@@ -133,8 +132,8 @@ static enum tally_err check_readers(struct change *change, const char *name, boo
     nodes_free(&nodes);
     found.flags |= status->reading_flags;
     if (adds && (found.flags & TALLY_READING_LOCAL_REVOCATIONS) != 0)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "%s was not added, because it would admit a reader whose certificate only a node's "
             "readers.crl revokes; first record that list with 'tally reader restrict "
             "--authority=DIR', where DIR has readers.ca and readers.crl",

@@ -18,10 +18,10 @@ static enum tally_err take_url(struct cli *cli, const char *option,
     if (given == NULL && address == NULL) return TALLY_OK;
     if (given == NULL) {
         if (wire_url_check(url, NULL) != TALLY_OK)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "the ledger records no URL of %s whose host --address could "
-                             "replace; pass --peer-url and --client-url",
-                             cli->arguments[0]);
+            return cli_invalid(cli,
+                               "the ledger records no URL of %s whose host --address could "
+                               "replace; pass --peer-url and --client-url",
+                               cli->arguments[0]);
         (void)snprintf(built, sizeof built, "%s://%.*s%.8s",
                        wire_url_tls(url) ? "tls+tcp" : "tcp", LIMIT_URL_SIZE, address,
                        strrchr(url, ':'));
@@ -40,15 +40,15 @@ static enum tally_err check_peer_url(struct cli *cli, const struct ledger_config
         const struct ledger_member *other = &config->members[i];
 
         if (other->id != moved->id && strcmp(other->peer_url, moved->peer_url) == 0)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "the URL %s belongs to %s; move or remove that member first",
-                             moved->peer_url, other->name);
+            return cli_invalid(cli,
+                               "the URL %s belongs to %s; move or remove that member first",
+                               moved->peer_url, other->name);
         if (other->peer_url[0] != '\0' &&
             wire_url_tls(other->peer_url) != wire_url_tls(moved->peer_url))
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "the peer URL %s must have the same scheme as %s, because all "
-                             "members use one scheme",
-                             moved->peer_url, other->peer_url);
+            return cli_invalid(cli,
+                               "the peer URL %s must have the same scheme as %s, because all "
+                               "members use one scheme",
+                               moved->peer_url, other->peer_url);
     }
     return TALLY_OK;
 }
@@ -87,24 +87,22 @@ static enum tally_err say(const struct change *change, const struct ledger_membe
 
     change_margin(change, &margin);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*, s:O*, s:b, s:o}", "member",
-                                  member->name, "id", (int)member->id, "peer_url",
-                                  member->peer_url, "client_url", member->client_url, "already",
-                                  record == 0, "record",
-                                  record == 0 ? NULL : out_json_number(record), "effects",
-                                  change->submit.effects, "costs_quorum", costs_quorum, "sites",
-                                  publication_sites_json(&margin)));
-    out_line(cli->output, "member", "%s %s", member->name,
+        return cli_json(cli, "{s:s, s:i, s:s, s:s, s:b, s:o*, s:O*, s:b, s:o}", "member",
+                        member->name, "id", (int)member->id, "peer_url", member->peer_url,
+                        "client_url", member->client_url, "already", record == 0, "record",
+                        record == 0 ? NULL : out_json_number(record), "effects",
+                        change->submit.effects, "costs_quorum", costs_quorum, "sites",
+                        publication_sites_json(&margin));
+    cli_line(cli, "member", "%s %s", member->name,
              record == 0 ? "already has these URLs" : "has new URLs");
-    out_line(cli->output, "peers", "%s", member->peer_url);
-    out_line(cli->output, "clients", "%s", member->client_url);
-    out_line(cli->output, "site", "%s (to change the site, replace the member)", member->site);
+    cli_line(cli, "peers", "%s", member->peer_url);
+    cli_line(cli, "clients", "%s", member->client_url);
+    cli_line(cli, "site", "%s (to change the site, replace the member)", member->site);
     publication_print(cli->output, &margin);
     if (record == 0) return TALLY_OK;
-    out_line(cli->output, "record", "%llu", (unsigned long long)record);
-    out_line(
-        cli->output, "next",
+    cli_line(cli, "record", "%llu", (unsigned long long)record);
+    cli_line(
+        cli, "next",
         "make %s listen on these URLs, update TALLY_CLUSTER on the clients, and delete any "
         "entry for %s under 'peers' in the other nodes' configuration files",
         member->name, member->name);

@@ -198,10 +198,10 @@ static enum tally_err take_members(struct recover *recover)
             return cli_fail(recover->cli, TALLY_E_INVALID, &diag);
         if (ledger_config_named(config, member.name) != NULL ||
             ledger_config_has_key_of(config, &member))
-            return cli_failf(recover->cli, TALLY_E_INVALID,
-                             "the node '%s' has the name or a key of another LINE; list each "
-                             "node once",
-                             member.name);
+            return cli_invalid(recover->cli,
+                               "the node '%s' has the name or a key of another LINE; list each "
+                               "node once",
+                               member.name);
         member.voter = true;
         config->members[config->members_count++] = member;
     }
@@ -216,9 +216,9 @@ static enum tally_err take_signers(struct recover *recover, const char *option)
 
     while (err == TALLY_OK && text_part(&list, path, sizeof path)) {
         if (recover->signers_count == LIMIT_EVENT_SIGNERS)
-            return cli_failf(recover->cli, TALLY_E_INVALID,
-                             "--%s lists too many keys; at most %d can sign a recovery", option,
-                             LIMIT_EVENT_SIGNERS);
+            return cli_invalid(recover->cli,
+                               "--%s lists too many keys; at most %d can sign a recovery",
+                               option, LIMIT_EVENT_SIGNERS);
         err = signers_load(recover->cli->output, option, path,
                            &recover->signers[recover->signers_count++]);
     }
@@ -238,7 +238,7 @@ static enum tally_err take_authorities(struct recover *recover)
 
     if (err != TALLY_OK) return cli_fail(recover->cli, err, &diag);
     if (build->reader_authorities.size > 0) return TALLY_OK;
-    return cli_failf(recover->cli, TALLY_E_INVALID, "--authority names no directory");
+    return cli_invalid(recover->cli, "--authority names no directory");
 }
 
 /* ---- the copies of the log ------------------------------------------------------------- */
@@ -435,18 +435,17 @@ static enum tally_err print(struct recover *recover, bool complete)
     for (size_t i = 0; i < recover->copies_count; i++) {
         const struct copy *copy = &recover->copies[i];
 
-        out_line(cli->output, copy == recover->taken ? "taken" : "copy", "%s: %llu records%s",
+        cli_line(cli, copy == recover->taken ? "taken" : "copy", "%s: %llu records%s",
                  copy->directory, copy->size, copy->err == TALLY_OK ? "" : ", not verified");
     }
     recovery_print(cli->output, &recover->pending.event, recover->taken->source.arena);
-    out_line(cli->output, "lost", "all records after %s",
-             out_time_ms(recover->build.newest_ms, time));
+    cli_line(cli, "lost", "all records after %s", out_time_ms(recover->build.newest_ms, time));
     publication_print(cli->output, &margin);
     submit_print_missing(cli->output, &recover->pending);
     if (!complete) return TALLY_OK;
-    out_line(cli->output, "genesis", "%s (the ledger's history, for the new nodes)",
+    cli_line(cli, "genesis", "%s (the ledger's history, for the new nodes)",
              recover->genesis_path);
-    out_line(cli->output, "trust", "%s (a trust file for the new and the former members)",
+    cli_line(cli, "trust", "%s (a trust file for the new and the former members)",
              recover->trust_path);
     requirement_print(
         cli->output,
@@ -457,16 +456,16 @@ static enum tally_err print(struct recover *recover, bool complete)
         "Copy the genesis next to each node's configuration file, and start the node:\n",
         cli->output->out);
     for (uint32_t i = 0; i < config->members_count; i++)
-        out_line(cli->output, NULL, "    tallyd run --config=%s.yaml", config->members[i].name);
+        cli_line(cli, NULL, "    tallyd run --config=%s.yaml", config->members[i].name);
     (void)fputs("Then record any lost revocations again, and acknowledge the recovery:\n",
                 cli->output->out);
-    out_line(cli->output, NULL, "    export TALLY_CLUSTER=%s", urls);
-    out_line(cli->output, NULL, "    tally cluster acknowledge --ledger=%s --key=ADMIN",
+    cli_line(cli, NULL, "    export TALLY_CLUSTER=%s", urls);
+    cli_line(cli, NULL, "    tally cluster acknowledge --ledger=%s --key=ADMIN",
              recover->build.name);
     (void)fputs("Keep the former nodes off, and replace or update every trust file, because an "
                 "older\nfile still accepts them:\n",
                 cli->output->out);
-    out_line(cli->output, NULL, "    tally trust update --trust=FILE");
+    cli_line(cli, NULL, "    tally trust update --trust=FILE");
     (void)fputs("If you run 'tally serve', put the new URLs under `cluster` in its "
                 "configuration, and\nrestart it.\n",
                 cli->output->out);

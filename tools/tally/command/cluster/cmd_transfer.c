@@ -48,10 +48,10 @@ static bool give_order(void *context, struct tally_client *client)
 static enum tally_err leads_now(struct cli *cli, const struct ledger_member *member)
 {
     if (cli_flag(cli, "json")) {
-        return out_json(cli->output, json_pack("{s:s, s:i, s:s}", "member", member->name, "id",
-                                               (int)member->id, "is", "the leader"));
+        return cli_json(cli, "{s:s, s:i, s:s}", "member", member->name, "id", (int)member->id,
+                        "is", "the leader");
     }
-    out_line(cli->output, "leader", "%s", member->name);
+    cli_line(cli, "leader", "%s", member->name);
     return TALLY_OK;
 }
 

@@ -233,7 +233,7 @@ static enum tally_err say_level(struct cli *cli, uint32_t level, bool already,
         if (effects != NULL) (void)json_object_set(object, "effects", effects);
         return out_json(cli->output, object);
     }
-    out_line(cli->output, "level", "the ledger is at feature level %u%s", (unsigned)level,
+    cli_line(cli, "level", "the ledger is at feature level %u%s", (unsigned)level,
              already                     ? ", the newest that this program supports"
              : !cli_flag(cli, "dry-run") ? ""
              : changes->unknown ? "; install the new tallyd on every node before you upgrade it"

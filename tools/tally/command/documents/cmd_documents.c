@@ -72,7 +72,7 @@ static enum tally_err put(struct adding *adding, const struct inventory_entry *e
         return cli_failf(cli, err, "cannot store '%s': %s", adding->path, diag.text);
     (void)out_hex(entry->id.hash.bytes, hex);
     if (!cli_flag(cli, "json"))
-        out_line(cli->output, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
+        cli_line(cli, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
                  entry->role, (unsigned long long)entry->index);
     return workflow_append(&cli->context, adding->added,
                            json_pack("{s:s, s:b, s:o}", "hash", hex, "salted", entry->id.salted,
@@ -267,10 +267,10 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
     struct documents from;
 
     if (!store->configured)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "no shared store is known; name it with --documents or %s, or get a "
-                         "trust file that names the server",
-                         DOCUMENTS_VARIABLE);
+        return cli_invalid(cli,
+                           "no shared store is known; name it with --documents or %s, or get a "
+                           "trust file that names the server",
+                           DOCUMENTS_VARIABLE);
     enum tally_err err = documents_open_default(ledger_id, &from, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (disk_exists(from.path))
@@ -293,7 +293,7 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
         return print_json(cli, store,
                           json_pack("{s:s, s:o}", "from", from.path, "uploaded",
                                     out_json_number(changes.copied)));
-    out_line(cli->output, "documents", "%llu uploaded from %s, and %llu were already there",
+    cli_line(cli, "documents", "%llu uploaded from %s, and %llu were already there",
              (unsigned long long)changes.copied, from.path,
              (unsigned long long)(own.count - changes.copied));
     return TALLY_OK;
@@ -322,10 +322,10 @@ static enum tally_err copy_all(struct cli *cli, const struct inventory *inventor
     struct tally_diag diag = {""};
 
     if (from->server != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--unreferenced needs the folder of %s, because a server does not "
-                         "list its documents",
-                         from->path);
+        return cli_invalid(cli,
+                           "--unreferenced needs the folder of %s, because a server does not "
+                           "list its documents",
+                           from->path);
     enum tally_err err = reconcile_update(cli->output, inventory, NULL, from, ret_changes);
     if (err != TALLY_OK) return err;
     err = documents_list(from, add_listed, &listed, &diag);
@@ -365,9 +365,8 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
     struct document_id id = {0};
 
     if (!bytes_unhex(hex, strlen(hex), id.hash.bytes, sizeof id.hash.bytes))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "'%.200s' is not the hash of a document (64 lower-case hex digits)",
-                         hex);
+        return cli_invalid(
+            cli, "'%.200s' is not the hash of a document (64 lower-case hex digits)", hex);
     enum tally_err err = documents_probe(store, &id, &diag);
     id.salted = err == TALLY_E_NOT_FOUND;
     if (id.salted) err = documents_probe(store, &id, &diag);
@@ -406,7 +405,7 @@ static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
     if (cli_flag(cli, "json"))
         return print_json(cli, store,
                           json_pack("{s:o}", "deleted", out_json_number(erasing.deleted)));
-    out_line(cli->output, "documents", "%llu deleted", (unsigned long long)erasing.deleted);
+    cli_line(cli, "documents", "%llu deleted", (unsigned long long)erasing.deleted);
     return TALLY_OK;
 }
 
@@ -436,8 +435,7 @@ static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledge
     if (err != TALLY_OK) return err;
     const struct api_settings *api = &server_config_settings(*ret_config)->api;
 
-    if (api->documents == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "%s switches the documents off", file);
+    if (api->documents == NULL) return cli_invalid(cli, "%s switches the documents off", file);
     err = api_store_open(api, ret_store, &diag);
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
@@ -458,8 +456,7 @@ static enum tally_err run(struct cli *cli)
                                  &ledger_id);
     source_close(&source);
     if (err == TALLY_OK) err = open_store(cli, &ledger_id, &config, &store);
-    if (err == TALLY_OK && !cli_flag(cli, "json"))
-        out_line(cli->output, "store", "%s", store.path);
+    if (err == TALLY_OK && !cli_flag(cli, "json")) cli_line(cli, "store", "%s", store.path);
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
     if (err == TALLY_OK && stores && config == NULL)
         workflow_warn_of_store(&cli->context, &store, &ledger_id, NULL);

@@ -20,9 +20,8 @@ static enum tally_err open_store(struct cli *cli, struct documents *ret_store)
     if (cli_text(cli, "documents") != NULL)
         return reconcile_open_store(&cli->context, cli_text(cli, "documents"), NULL, ret_store);
     if (path == NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "give --documents=DIR, or --trust=FILE for the ledger's default store");
+        return cli_invalid(
+            cli, "give --documents=DIR, or --trust=FILE for the ledger's default store");
     if (trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = options_read_trust(cli, &text);
     if (err != TALLY_OK) return err;
@@ -54,23 +53,20 @@ static enum tally_err deliver(struct cli *cli, const struct document *document)
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:o, s:b, s:o, s:s*, s:o*}", "hash",
-                                  out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES),
-                                  "salted", document->id.salted, "size",
-                                  out_json_number(document->size), "out", out, "text",
-                                  out == NULL ? text_of(content) : NULL));
+        return cli_json(cli, "{s:o, s:b, s:o, s:s*, s:o*}", "hash",
+                        out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salted",
+                        document->id.salted, "size", out_json_number(document->size), "out",
+                        out, "text", out == NULL ? text_of(content) : NULL);
     if (out != NULL) {
-        out_line(cli->output, "verified", "%zu bytes, written to %s", content.size, out);
+        cli_line(cli, "verified", "%zu bytes, written to %s", content.size, out);
         return TALLY_OK;
     }
     if (isatty(fileno(cli->output->out))) {
         json_t *text = text_of(content);
 
         if (text == NULL)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "the document is not plain text, so it is not printed on a "
-                             "terminal; save it with --out=FILE");
+            return cli_invalid(cli, "the document is not plain text, so it is not printed on a "
+                                    "terminal; save it with --out=FILE");
         json_decref(text);
     }
     if (fwrite(content.data, 1, content.size, cli->output->out) == content.size)
@@ -87,9 +83,8 @@ static enum tally_err run(struct cli *cli)
     struct tally_hash hash;
 
     if (!bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "'%.200s' is not the hash of a document (64 lower-case hex digits)",
-                         hex);
+        return cli_invalid(
+            cli, "'%.200s' is not the hash of a document (64 lower-case hex digits)", hex);
     enum tally_err err = open_store(cli, &store);
 
     if (err != TALLY_OK) return err;

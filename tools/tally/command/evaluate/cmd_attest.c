@@ -216,14 +216,14 @@ static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
     const enum attest_kind declared = word == NULL ? ATTEST_UNKNOWN : attest_kind_of(word);
 
     if (declared == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "cannot determine the kind of document from the content of %s; add "
-                         "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
-                         "fria, conformity, cyclonedx or spdx",
-                         cli->arguments[0]);
+        return cli_invalid(cli,
+                           "cannot determine the kind of document from the content of %s; add "
+                           "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
+                           "fria, conformity, cyclonedx or spdx",
+                           cli->arguments[0]);
     if (view->kind != ATTEST_UNKNOWN && declared != ATTEST_UNKNOWN && declared != view->kind)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--kind=%s does not match %s, whose content is of kind %s; correct or omit --kind",
             word, cli->arguments[0], attest_kind_word(view->kind));
     if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(declared))
@@ -265,15 +265,15 @@ static enum tally_err check_options(struct cli *cli)
     const char *why = "";
 
     if (event_subject_kind(subject, &why) == SUBJECT_NONE)
-        return cli_failf(cli, TALLY_E_INVALID, "--subject=%.200s: %s", subject, why);
+        return cli_invalid(cli, "--subject=%.200s: %s", subject, why);
     if (kind != NULL && attest_kind_of(kind) == ATTEST_UNKNOWN)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
-                         "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
-                         kind);
+        return cli_invalid(
+            cli,
+            "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
+            "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
+            kind);
     if (cli_text(cli, "public-key") != NULL && cli_text(cli, "root") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --public-key or --root, but not both");
+        return cli_invalid(cli, "give either --public-key or --root, but not both");
     return TALLY_OK;
 }
 
@@ -283,10 +283,11 @@ static enum tally_err check_options(struct cli *cli)
 static enum tally_err check_trust(struct cli *cli, const struct attest_found *found)
 {
     if (found->view.has_envelope && found->trust_option == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
-                         "key or certificate inside the file is not trusted",
-                         cli->arguments[0]);
+        return cli_invalid(
+            cli,
+            "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
+            "key or certificate inside the file is not trusted",
+            cli->arguments[0]);
     if (!found->view.has_envelope && found->trust_option != NULL)
         return cli_failf(cli, TALLY_E_SIGNATURE,
                          "%s has no signature to verify with %s; nothing was recorded",
@@ -450,10 +451,10 @@ static enum tally_err find_root(struct cli *cli, struct submit *submit,
     cluster_calls->free_result(result);
     if (!found->has_directory) return TALLY_OK;
     if (!*ret_has_root)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--dir cannot be used because the subject '%s' has no registered "
-                         "artifact; omit --dir",
-                         subject);
+        return cli_invalid(cli,
+                           "--dir cannot be used because the subject '%s' has no registered "
+                           "artifact; omit --dir",
+                           subject);
     const bool same = recorded_without_it(found, cli->arena, ret_root) ||
                       folder_recorded(&cli->context, cli_text(cli, "dir"), &found->manifest,
                                       ret_root, &whole) != NULL;

@@ -68,7 +68,7 @@ static enum tally_err list_json(struct cli *cli)
                       "text", info->text, "may_append", roles, "open", info->closed == NULL,
                       "closed", info->closed));
     }
-    return out_json(cli->output, json_pack("{s:o}", "events", list));
+    return cli_json(cli, "{s:o}", "events", list);
 }
 
 static void list_markdown(struct cli *cli)
@@ -95,8 +95,7 @@ static enum tally_err run_events(struct cli *cli)
     char who[WHO_SIZE];
 
     if (cli_flag(cli, "json") && cli_flag(cli, "markdown")) {
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --json or --markdown, but not both");
+        return cli_invalid(cli, "give either --json or --markdown, but not both");
     }
     if (cli_flag(cli, "json")) return list_json(cli);
     if (cli_flag(cli, "markdown")) {
@@ -172,7 +171,7 @@ static void print_refs(struct cli *cli, const json_t *refs)
     JSON_EACH (refs, ref) {
         const json_t *types = json_object_get(ref, "names");
 
-        out_line(cli->output, "refs", "%s%s: %s%s%s%s", out_text_or_null(ref, "rel"),
+        cli_line(cli, "refs", "%s%s: %s%s%s%s", out_text_or_null(ref, "rel"),
                  out_true_in(ref, "required") ? ", required" : "",
                  out_text_or_null(ref, "text"), json_array_size(types) > 0 ? ", of type " : "",
                  json_array_size(types) > 0 ? joined(types, " or ", names, sizeof names) : "",
@@ -187,30 +186,29 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
     const char *command = workflow_command_for(info->type);
     char who[WHO_SIZE];
 
-    out_line(cli->output, "type", "%s, number %d", info->name, (int)info->type);
-    out_line(cli->output, "says", "%s", info->text);
-    if (command != NULL) out_line(cli->output, "command", "tally %s", command);
-    out_line(cli->output, "append", "%s", who_may(info, who));
-    out_line(cli->output, "signed", "by the actor as %s",
+    cli_line(cli, "type", "%s, number %d", info->name, (int)info->type);
+    cli_line(cli, "says", "%s", info->text);
+    if (command != NULL) cli_line(cli, "command", "tally %s", command);
+    cli_line(cli, "append", "%s", who_may(info, who));
+    cli_line(cli, "signed", "by the actor as %s",
              event_meaning_name(event_actor_meaning(info->type)));
     if (info->need == NEED_NOTHING)
-        out_line(cli->output, "subject", "%s", event_subject_form(info->subject));
+        cli_line(cli, "subject", "%s", event_subject_form(info->subject));
     else
-        out_line(cli->output, "subject", "%s; it must be %s", event_subject_form(info->subject),
+        cli_line(cli, "subject", "%s; it must be %s", event_subject_form(info->subject),
                  out_text_or_null(json, "subject_must_be"));
-    out_line(cli->output, "effect", "%s%s", out_text_or_null(json, "effect"),
+    cli_line(cli, "effect", "%s%s", out_text_or_null(json, "effect"),
              info->head == HEAD_STAYS
                  ? ""
                  : "; the event becomes the subject's head (its latest change)");
     if (info->head == HEAD_CLAIMED)
-        out_line(
-            cli->output, "head",
+        cli_line(
+            cli, "head",
             "expected_head is required and must be the hash of the subject's latest change");
     if (info->artifact != NULL)
-        out_line(cli->output, "artifact", "an artifact with the role %s is required",
-                 info->artifact);
+        cli_line(cli, "artifact", "an artifact with the role %s is required", info->artifact);
     print_refs(cli, json_object_get(json, "refs"));
-    out_line(cli->output, "payload", "%s (fields in brackets are optional)",
+    cli_line(cli, "payload", "%s (fields in brackets are optional)",
              out_text_or_null(json, "payload"));
     print_fields(cli, json_object_get(json, "fields"));
     if (example != NULL)

@@ -26,7 +26,7 @@ static void show_event(struct shown *shown, const struct event *event, uint64_t 
 
     if (shown->count++ == 0) shown->oldest_ms = time_ms;
     if (shown->events == NULL)
-        out_line(shown->cli->output, NULL, "%s %s %s %s", OUT_TIME_MS(time_ms),
+        cli_line(shown->cli, NULL, "%s %s %s %s", OUT_TIME_MS(time_ms),
                  OUT_HEX(event->hash.bytes), info->name, event->subject);
     else
         (void)json_array_append_new(
@@ -74,15 +74,13 @@ static enum tally_err show(struct cli *cli, const char *path)
         return cli_fail(cli, err, &diag);
     }
     if (shown.events != NULL)
-        return out_json(cli->output,
-                        json_pack("{s:o, s:o, s:o, s:o}", "events",
-                                  out_json_number(shown.count), "oldest_age_ms",
-                                  out_json_number(age_ms), "records_seen",
-                                  out_json_number(seen.size), "waiting", shown.events));
+        return cli_json(cli, "{s:o, s:o, s:o, s:o}", "events", out_json_number(shown.count),
+                        "oldest_age_ms", out_json_number(age_ms), "records_seen",
+                        out_json_number(seen.size), "waiting", shown.events);
     if (shown.count == 0)
-        out_line(cli->output, NULL, "no events are queued");
+        cli_line(cli, NULL, "no events are queued");
     else
-        out_line(cli->output, NULL, "%llu events are queued; the oldest was queued %llu s ago",
+        cli_line(cli, NULL, "%llu events are queued; the oldest was queued %llu s ago",
                  (unsigned long long)shown.count, (unsigned long long)(age_ms / 1000));
     return TALLY_OK;
 }
@@ -96,7 +94,7 @@ static void sent(void *context, const struct tally_recorded *recorded)
     if (recorded->err == TALLY_E_TIMEOUT) return; /* it remains queued */
     if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
         shown->count++;
-        out_line(shown->cli->output, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
+        cli_line(shown->cli, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
                  (unsigned long long)recorded->index,
                  recorded->err == TALLY_OK ? "" : ", denied");
     } else {
@@ -120,8 +118,7 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     struct bytes trust = {0};
 
     if (urls == NULL || trust_path == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--send requires --cluster=URL and --trust=FILE");
+        return cli_invalid(cli, "--send requires --cluster=URL and --trust=FILE");
     if (!disk_exists(path))
         return cli_failf(cli, TALLY_E_NOT_FOUND, "outbox file %s does not exist", path);
     const struct cluster_options cluster = options_cluster(cli);
@@ -146,8 +143,7 @@ static enum tally_err send_all(struct cli *cli, const char *path)
         return cli_failf(cli, TALLY_E_TIMEOUT, "%llu events are still queued%s%.200s",
                          (unsigned long long)status.waiting,
                          status.trouble[0] == '\0' ? "" : ": ", status.trouble);
-    out_line(cli->output, NULL,
-             "%llu events were recorded and %llu were refused; no events are queued",
+    cli_line(cli, NULL, "%llu events were recorded and %llu were refused; no events are queued",
              (unsigned long long)shown.count, (unsigned long long)shown.refused);
     return shown.err;
 }

@@ -70,7 +70,7 @@ static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t
     } else if (cli_flag(cli, "dry-run")) {
         err = cluster_fail(cli->output, err, &diag);
     } else {
-        if (!cli->output->json) out_line(cli->output, "effects", "unknown: %s", diag.text);
+        if (!cli->output->json) cli_line(cli, "effects", "unknown: %s", diag.text);
         err = TALLY_OK;
     }
     if (preview.client != NULL) cluster_calls->close(preview.client);
@@ -95,17 +95,17 @@ static void print_event(struct cli *cli, const struct event *event)
     const struct event_type_info *info = event_type_info(event->type);
 
     if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, cli->arena);
-    out_line(cli->output, "event", "%s, %s by %s", info == NULL ? "?" : info->name,
-             event->subject, out_actor(event->actor));
+    cli_line(cli, "event", "%s, %s by %s", info == NULL ? "?" : info->name, event->subject,
+             out_actor(event->actor));
 }
 
 static void print_text(struct cli *cli, const struct pending *pending, bool added)
 {
     const struct event *event = &pending->event;
 
-    out_line(cli->output, "signed", "%s", added ? "yes" : "this key had already signed");
+    cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
-        out_line(cli->output, "missing", "none; repeat the original command%s",
+        cli_line(cli, "missing", "none; repeat the original command%s",
                  event->type == EVENT_LEDGER_RECOVERED
                      ? ""
                      : ", or send the event with 'tally append'");
@@ -151,9 +151,8 @@ static enum tally_err run(struct cli *cli)
     if (pending.event.type != EVENT_LEDGER_RECOVERED)
         err = dry_run(cli, &pending.event, object);
     else if (cli_flag(cli, "dry-run"))
-        err =
-            cli_failf(cli, TALLY_E_INVALID,
-                      "a recovery has no dry run, because no node decides it; omit --dry-run");
+        err = cli_invalid(
+            cli, "a recovery has no dry run, because no node decides it; omit --dry-run");
     if (err == TALLY_OK) err = sign(cli, &pending.event, object);
     json_decref(object);
     return err;

@@ -16,7 +16,7 @@ static void print(struct cli *cli, const json_t *diff)
 {
     const json_t *from = json_object_get(diff, "from");
 
-    out_line(cli->output, "version", "%s, compared with %s",
+    cli_line(cli, "version", "%s, compared with %s",
              out_text_in(json_object_get(diff, "to"), "version"),
              from == NULL ? "nothing" : out_text_in(from, "version"));
     diff_print(cli->output->out, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);

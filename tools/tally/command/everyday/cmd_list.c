@@ -96,9 +96,8 @@ static enum tally_err run(struct cli *cli)
         const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
 
         if (!event_segment_valid(name))
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "'%s' is not the name of a model; for a version, use 'tally show'",
-                             name);
+            return cli_invalid(
+                cli, "'%s' is not the name of a model; for a version, use 'tally show'", name);
         (void)snprintf(model, sizeof model, "model/%s", name);
     }
     enum tally_err err = options_open_cluster(cli, true, &client);

@@ -441,8 +441,7 @@ static enum tally_err find_me(struct cli *cli, struct user_key *key,
     struct tally_diag diag = {""};
 
     if (path != NULL && name != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --key or --principal, but not both");
+        return cli_invalid(cli, "give either --key or --principal, but not both");
     if (name != NULL)
         return workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL, name, ret_me);
     if (path == NULL) return TALLY_OK;

@@ -154,16 +154,15 @@ static enum tally_err print_subject(struct record_reader *reader, const char *su
 
     dossier_add_state(reader->client, cli->arena, object);
     if (cli_flag(cli, "json")) return out_json(cli->output, object);
-    out_line(cli->output, "subject", "%s", subject);
+    cli_line(cli, "subject", "%s", subject);
     JSON_EACH (json_object_get(object, "state"), each)
-        out_line(cli->output, "state", "%s", json_string_value(each));
+        cli_line(cli, "state", "%s", json_string_value(each));
     json_decref(object);
-    out_line(cli->output, "event", "%s registered it", OUT_HEX(result->registered));
-    out_line(cli->output, "head", "%s, record %llu", OUT_HEX(result->head),
+    cli_line(cli, "event", "%s registered it", OUT_HEX(result->registered));
+    cli_line(cli, "head", "%s, record %llu", OUT_HEX(result->head),
              (unsigned long long)result->index);
-    out_line(cli->output, "events", "%llu", (unsigned long long)result->events);
-    if (result->has_manifest_root)
-        out_line(cli->output, "root", "%s", OUT_HEX(result->manifest_root));
+    cli_line(cli, "events", "%llu", (unsigned long long)result->events);
+    if (result->has_manifest_root) cli_line(cli, "root", "%s", OUT_HEX(result->manifest_root));
     return TALLY_OK;
 }
 
@@ -203,8 +202,7 @@ static enum tally_err get_record(struct record_reader *reader)
     enum tally_err err = TALLY_OK;
 
     if (event != NULL && !bytes_unhex(event, strlen(event), hash, sizeof hash))
-        return cli_failf(cli, TALLY_E_INVALID, "--event=%s is not 64 lower-case hex digits",
-                         event);
+        return cli_invalid(cli, "--event=%s is not 64 lower-case hex digits", event);
     err = ask_record(reader, event == NULL ? NULL : hash, &result, &diag);
     if (err == TALLY_E_NOT_FOUND) { /* only a record's absence can be out of date */
         confirm_reads(reader);
@@ -224,8 +222,7 @@ static enum tally_err run_get(struct cli *cli)
     struct record_reader reader;
 
     if (asked != 1)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give exactly one of --index, --event and --subject");
+        return cli_invalid(cli, "give exactly one of --index, --event and --subject");
     enum tally_err err = record_reader_open(cli, cli_flag(cli, "fresh"), &reader);
     if (err == TALLY_OK)
         err = cli_text(cli, "subject") != NULL ? get_subject(&reader) : get_record(&reader);
@@ -468,18 +465,16 @@ static enum tally_err check_complete_options(struct cli *cli)
     const char *subject = cli_text(cli, "subject"), *fault = NULL;
 
     if (subject == NULL || cli_text(cli, "trust") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--complete requires --subject and --trust");
+        return cli_invalid(cli, "--complete requires --subject and --trust");
     /* An invalid subject has no records, so proving that would be misleading. */
     if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
-        return cli_failf(cli, TALLY_E_INVALID, "--subject=%s: %s", subject, fault);
+        return cli_invalid(cli, "--subject=%s: %s", subject, fault);
     for (size_t i = 0; i < COUNT(others); i++) {
         if (cli_text(cli, others[i]) != NULL)
-            return cli_failf(cli, TALLY_E_INVALID, "--complete cannot be used with --%s",
-                             others[i]);
+            return cli_invalid(cli, "--complete cannot be used with --%s", others[i]);
     }
-    return cli_flag(cli, "follow")
-               ? cli_failf(cli, TALLY_E_INVALID, "--complete cannot be used with --follow")
-               : TALLY_OK;
+    return cli_flag(cli, "follow") ? cli_invalid(cli, "--complete cannot be used with --follow")
+                                   : TALLY_OK;
 }
 
 static enum tally_err run_log(struct cli *cli)
@@ -496,8 +491,8 @@ static enum tally_err run_log(struct cli *cli)
     };
 
     if (type != NULL && info == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "unknown event type '%s'; run 'tally events' to list the types", type);
+        return cli_invalid(cli, "unknown event type '%s'; run 'tally events' to list the types",
+                           type);
     const bool complete = cli_flag(cli, "complete");
     enum tally_err err = complete ? check_complete_options(cli) : TALLY_OK;
     if (err != TALLY_OK) return err;

@@ -165,15 +165,15 @@ static void print(struct cli *cli, const json_t *row)
     json_t *states = json_object_get(row, "environments"), *state = NULL;
     const char *version = out_text_in(row, "version"), *environment = NULL;
 
-    out_line(cli->output, "version", "%.*s%s", CATALOG_SHORT(version));
-    out_line(cli->output, "  model", "%s, %s risk, owned by %s", out_text_in(model, "state"),
+    cli_line(cli, "version", "%.*s%s", CATALOG_SHORT(version));
+    cli_line(cli, "  model", "%s, %s risk, owned by %s", out_text_in(model, "state"),
              out_text_in(model, "tier"), out_text_in(model, "owner"));
     dossier_print_origin(cli->output, facts);
     dossier_print_results(cli->output, facts, false);
     json_object_foreach(states, environment, state)
         print_state(cli->output, environment, state);
     if (json_object_size(states) == 0)
-        out_line(cli->output, "no",
+        cli_line(cli, "no",
                  "no environment is registered; see 'tally help environment register'");
 }
 
@@ -184,9 +184,8 @@ static enum tally_err run(struct cli *cli)
     json_t *row = NULL;
 
     if (strchr(cli->arguments[0], '/') == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give MODEL/VERSION; 'tally list %s' shows the versions",
-                         cli->arguments[0]);
+        return cli_invalid(cli, "give MODEL/VERSION; 'tally list %s' shows the versions",
+                           cli->arguments[0]);
     enum tally_err err = workflow_subject(&cli->context, "version", SUBJECT_VERSION,
                                           cli->arguments[0], show.version);
 

@@ -33,10 +33,11 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
         valid = count < FILES_MAX &&
                 bytes_unhex(text, strlen(text), files[count++].bytes, TALLY_HASH_BYTES);
     if (!valid || count == 0)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "invalid value --file=%s; give the SHA-256 of each weights file as 64 "
-                         "hexadecimal digits, separated by commas",
-                         cli_text(cli, "file"));
+        return cli_invalid(
+            cli,
+            "invalid value --file=%s; give the SHA-256 of each weights file as 64 "
+            "hexadecimal digits, separated by commas",
+            cli_text(cli, "file"));
     weights_name_of(files, count, ret_weights);
     return TALLY_OK;
 }
@@ -45,14 +46,13 @@ static void print(struct cli *cli, const json_t *rows)
 {
     JSON_EACH (rows, row) {
         serving_print(cli->output, out_true_in(row, "may_run") ? "yes" : "no", row);
-        if (!out_true_in(row, "may_run"))
-            out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
+        if (!out_true_in(row, "may_run")) cli_line(cli, "", "%s", out_text_or_null(row, "why"));
         JSON_EACH (json_object_get(row, "warnings"), warning) {
             answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
                                  out_text_or_null(warning, "text"));
         }
         if (out_text_or_null(row, "valid_until") != NULL)
-            out_line(cli->output, "", "until %s", out_text_or_null(row, "valid_until"));
+            cli_line(cli, "", "until %s", out_text_or_null(row, "valid_until"));
     }
 }
 

@@ -182,9 +182,8 @@ static enum tally_err run_help(struct cli *cli)
                         cli_flag(cli, "markdown");
 
     if (choices > 1)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--all and --markdown cannot be combined with other options or arguments");
+        return cli_invalid(
+            cli, "--all and --markdown cannot be combined with other options or arguments");
     if (policy != NULL) return print_table(cli, policy);
     if (text_same(topic, "rules")) return print_rules(cli, cli->arguments[1]);
     if (cli_flag(cli, "markdown"))
@@ -260,8 +259,7 @@ const struct cli_command command_man = {
 
 static enum tally_err run_version(struct cli *cli)
 {
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s}", "version", build_id()));
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:s}", "version", build_id());
     (void)fprintf(cli->output->out, "tally %s\n", build_id());
     return TALLY_OK;
 }

@@ -17,17 +17,15 @@ static void print_item(struct cli *cli, const struct validity_item *item)
     const struct event_delegation *terms = &event->delegation_granted;
     char text[DELEGATIONS_TEXT_SIZE];
 
-    out_line(cli->output, "service", "%s", event->subject);
-    out_line(cli->output, "  giver", "%s", event->actor);
-    out_line(cli->output, "  status", "%s%s%s", delegation_status_name(item->delegation.status),
+    cli_line(cli, "service", "%s", event->subject);
+    cli_line(cli, "  giver", "%s", event->actor);
+    cli_line(cli, "  status", "%s%s%s", delegation_status_name(item->delegation.status),
              item->delegation.since_ms == 0 ? "" : " since ",
              item->delegation.since_ms == 0 ? "" : OUT_TIME_MS(item->delegation.since_ms));
-    out_line(cli->output, "  expires", "%s", OUT_TIME_MS(terms->expires_ms));
-    out_line(cli->output, "  scope", "%s",
-             delegations_join(terms->scopes, terms->scopes_count, text));
-    out_line(cli->output, "  events", "%s",
-             delegations_join(terms->types, terms->types_count, text));
-    out_line(cli->output, "  record", "%llu, event %s", (unsigned long long)item->record.index,
+    cli_line(cli, "  expires", "%s", OUT_TIME_MS(terms->expires_ms));
+    cli_line(cli, "  scope", "%s", delegations_join(terms->scopes, terms->scopes_count, text));
+    cli_line(cli, "  events", "%s", delegations_join(terms->types, terms->types_count, text));
+    cli_line(cli, "  record", "%llu, event %s", (unsigned long long)item->record.index,
              OUT_HEX(event->hash.bytes));
 }
 
@@ -45,8 +43,7 @@ static enum tally_err print(struct cli *cli, const struct validity_list *list)
         else
             (void)json_array_append_new(rows, delegations_json(&list->items[i]));
     }
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:o}", "delegations", rows));
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "delegations", rows);
     if (shown == 0)
         cli_note(cli, "there is no current delegation%s",
                  list->count == 0 ? "" : "; --all lists those that have ended");

@@ -50,25 +50,23 @@ static enum tally_err run_invite(struct cli *cli)
     struct http_url url;
 
     if (!keyfile_name_valid(principal))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--principal=%.80s is not a valid id; use at most %d of the characters "
             "a-z 0-9 . _ -",
             principal, LIMIT_NAME_SIZE);
     /* An access link has a query. It is a secret, so the messages do not repeat the URL. */
     if (!(strchr(text, '?') != NULL ? http_url_parse : http_url_parse_base)(text, &url))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "the console's URL is not valid; use the address that 'tally console' "
-                         "prints, such as https://console.example:7700/");
+        return cli_invalid(
+            cli, "the console's URL is not valid; use the address that 'tally console' "
+                 "prints, such as https://console.example:7700/");
     const char *reason = obstacle(&url);
     if (reason != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "passkeys cannot work at %.140s: %s",
-                         url.authority, reason);
+        return cli_invalid(cli, "passkeys cannot work at %.140s: %s", url.authority, reason);
     (void)snprintf(link, sizeof link, "%s://%s%s#/enrol/%s", url.tls ? "https" : "http",
                    url.authority, url.target, principal);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s}", "principal", principal, "link", link));
+        return cli_json(cli, "{s:s, s:s}", "principal", principal, "link", link);
     (void)fprintf(cli->output->out, "%s\n", link);
     cli_note(cli,
              "send this link to the person. When you receive %s.pub, compare its code with "
@@ -132,15 +130,15 @@ static enum tally_err run_show(struct cli *cli)
     const struct bytes key = pubkey_bytes(&file.key), origin = pubkey_origin(key);
     pubkey_id(key, &id);
     if (cli_flag(cli, "json")) return out_json(cli->output, json_of(&file, &id));
-    out_line(cli->output, "name", "%s", file.name);
-    out_line(cli->output, "type", "%s", pubkey_type_name(pubkey_type(key)));
-    out_line(cli->output, "key id", "%s", OUT_HEX(id.bytes));
-    out_line(cli->output, "code", "%s", public_file_code(&file, code));
+    cli_line(cli, "name", "%s", file.name);
+    cli_line(cli, "type", "%s", pubkey_type_name(pubkey_type(key)));
+    cli_line(cli, "key id", "%s", OUT_HEX(id.bytes));
+    cli_line(cli, "code", "%s", public_file_code(&file, code));
     if (origin.size > 0)
-        out_line(cli->output, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
+        cli_line(cli, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
     if (file.credential_size == 0) return TALLY_OK;
-    out_line(cli->output, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
-    out_line(cli->output, "trial", "valid; the device verified its user, and the passkey %s",
+    cli_line(cli, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
+    cli_line(cli, "trial", "valid; the device verified its user, and the passkey %s",
              file.synced ? "may be synced to other devices" : "is bound to that device");
     return TALLY_OK;
 }

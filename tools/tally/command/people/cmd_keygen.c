@@ -66,24 +66,22 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
     pubkey_id(key, &key_id);
     bytes_hex(key.data, key.size, key_hex);
     if (cli_flag(cli, "json"))
-        return out_json(
-            cli->output,
-            json_pack("{s:s, s:s, s:s, s:s?, s:o, s:s, s:s, s:s}", "name", spec->name, "key",
-                      path, "public", public_path, "vkey", has_vkey ? text : NULL, "key_id",
-                      out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key", key_hex,
-                      "type", type, "held_by", custody_names[spec->custody]));
+        return cli_json(cli, "{s:s, s:s, s:s, s:s?, s:o, s:s, s:s, s:s}", "name", spec->name,
+                        "key", path, "public", public_path, "vkey", has_vkey ? text : NULL,
+                        "key_id", out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key",
+                        key_hex, "type", type, "held_by", custody_names[spec->custody]);
     if (spec->custody == KEY_PLAIN || spec->custody == KEY_ENCRYPTED)
-        out_line(cli->output, "secret", "%s (keep it safe; it cannot be recovered)", path);
+        cli_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
     else
-        out_line(cli->output, "key", "%s (the secret stays with %s%s)", path,
+        cli_line(cli, "key", "%s (the secret stays with %s%s)", path,
                  spec->custody == KEY_PROGRAM ? "tally-signer-" : "ssh-agent",
                  spec->program.name);
-    out_line(cli->output, "public", "%s", public_path);
+    cli_line(cli, "public", "%s", public_path);
     if (has_vkey)
-        out_line(cli->output, "vkey", "%s", text);
+        cli_line(cli, "vkey", "%s", text);
     else
-        out_line(cli->output, "type", "%s (needs feature level 4; cannot be a root key)", type);
-    out_line(cli->output, "key id", "%s", OUT_HEX(key_id.bytes));
+        cli_line(cli, "type", "%s (needs feature level 4; cannot be a root key)", type);
+    cli_line(cli, "key id", "%s", OUT_HEX(key_id.bytes));
     return TALLY_OK;
 }
 
@@ -298,16 +296,14 @@ static enum tally_err run_passphrase(struct cli *cli)
     struct key_spec spec = {.name = ""};
 
     if (cli_flag(cli, "remove") && cli_text(cli, "new-passphrase-file") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --remove or --new-passphrase-file, but not both");
+        return cli_invalid(cli, "give either --remove or --new-passphrase-file, but not both");
     enum tally_err err = change(cli, &spec, &diag);
     secret_wipe(spec.secret, sizeof spec.secret);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s, s:s}", "name", spec.name, "key",
-                                  cli->arguments[0], "held_by", custody_names[spec.custody]));
-    out_line(cli->output, "secret", "%s (%s)", cli->arguments[0],
+        return cli_json(cli, "{s:s, s:s, s:s}", "name", spec.name, "key", cli->arguments[0],
+                        "held_by", custody_names[spec.custody]);
+    cli_line(cli, "secret", "%s (%s)", cli->arguments[0],
              spec.custody == KEY_PLAIN ? "not encrypted"
                                        : "encrypted; earlier copies and backups are unchanged");
     return TALLY_OK;

@@ -17,18 +17,17 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
     const struct policy *policy = &file->policy;
 
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
-                                  "feature_level", (int)policy_level(policy), "rules",
-                                  (int)policy->rules_count, "size", (int)file->encoded.size,
-                                  "digest", out_json_hex(file->digest.bytes, TALLY_HASH_BYTES),
-                                  "file", cli_text(cli, "out")));
-    out_line(cli->output, "policy", "%s, %u rules, %zu bytes", policy->name,
-             policy->rules_count, file->encoded.size);
+        return cli_json(cli, "{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
+                        "feature_level", (int)policy_level(policy), "rules",
+                        (int)policy->rules_count, "size", (int)file->encoded.size, "digest",
+                        out_json_hex(file->digest.bytes, TALLY_HASH_BYTES), "file",
+                        cli_text(cli, "out"));
+    cli_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
+             file->encoded.size);
     if (policy_level(policy) > 1)
-        out_line(cli->output, "level", "requires feature level %u", policy_level(policy));
-    out_line(cli->output, "digest", "%s", OUT_HEX(file->digest.bytes));
-    out_line(cli->output, "file", "%s", cli_text(cli, "out"));
+        cli_line(cli, "level", "requires feature level %u", policy_level(policy));
+    cli_line(cli, "digest", "%s", OUT_HEX(file->digest.bytes));
+    cli_line(cli, "file", "%s", cli_text(cli, "out"));
     return TALLY_OK;
 }
 
@@ -245,23 +244,20 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
     }
     const uint32_t unseen_count = print_unseen(cli, load, seen, unseen);
     if (cli_flag(cli, "json"))
-        err = out_json(cli->output, json_pack("{s:i, s:i, s:O, s:O}", "cases",
-                                              (int)load->cases.count, "failures", (int)failures,
-                                              "unseen_rules", unseen, "results", results));
+        err = cli_json(cli, "{s:i, s:i, s:O, s:O}", "cases", (int)load->cases.count, "failures",
+                       (int)failures, "unseen_rules", unseen, "results", results);
     else
-        out_line(cli->output, NULL, "%u cases, %u failed; %u of %u rules not covered",
+        cli_line(cli, NULL, "%u cases, %u failed; %u of %u rules not covered",
                  load->cases.count, failures, unseen_count, policy->rules_count);
     json_decref(results);
     json_decref(unseen);
     if (err != TALLY_OK) return err;
     if (failures > 0)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%u of %u cases did not give the expected result", failures,
-                         load->cases.count);
+        return cli_invalid(cli, "%u of %u cases did not give the expected result", failures,
+                           load->cases.count);
     if (unseen_count > 0 && cli_flag(cli, "every-rule"))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%u rules are not covered by any case; add a case for each",
-                         unseen_count);
+        return cli_invalid(cli, "%u rules are not covered by any case; add a case for each",
+                           unseen_count);
     return TALLY_OK;
 }
 

@@ -223,7 +223,7 @@ static void tell(struct report *report, const struct policy_findings *findings,
                               : load->file.policy.rules[finding->rule].name,
                           "note", note, "away", away, "text", text));
         else
-            out_line(report->cli->output, NULL, "%s:%u:%u: %s%s%s%s", report->cli->arguments[0],
+            cli_line(report->cli, NULL, "%s:%u:%u: %s%s%s%s", report->cli->arguments[0],
                      location.line, location.column, away == NULL ? "" : "while ",
                      away == NULL ? "" : away, away == NULL ? "" : " is absent: ", text);
     }
@@ -236,21 +236,18 @@ static enum tally_err sum_up(struct report *report)
     enum tally_err err = TALLY_OK;
 
     if (cli_flag(report->cli, "json"))
-        err = out_json(report->cli->output,
-                       json_pack("{s:s, s:i, s:i, s:i, s:O, s:O*}", "name", policy->name,
-                                 "rules", (int)policy->rules_count, "persons", (int)persons,
-                                 "wrong", (int)report->wrong, "findings", report->list,
-                                 "result", report->result));
+        err = cli_json(report->cli, "{s:s, s:i, s:i, s:i, s:O, s:O*}", "name", policy->name,
+                       "rules", (int)policy->rules_count, "persons", (int)persons, "wrong",
+                       (int)report->wrong, "findings", report->list, "result", report->result);
     else
-        out_line(report->cli->output, NULL, "%s: %u rules%s, %u problems, %u notes",
-                 policy->name, policy->rules_count,
-                 persons == 0 ? ", checked without --persons" : "", report->wrong,
-                 report->notes);
+        cli_line(report->cli, NULL, "%s: %u rules%s, %u problems, %u notes", policy->name,
+                 policy->rules_count, persons == 0 ? ", checked without --persons" : "",
+                 report->wrong, report->notes);
     if (report->result != NULL && !cli_flag(report->cli, "json"))
         policy_result_print(report->cli->output, report->result);
     if (err == TALLY_OK && report->wrong > 0)
-        err = cli_failf(report->cli, TALLY_E_INVALID, "found %u problems in %s", report->wrong,
-                        report->cli->arguments[0]);
+        err = cli_invalid(report->cli, "found %u problems in %s", report->wrong,
+                          report->cli->arguments[0]);
     if (err != TALLY_OK || !json_is_false(json_object_get(report->result, "passes")))
         return err;
     /* The status is that of a denial, but its text would say that something was recorded. */
@@ -283,8 +280,8 @@ static enum tally_err judge_result(struct report *report)
                                    &report->result);
     for (size_t i = 0; i < COUNT(dependent); i++)
         if (cli_text(cli, dependent[i]) != NULL)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "--%s requires --report=FILE, the result to judge", dependent[i]);
+            return cli_invalid(cli, "--%s requires --report=FILE, the result to judge",
+                               dependent[i]);
     return TALLY_OK;
 }
 
@@ -340,8 +337,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK && persons != NULL)
         err = policy_load_cases(cli->output, persons, true, &load);
     if (err == TALLY_OK && persons == NULL && cli_flag(cli, "one-away"))
-        err = cli_failf(cli, TALLY_E_INVALID,
-                        "--one-away requires --persons=FILE, which lists the people");
+        err = cli_invalid(cli, "--one-away requires --persons=FILE, which lists the people");
     if (err == TALLY_OK) err = judge_result(&report);
     if (err == TALLY_OK) survey(&report, findings);
     if (err == TALLY_OK) err = sum_up(&report);

@@ -15,11 +15,10 @@
 static void print_case(struct cli *cli, const struct policy_why *why,
                        const struct policy_case *test)
 {
-    out_line(cli->output, "case", "%s (%s:%u)", test->name, cli->arguments[1],
-             test->location.line);
-    out_line(cli->output, "event", "%s %s by %s", policy_event(test->view.event)->name,
+    cli_line(cli, "case", "%s (%s:%u)", test->name, cli->arguments[1], test->location.line);
+    cli_line(cli, "event", "%s %s by %s", policy_event(test->view.event)->name,
              test->view.subject, test->view.persons[test->view.actor].id);
-    out_line(cli->output, "decision", "%s", why->decision.allowed ? "allowed" : "denied");
+    cli_line(cli, "decision", "%s", why->decision.allowed ? "allowed" : "denied");
     policy_why_print(cli->output, why);
 }
 
@@ -62,7 +61,7 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
         err = cli_failf(cli, TALLY_E_NOT_FOUND, "%s has no case '%s'", cli->arguments[1],
                         wanted == NULL ? "" : wanted);
     else if (err == TALLY_OK && cli_flag(cli, "json"))
-        err = out_json(cli->output, json_pack("{s:O}", "cases", list));
+        err = cli_json(cli, "{s:O}", "cases", list);
     json_decref(list);
     return err;
 }
@@ -100,12 +99,11 @@ static enum tally_err run(struct cli *cli)
 
     if (!of_ledger && cli->arguments_count == 2) return run_cases(cli);
     if (!of_ledger || cli->arguments_count > 0 || (cli_flag(cli, "index") && draft != NULL))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "give exactly one of: POLICY and CASES, --index=N, or --dry-run=EVENT.json");
+        return cli_invalid(
+            cli, "give exactly one of: POLICY and CASES, --index=N, or --dry-run=EVENT.json");
     if (cli_text(cli, "from-log") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--index and --dry-run require a ledger; add --from-log=DIR|URL");
+        return cli_invalid(cli,
+                           "--index and --dry-run require a ledger; add --from-log=DIR|URL");
     const struct explain_options explain = {.log =
                                                 options_source(cli, cli_text(cli, "from-log")),
                                             .threads = options_threads(cli),

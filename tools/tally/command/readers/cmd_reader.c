@@ -192,9 +192,9 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
                                                out_json_number(recording.submit.index)));
         err = out_json(cli->output, json_incref(result));
     } else if (err == TALLY_OK) {
-        out_line(cli->output, "reading", "%s", text);
-        out_line(cli->output, "record", "%llu", (unsigned long long)recording.submit.index);
-        out_line(cli->output, "next", "check that 'tally cluster status' says \"%s\"", reading);
+        cli_line(cli, "reading", "%s", text);
+        cli_line(cli, "record", "%llu", (unsigned long long)recording.submit.index);
+        cli_line(cli, "next", "check that 'tally cluster status' says \"%s\"", reading);
     }
     err = end_recording(&recording, err);
     json_decref(result);
@@ -312,9 +312,8 @@ static void print_reader(struct cli *cli, const struct reader_folder *folder,
 {
     char serial[SERIAL_SIZE];
 
-    out_line(cli->output, state_of(folder, reader), "%s: access %s, serial %s, expiry %s",
-             reader->name, reader->access, serial_of(reader, serial),
-             OUT_TIME_MS(reader->end_s * 1000));
+    cli_line(cli, state_of(folder, reader), "%s: access %s, serial %s, expiry %s", reader->name,
+             reader->access, serial_of(reader, serial), OUT_TIME_MS(reader->end_s * 1000));
 }
 
 /* Runs `work`, which reports its own errors, on the opened authority. */
@@ -339,10 +338,9 @@ static enum tally_err run_init(struct cli *cli)
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s+, s:s+}", "authority", path, "ca", path,
-                                  "/readers.ca", "crl", path, "/readers.crl"));
-    out_line(cli->output, "authority", "%s (store it securely, not on a node)", path);
+        return cli_json(cli, "{s:s, s:s+, s:s+}", "authority", path, "ca", path, "/readers.ca",
+                        "crl", path, "/readers.crl");
+    cli_line(cli, "authority", "%s (store it securely, not on a node)", path);
     (void)fputs("\nIssue a certificate to each client with 'tally reader issue', and then run "
                 "'tally reader\n"
                 "restrict'. Below feature level 5, instead copy readers.ca and readers.crl "
@@ -361,16 +359,15 @@ static enum tally_err read_issue(struct cli *cli, struct issued *ret_reader)
     uint64_t valid_ms = (uint64_t)READER_VALID_DAYS * DAY_S * 1000;
 
     if (strcmp(access, "full") != 0 && strcmp(access, "gate") != 0)
-        return cli_failf(cli, TALLY_E_INVALID, "--access=%s is neither 'full' nor 'gate'",
-                         access);
+        return cli_invalid(cli, "--access=%s is neither 'full' nor 'gate'", access);
     if (strlen(name) >= sizeof ret_reader->name)
-        return cli_failf(cli, TALLY_E_INVALID, "the name has more than %zu characters",
-                         sizeof ret_reader->name - 1);
+        return cli_invalid(cli, "the name has more than %zu characters",
+                           sizeof ret_reader->name - 1);
     if (valid != NULL && (!duration_parse(valid, &valid_ms) || valid_ms < 1000 ||
                           valid_ms / 1000 / DAY_S > VALID_DAYS_MAX))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--valid=%s is not a duration from 1s to %dd, such as 12h or 90d",
-                         valid, VALID_DAYS_MAX);
+        return cli_invalid(cli,
+                           "--valid=%s is not a duration from 1s to %dd, such as 12h or 90d",
+                           valid, VALID_DAYS_MAX);
     (void)snprintf(ret_reader->name, sizeof ret_reader->name, "%s", name);
     (void)snprintf(ret_reader->access, sizeof ret_reader->access, "%s", access);
     ret_reader->end_s = (clock_wall_ms() + valid_ms) / 1000;
@@ -392,11 +389,11 @@ static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
     err = reader_folder_issue(folder, &reader, out, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s, s:o}", "file", out, "certificate",
-                                               json_reader(folder, &reader)));
+        return cli_json(cli, "{s:s, s:o}", "file", out, "certificate",
+                        json_reader(folder, &reader));
     print_reader(cli, folder, &reader);
-    out_line(cli->output, "file",
-             "%s (it includes the private key; the reader sets TALLY_CERT to it)", out);
+    cli_line(cli, "file", "%s (it includes the private key; the reader sets TALLY_CERT to it)",
+             out);
     return TALLY_OK;
 }
 
@@ -422,10 +419,8 @@ static enum tally_err list(struct cli *cli, struct reader_folder *folder)
         else
             print_reader(cli, folder, &folder->list[i]);
     }
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:o}", "certificates", all));
-    if (folder->count == 0)
-        out_line(cli->output, NULL, "the authority has issued no certificate");
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "certificates", all);
+    if (folder->count == 0) cli_line(cli, NULL, "the authority has issued no certificate");
     return TALLY_OK;
 }
 
@@ -517,8 +512,8 @@ static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *fol
     if (!signs && recorded.restricted)
         return ledger_revokes_selected(cli, folder, &recorded)
                    ? list(cli, folder)
-                   : cli_failf(
-                         cli, TALLY_E_INVALID,
+                   : cli_invalid(
+                         cli,
                          "the members may still admit '%s', because the ledger decides who "
                          "may read and only %s/readers.crl was updated; run this command "
                          "again with an administrator's --key",
@@ -549,9 +544,9 @@ static enum tally_err run_issue(struct cli *cli)
 static enum tally_err run_revoke(struct cli *cli)
 {
     if (cli_text(cli, "key") != NULL && cli_text(cli, "cluster") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "nothing was revoked, because --key records the revocation in the "
-                         "ledger and no node is named; pass --cluster, or set TALLY_CLUSTER");
+        return cli_invalid(cli,
+                           "nothing was revoked, because --key records the revocation in the "
+                           "ledger and no node is named; pass --cluster, or set TALLY_CLUSTER");
     return with_folder(cli, revoke_selected);
 }
 

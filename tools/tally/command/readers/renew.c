@@ -171,10 +171,10 @@ static void report(struct renewing *renewing, const struct issued *reader, const
                       reader->access, "serial", serial, "expires_ms",
                       out_json_number(reader->end_s * 1000), "file", path));
     else if (path != NULL)
-        out_line(renewing->cli->output, "renewed", "%s: access %s, expiry %s, file %s",
-                 reader->name, reader->access, time, path);
+        cli_line(renewing->cli, "renewed", "%s: access %s, expiry %s, file %s", reader->name,
+                 reader->access, time, path);
     else
-        out_line(renewing->cli->output, "expired",
+        cli_line(renewing->cli, "expired",
                  "%s: access %s, expiry %s (not renewed unless you name it)", reader->name,
                  reader->access, time);
 }

@@ -64,7 +64,7 @@ static void print_texts(struct cli *cli, const char *label, const char *prefix,
                         const struct recipe_texts *texts)
 {
     for (uint32_t i = 0; i < texts->count; i++)
-        out_line(cli->output, i == 0 ? label : "", "%s%s", prefix, texts->items[i]);
+        cli_line(cli, i == 0 ? label : "", "%s%s", prefix, texts->items[i]);
 }
 
 static const char *first_registered_as(const struct history *inputs,
@@ -89,7 +89,7 @@ static void print_roots(const struct listing *listing, const char *label, enum e
                                                  &inputs, NULL) == TALLY_OK;
 
     for (uint32_t i = 0; i < count; i++)
-        out_line(listing->cli->output, i == 0 ? label : "", "%s%s%s", OUT_HEX(roots[i].bytes),
+        cli_line(listing->cli, i == 0 ? label : "", "%s%s%s", OUT_HEX(roots[i].bytes),
                  named ? "  " : "", named ? first_registered_as(&inputs, &roots[i]) : "");
 }
 
@@ -97,11 +97,11 @@ static void print_suite(struct cli *cli, const struct recipe_suite *suite)
 {
     char text[THRESHOLD_TEXT_SIZE];
 
-    out_line(cli->output, "suite", "%s (%s), recorded by %s", suite->suite,
+    cli_line(cli, "suite", "%s (%s), recorded by %s", suite->suite,
              policy_word_text(POLICY_WORD_EVIDENCE, suite->category), suite->evaluator);
-    out_line(cli->output, "", "tests %s", OUT_HEX(suite->digest.bytes));
+    cli_line(cli, "", "tests %s", OUT_HEX(suite->digest.bytes));
     for (uint32_t i = 0; i < suite->thresholds.count; i++)
-        out_line(cli->output, "", "%s", threshold_text(&suite->thresholds.items[i], text));
+        cli_line(cli, "", "%s", threshold_text(&suite->thresholds.items[i], text));
 }
 
 enum { OBSTACLE_SIZE = 96 };
@@ -126,14 +126,14 @@ static void print_recipe(const struct listing *listing, const struct validity_it
     const struct recipe_validity *validity = &item->recipe;
     char obstacle[OBSTACLE_SIZE];
 
-    out_line(cli->output, "recipe", "%s, %s%s", event->subject,
-             recipe_state_name(validity->state), obstacle_of(validity, obstacle));
-    out_line(cli->output, "proposal", "%s by %s", OUT_HEX(event->hash.bytes), event->actor);
-    out_line(cli->output, "service", "%s", recipe->service);
+    cli_line(cli, "recipe", "%s, %s%s", event->subject, recipe_state_name(validity->state),
+             obstacle_of(validity, obstacle));
+    cli_line(cli, "proposal", "%s by %s", OUT_HEX(event->hash.bytes), event->actor);
+    cli_line(cli, "service", "%s", recipe->service);
     print_texts(cli, "models", "model/", &recipe->models);
-    out_line(cli->output, "where", "environment/%s, up to the risk tier %s", event->environment,
+    cli_line(cli, "where", "environment/%s, up to the risk tier %s", event->environment,
              policy_word_text(POLICY_WORD_TIER, recipe->tier));
-    out_line(cli->output, "expires", "%s", OUT_TIME_MS(recipe->expires_ms));
+    cli_line(cli, "expires", "%s", OUT_TIME_MS(recipe->expires_ms));
     print_roots(listing, "bases", EVENT_BASE_MODEL_REGISTERED, recipe->base_roots,
                 recipe->base_roots_count);
     print_roots(listing, "code", EVENT_CODE_REGISTERED, recipe->code_roots,
@@ -146,10 +146,9 @@ static void print_recipe(const struct listing *listing, const struct validity_it
     for (size_t i = 0; i < validity->approvals_count; i++) {
         const struct recipe_approval *approval = &validity->approvals[i];
 
-        out_line(cli->output, "approved", "by %s at %s%s%s", approval->by,
-                 OUT_TIME_MS(approval->time_ms),
-                 approval->lost[0] == '\0' ? "" : "; it does not count, because ",
-                 approval->lost);
+        cli_line(
+            cli, "approved", "by %s at %s%s%s", approval->by, OUT_TIME_MS(approval->time_ms),
+            approval->lost[0] == '\0' ? "" : "; it does not count, because ", approval->lost);
     }
 }
 
@@ -163,7 +162,7 @@ static void print_row(const struct listing *listing, const struct validity_item 
 
     for (size_t i = 0; i < validity->approvals_count; i++)
         count += validity->state != RECIPE_OPEN || validity->approvals[i].lost[0] == '\0';
-    out_line(listing->cli->output, recipe_state_name(validity->state),
+    cli_line(listing->cli, recipe_state_name(validity->state),
              "%s for %s in %s until %s, %u approval%s%s", event->subject, event->recipe.service,
              event->environment, OUT_TIME_MS(event->recipe.expires_ms), count,
              count == 1 ? "" : "s", obstacle_of(validity, obstacle));
@@ -198,7 +197,7 @@ static enum tally_err print_all(const struct listing *listing)
         else
             print_row(listing, item);
     }
-    if (as_json) return out_json(listing->cli->output, json_pack("{s:o}", "recipes", list));
+    if (as_json) return cli_json(listing->cli, "{s:o}", "recipes", list);
     if (listing->recipes.count == 0)
         cli_note(listing->cli, "there is no recipe; 'tally recipe propose' records one");
     return TALLY_OK;

@@ -55,19 +55,19 @@ static enum tally_err print_json(struct cli *cli, const struct tally_manifest *m
 static void print_text(struct cli *cli, const struct tally_manifest *manifest,
                        const struct weight_digests *weights)
 {
-    out_line(cli->output, "root", "%s", OUT_HEX(manifest->root.bytes));
-    out_line(cli->output, "files", "%zu, %llu bytes", manifest->files_count,
+    cli_line(cli, "root", "%s", OUT_HEX(manifest->root.bytes));
+    cli_line(cli, "files", "%zu, %llu bytes", manifest->files_count,
              (unsigned long long)manifest->size);
     for (size_t i = 0; cli_flag(cli, "files") && i < manifest->files_count; i++)
-        out_line(cli->output, "", "%s %llu %s", OUT_HEX(manifest->files[i].digest.bytes),
+        cli_line(cli, "", "%s %llu %s", OUT_HEX(manifest->files[i].digest.bytes),
                  (unsigned long long)manifest->files[i].size, manifest->files[i].path);
     for (size_t i = 0; i < manifest->ignored_count; i++)
-        out_line(cli->output, "ignored", "%s", manifest->ignored[i]);
+        cli_line(cli, "ignored", "%s", manifest->ignored[i]);
     for (uint32_t i = 0; i < weights->count; i++)
-        out_line(cli->output, "weights", "%s %s", OUT_HEX(weights->digests[i].bytes),
+        cli_line(cli, "weights", "%s %s", OUT_HEX(weights->digests[i].bytes),
                  i < weights->primary_count ? "primary" : "secondary");
     if (!hash_is_zero(&weights->behaviour))
-        out_line(cli->output, "behaviour", "%s", OUT_HEX(weights->behaviour.bytes));
+        cli_line(cli, "behaviour", "%s", OUT_HEX(weights->behaviour.bytes));
 }
 
 /* Read the files and their tensors in one pass. */

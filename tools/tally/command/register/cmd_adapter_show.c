@@ -190,7 +190,7 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
         if (err != TALLY_OK) return err;
     } else {
         print_adapter(cli->output, manifest, &adapter);
-        out_line(cli->output, "kind", "%s",
+        cli_line(cli, "kind", "%s",
                  word[0] == '\0' ? "cannot be determined from the files" : word);
     }
     adapter_warn(&cli->context, &adapter);

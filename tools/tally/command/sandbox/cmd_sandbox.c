@@ -528,24 +528,23 @@ static enum tally_err print_json(const struct start *start)
     char trust[PATH_MAX], adapter[PATH_MAX], key[PATH_MAX];
 
     if (directory == NULL)
-        return cli_failf(sandbox->cli, TALLY_E_INVALID,
-                         "cannot print the directory's path as JSON, because it is not UTF-8; "
-                         "choose another with --dir");
+        return cli_invalid(
+            sandbox->cli, "cannot print the directory's path as JSON, because it is not UTF-8; "
+                          "choose another with --dir");
     json_t *list = json_array();
     for (size_t i = 0; i < COUNT(people); i++)
         (void)json_array_append_new(
             list, json_pack("{s:s, s:[s, s], s:s}", "name", people[i].name, "roles",
                             people[i].roles[0], people[i].roles[1], "key",
                             sandbox_path(sandbox, people[i].name, key)));
-    return out_json(sandbox->cli->output,
-                    json_pack("{s:o, s:s, s:s, s:i, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s*}",
-                              "directory", directory, "cluster", start->node.url, "trust",
-                              sandbox_path(sandbox, SANDBOX_TRUST, trust), "pid",
-                              (int)sandbox->children[SANDBOX_TALLYD], "people", list, "policy",
-                              SANDBOX_POLICY, "environment", SANDBOX_ENVIRONMENT, "base",
-                              "base/" SANDBOX_BASE, "model", SANDBOX_MODEL, "adapter",
-                              sandbox_path(sandbox, "adapter", adapter), "next", NEXT,
-                              "console", start->console[0] != '\0' ? start->console : NULL));
+    return cli_json(
+        sandbox->cli, "{s:o, s:s, s:s, s:i, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s*}",
+        "directory", directory, "cluster", start->node.url, "trust",
+        sandbox_path(sandbox, SANDBOX_TRUST, trust), "pid",
+        (int)sandbox->children[SANDBOX_TALLYD], "people", list, "policy", SANDBOX_POLICY,
+        "environment", SANDBOX_ENVIRONMENT, "base", "base/" SANDBOX_BASE, "model",
+        SANDBOX_MODEL, "adapter", sandbox_path(sandbox, "adapter", adapter), "next", NEXT,
+        "console", start->console[0] != '\0' ? start->console : NULL);
 }
 
 static enum tally_err print_result(const struct start *start)
@@ -647,11 +646,10 @@ static enum tally_err run_stop(struct cli *cli)
 
     if (err == TALLY_OK) err = sandbox_destroy(&sandbox);
     if (err != TALLY_OK) return err;
-    out_line(cli->output, NULL, "The sandbox is stopped, and %s is removed.",
-             sandbox.directory);
+    cli_line(cli, NULL, "The sandbox is stopped, and %s is removed.", sandbox.directory);
     const char *current = getenv("TALLY_SANDBOX");
     if (current != NULL && strcmp(current, sandbox.directory) == 0)
-        out_line(cli->output, NULL,
+        cli_line(cli, NULL,
                  "To reset this shell: cd; unset TALLY_CLUSTER TALLY_TRUST TALLY_CA "
                  "TALLY_KEY TALLY_DOCUMENTS TALLY_RECEIPTS TALLY_SANDBOX");
     return TALLY_OK;

@@ -276,10 +276,10 @@ static enum tally_err resolve(struct sandbox *sandbox, const char *path, uint64_
                          "cannot open the sandbox directory '%s': %s", path, strerror(errno));
     const size_t size = strlen(absolute) + 1;
     if (size > sizeof sandbox->directory)
-        return cli_failf(sandbox->cli, TALLY_E_INVALID,
-                         "the path of the sandbox directory is longer than %d bytes; choose "
-                         "another with --dir",
-                         SANDBOX_DIRECTORY_SIZE - 1);
+        return cli_invalid(sandbox->cli,
+                           "the path of the sandbox directory is longer than %d bytes; choose "
+                           "another with --dir",
+                           SANDBOX_DIRECTORY_SIZE - 1);
     memcpy(sandbox->directory, absolute, size);
     *ret_inode = status.st_ino;
     return TALLY_OK;
@@ -327,10 +327,11 @@ enum tally_err sandbox_open(struct sandbox *sandbox, const char *path)
     if (err != TALLY_OK) return err;
     if (inode != 0 && read_number(sandbox, MARKER, UINT64_MAX) == inode) return TALLY_OK;
     sandbox->directory[0] = '\0';
-    return cli_failf(sandbox->cli, TALLY_E_INVALID,
-                     "'%s' is not a directory that 'tally sandbox start' created; nothing was "
-                     "stopped or removed",
-                     path);
+    return cli_invalid(
+        sandbox->cli,
+        "'%s' is not a directory that 'tally sandbox start' created; nothing was "
+        "stopped or removed",
+        path);
 }
 
 /* Leaves the directory and its marker, so that a failed removal can be tried again. */

@@ -20,27 +20,25 @@ static enum tally_err check_options(struct cli *cli, const struct server_setting
     const char *linkers = settings->access.links_by;
 
     if (cli_text(cli, "cluster") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
+        return cli_invalid(cli,
+                           "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
     if ((web->certificate == NULL) != (web->key == NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--tls-cert and --tls-key must be given together");
+        return cli_invalid(cli, "--tls-cert and --tls-key must be given together");
     if (linkers != NULL && web->certificate == NULL &&
         (web->public_url == NULL || !text_begins(web->public_url, "https://")))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--links-by requires --tls-cert and --tls-key, or an https "
-                         "--public-url, because browsers store "
-                         "an access link only over HTTPS");
+        return cli_invalid(cli, "--links-by requires --tls-cert and --tls-key, or an https "
+                                "--public-url, because browsers store "
+                                "an access link only over HTTPS");
     if (cli_text(cli, "cert") != NULL && is_public(settings))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "with a reader certificate, this console would show a restricted "
-                         "ledger to everyone who can reach it; add --links-by or "
-                         "--proxy-secret-file");
+        return cli_invalid(cli,
+                           "with a reader certificate, this console would show a restricted "
+                           "ledger to everyone who can reach it; add --links-by or "
+                           "--proxy-secret-file");
     if (cli_text(cli, "documents") != NULL && is_public(settings))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "with --documents, this console would show reports, comments and "
-                         "names to everyone who can reach it; add --links-by or "
-                         "--proxy-secret-file");
+        return cli_invalid(cli,
+                           "with --documents, this console would show reports, comments and "
+                           "names to everyone who can reach it; add --links-by or "
+                           "--proxy-secret-file");
     return TALLY_OK;
 }
 

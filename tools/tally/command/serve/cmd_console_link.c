@@ -31,13 +31,12 @@ static enum tally_err run(struct cli *cli)
     uint64_t until_ms = 0;
 
     if (!http_url_parse_base(url, &parsed) || !parsed.tls)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "'%s' is not a valid console URL; use the form https://console.example:7700/", url);
+        return cli_invalid(
+            cli, "'%s' is not a valid console URL; use the form https://console.example:7700/",
+            url);
     if (!keyfile_name_valid(name))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -",
-                         name);
+        return cli_invalid(
+            cli, "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -", name);
     if (cli_text(cli, "scope") != NULL &&
         scope_read(cli_text(cli, "scope"), link.scope, &diag) != TALLY_OK)
         return cli_fail(cli, TALLY_E_INVALID, &diag);

@@ -23,15 +23,14 @@ static enum tally_err check_needs(struct cli *cli, const char *address)
                                            {"key", "trust"}};
 
     if (cli_text(cli, "cluster") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
+        return cli_invalid(cli,
+                           "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
     for (size_t i = 0; i < COUNT(needs); i++)
         if (cli_text(cli, needs[i][0]) != NULL && cli_text(cli, needs[i][1]) == NULL)
-            return cli_failf(cli, TALLY_E_INVALID, "--%s requires --%s", needs[i][0],
-                             needs[i][1]);
+            return cli_invalid(cli, "--%s requires --%s", needs[i][0], needs[i][1]);
     if (!http_address_is_loopback(address) && cli_text(cli, "tls-cert") == NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--listen=%s is not a loopback ADDRESS:PORT, so it requires HTTPS; add "
             "--tls-cert=FILE --tls-key=FILE",
             address);
@@ -44,8 +43,7 @@ static enum tally_err read_access(struct cli *cli, const char *option, enum acce
 
     *ret_access = text == NULL ? ACCESS_NONE : access_named(text);
     if (text == NULL || *ret_access != ACCESS_NONE) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID, "--%s=%s: the value must be gate or full", option,
-                     text);
+    return cli_invalid(cli, "--%s=%s: the value must be gate or full", option, text);
 }
 
 static enum tally_err read_callers(struct cli *cli, const char *address,
@@ -62,21 +60,18 @@ static enum tally_err read_callers(struct cli *cli, const char *address,
     const bool certificates = callers->full_clients != NULL || callers->gate_clients != NULL;
 
     if (callers->client_ca != NULL && !certificates)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--client-ca requires --full-clients or --gate-clients");
+        return cli_invalid(cli, "--client-ca requires --full-clients or --gate-clients");
     if (callers->tokens == NULL && !certificates && callers->proxy == ACCESS_NONE &&
         callers->anonymous == ACCESS_NONE)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "no caller would have access; create a token with 'tally gateway token' "
-            "and pass --tokens=FILE, or use --client-ca, --proxy-access or --anonymous");
+        return cli_invalid(
+            cli, "no caller would have access; create a token with 'tally gateway token' "
+                 "and pass --tokens=FILE, or use --client-ca, --proxy-access or --anonymous");
     if (callers->anonymous == ACCESS_FULL &&
         (!http_address_is_loopback(address) || cli_text(cli, "public-url") != NULL ||
          cli_text(cli, "upload-quota") != NULL))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--anonymous=full requires a loopback address, and cannot be used with "
-            "--public-url or --upload-quota; use --tokens instead");
+        return cli_invalid(
+            cli, "--anonymous=full requires a loopback address, and cannot be used with "
+                 "--public-url or --upload-quota; use --tokens instead");
     return TALLY_OK;
 }
 
@@ -88,20 +83,21 @@ static enum tally_err check_sidecar(struct cli *cli, const char *address)
 
     if (cli_text(cli, "key") == NULL) return TALLY_OK;
     if (!http_address_is_loopback(address))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--key requires a loopback address, but --listen is %s; other "
-                         "machines can sign for themselves with /v1/drafts and /v1/batches",
-                         address);
+        return cli_invalid(cli,
+                           "--key requires a loopback address, but --listen is %s; other "
+                           "machines can sign for themselves with /v1/drafts and /v1/batches",
+                           address);
     for (size_t i = 0; i < COUNT(excluded); i++)
         if (cli_text(cli, excluded[i]) != NULL)
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "--key cannot be used with --%s, because only local callers with "
-                             "a token may sign",
-                             excluded[i]);
+            return cli_invalid(
+                cli,
+                "--key cannot be used with --%s, because only local callers with "
+                "a token may sign",
+                excluded[i]);
     if (anonymous != NULL && access_named(anonymous) == ACCESS_FULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--key cannot be used with --anonymous=full, because only callers "
-                         "with a token may sign");
+        return cli_invalid(cli,
+                           "--key cannot be used with --anonymous=full, because only callers "
+                           "with a token may sign");
     return TALLY_OK;
 }
 

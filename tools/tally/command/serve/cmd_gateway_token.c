@@ -14,13 +14,12 @@ static enum tally_err revoke_token(struct cli *cli)
 
     if (cli_text(cli, "access") != NULL || cli_text(cli, "expires") != NULL ||
         cli_text(cli, "scope") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--revoke cannot be used with --access, --expires or --scope");
+        return cli_invalid(cli, "--revoke cannot be used with --access, --expires or --scope");
     const enum tally_err err = tokens_revoke(cli_text(cli, "tokens"), name, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s, s:b}", "name", name, "revoked", true));
-    out_line(cli->output, "revoked", "%s", name);
+        return cli_json(cli, "{s:s, s:b}", "name", name, "revoked", true);
+    cli_line(cli, "revoked", "%s", name);
     return TALLY_OK;
 }
 
@@ -33,8 +32,8 @@ static enum tally_err create_token(struct cli *cli)
     uint64_t expires_ms = 0;
 
     if (access == ACCESS_NONE)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "give --access=gate for a caller that only checks artifacts, or --access=full");
     if (cli_text(cli, "expires") != NULL && cli_time(cli, "expires", &expires_ms) != TALLY_OK)
         return TALLY_E_INVALID;
@@ -47,10 +46,9 @@ static enum tally_err create_token(struct cli *cli)
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))
-        err = out_json(cli->output,
-                       json_pack("{s:s, s:s, s:s, s:s*, s:o*}", "name", name, "access", level,
-                                 "token", token, "scope", text_or_null(scope), "expires",
-                                 expires_ms == 0 ? NULL : out_json_time(expires_ms)));
+        err = cli_json(cli, "{s:s, s:s, s:s, s:s*, s:o*}", "name", name, "access", level,
+                       "token", token, "scope", text_or_null(scope), "expires",
+                       expires_ms == 0 ? NULL : out_json_time(expires_ms));
     else
         (void)fprintf(cli->output->out, "%s\n", token);
     secret_wipe(token, sizeof token);

@@ -28,11 +28,9 @@ static enum tally_err print_targets(struct cli *cli, const struct notify_setting
                                                     target->delivery.name.text, "kind", kind,
                                                     "types", types));
         if (!cli_flag(cli, "json"))
-            out_line(cli->output, "target", "%s: a %s for %s", target->delivery.name.text, kind,
-                     list);
+            cli_line(cli, "target", "%s: a %s for %s", target->delivery.name.text, kind, list);
     }
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:o}", "targets", rows));
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "targets", rows);
     json_decref(rows);
     return TALLY_OK;
 }

@@ -22,10 +22,9 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
     for (size_t i = 0; i < COUNT(parts); i++) {
         (void)json_object_set_new(object, parts[i].name, json_boolean(parts[i].enabled));
         if (!cli_flag(cli, "json"))
-            out_line(cli->output, parts[i].name, "%s", parts[i].enabled ? "on" : "off");
+            cli_line(cli, parts[i].name, "%s", parts[i].enabled ? "on" : "off");
     }
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:o}", "parts", object));
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "parts", object);
     json_decref(object);
     return TALLY_OK;
 }

@@ -19,26 +19,24 @@ static enum tally_err print_status(struct cli *cli, const struct witness *witnes
 
     vkey_format(&witness->vkey, vkey);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s, s:o, s:s, s:o, s:o, s:b, s:O?}", "name",
-                                  witness->vkey.name, "key", vkey, "line",
-                                  json_sprintf("witness %s %s", witness->vkey.name, vkey),
-                                  "origin", witness->origin, "audited",
-                                  out_json_number(witness->audited.size), "cosigned",
-                                  out_json_number(witness->cosigned.size), "signs", signs,
-                                  "stopped", witness->stopped));
+        return cli_json(cli, "{s:s, s:s, s:o, s:s, s:o, s:o, s:b, s:O?}", "name",
+                        witness->vkey.name, "key", vkey, "line",
+                        json_sprintf("witness %s %s", witness->vkey.name, vkey), "origin",
+                        witness->origin, "audited", out_json_number(witness->audited.size),
+                        "cosigned", out_json_number(witness->cosigned.size), "signs", signs,
+                        "stopped", witness->stopped);
     if (cli->command == &command_witness_init) {
         (void)fprintf(cli->output->out, "witness %s %s\n", witness->vkey.name, vkey);
         cli_note(cli, "send this line and your witness's URL to the ledger's operator, and "
                       "start the witness with 'tally witness run'");
         return TALLY_OK;
     }
-    out_line(cli->output, "ledger", "%s", witness->origin);
-    out_line(cli->output, "key", "%s", vkey);
-    out_line(cli->output, "audited", "%" PRIu64 " records", witness->audited.size);
-    out_line(cli->output, "cosigned", "%" PRIu64 " records", witness->cosigned.size);
+    cli_line(cli, "ledger", "%s", witness->origin);
+    cli_line(cli, "key", "%s", vkey);
+    cli_line(cli, "audited", "%" PRIu64 " records", witness->audited.size);
+    cli_line(cli, "cosigned", "%" PRIu64 " records", witness->cosigned.size);
     if (!signs)
-        out_line(cli->output, "stopped", "%s",
+        cli_line(cli, "stopped", "%s",
                  witness->stopped == NULL ? "a submitted checkpoint contradicts the copy"
                                           : out_text_in(witness->stopped, "text"));
     return TALLY_OK;
@@ -124,11 +122,10 @@ static enum tally_err run_accept(struct cli *cli)
     if (err != TALLY_OK) {
         (void)cli_fail(cli, err, &diag);
     } else if (cli_flag(cli, "json")) {
-        err = out_json(cli->output, json_pack("{s:O}", "accepted",
-                                              json_object_get(witness.stopped, "data")));
+        err = cli_json(cli, "{s:O}", "accepted", json_object_get(witness.stopped, "data"));
     } else {
-        out_line(cli->output, "accepted", "recovery %s", id);
-        out_line(cli->output, "next", "restart 'tally witness run', which then signs again");
+        cli_line(cli, "accepted", "recovery %s", id);
+        cli_line(cli, "next", "restart 'tally witness run', which then signs again");
     }
     witness_close(&witness);
     return err;

@@ -40,7 +40,7 @@ enum tally_err options_period(struct cli *cli, const char *name, const char *lon
     ASSERT(parsed);
     if (text == NULL || (duration_parse(text, ms) && *ms >= 10 && *ms <= longest_ms))
         return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "--%s=%.64s: the value must be a duration from 10ms to %s, such as 10s",
-                     name, text, longest);
+    return cli_invalid(cli,
+                       "--%s=%.64s: the value must be a duration from 10ms to %s, such as 10s",
+                       name, text, longest);
 }

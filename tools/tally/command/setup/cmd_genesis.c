@@ -40,14 +40,12 @@ static void print_missing(struct cli *cli, const struct genesis *genesis)
     uint32_t missing[LIMIT_GENESIS_SIGNERS];
     const uint32_t count = genesis_missing(genesis, missing);
 
-    if (count == 0)
-        out_line(cli->output, "missing", "no signatures; next, run 'tally genesis seal'");
+    if (count == 0) cli_line(cli, "missing", "no signatures; next, run 'tally genesis seal'");
     for (uint32_t i = 0; i < count; i++) {
         struct tally_hash key_id;
 
         sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
-        out_line(cli->output, "missing", "signature of the root key with id %s",
-                 OUT_HEX(key_id.bytes));
+        cli_line(cli, "missing", "signature of the root key with id %s", OUT_HEX(key_id.bytes));
     }
 }
 
@@ -55,14 +53,14 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
 {
     const struct event_genesis *facts = &genesis->event.genesis;
 
-    out_line(cli->output, "ledger", "%s, %s", facts->name, OUT_TIME_MS(genesis->time_ms));
+    cli_line(cli, "ledger", "%s, %s", facts->name, OUT_TIME_MS(genesis->time_ms));
     for (uint32_t i = 0; i < genesis->config.members_count; i++)
-        out_line(cli->output, "member", "%u %s at %s", genesis->config.members[i].id,
+        cli_line(cli, "member", "%u %s at %s", genesis->config.members[i].id,
                  genesis->config.members[i].name, genesis->config.members[i].site);
     for (uint32_t i = 0; i < facts->principals_count; i++)
-        out_line(cli->output, "principal", "%s, %u keys, %u roles", facts->principals[i].id,
+        cli_line(cli, "principal", "%s, %u keys, %u roles", facts->principals[i].id,
                  facts->principals[i].keys_count, facts->principals[i].roles_count);
-    out_line(cli->output, "roots",
+    cli_line(cli, "roots",
              "%u keys, threshold %u; verification tolerates %u compromised node %s",
              facts->root_keys_count, facts->root_threshold, facts->stolen_keys,
              facts->stolen_keys == 1 ? "key" : "keys");
@@ -76,17 +74,15 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
 
     publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, 0, &margin);
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s, s:s*, s:o, s:o, s:o, s:o}", "file", path, "name",
-                                  genesis->event.genesis.name, "policy", policy, "event_hash",
-                                  out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES),
-                                  "missing", json_missing(genesis), "receipts",
-                                  publication_json(&margin), "sites",
-                                  publication_sites_json(&margin)));
+        return cli_json(cli, "{s:s, s:s, s:s*, s:o, s:o, s:o, s:o}", "file", path, "name",
+                        genesis->event.genesis.name, "policy", policy, "event_hash",
+                        out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES), "missing",
+                        json_missing(genesis), "receipts", publication_json(&margin), "sites",
+                        publication_sites_json(&margin));
     print_genesis(cli, genesis);
     publication_print(cli->output, &margin);
     if (policy != NULL)
-        out_line(cli->output, "policy",
+        cli_line(cli, "policy",
                  "%s; publish it with 'tally policy publish' once the ledger is running",
                  policy);
     print_missing(cli, genesis);
@@ -236,17 +232,15 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
     const char *trust_path = cli_text(cli, "trust");
 
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:o, s:s, s:s, s:s, s:i, s:b}", "name",
-                                  genesis->event.genesis.name, "ledger_id",
-                                  out_json_hex(ledger_id->bytes, TALLY_HASH_BYTES), "origin",
-                                  trust_origin(trust), "genesis", out, "trust", trust_path,
-                                  "tolerates", (int)trust_tolerates(trust), REQUIREMENT_KEY,
-                                  trust->needs_proofs));
+        return cli_json(cli, "{s:s, s:o, s:s, s:s, s:s, s:i, s:b}", "name",
+                        genesis->event.genesis.name, "ledger_id",
+                        out_json_hex(ledger_id->bytes, TALLY_HASH_BYTES), "origin",
+                        trust_origin(trust), "genesis", out, "trust", trust_path, "tolerates",
+                        (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
     print_genesis(cli, genesis);
-    out_line(cli->output, "ledger id", "%s", OUT_HEX(ledger_id->bytes));
-    out_line(cli->output, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
-    out_line(cli->output, "trust",
+    cli_line(cli, "ledger id", "%s", OUT_HEX(ledger_id->bytes));
+    cli_line(cli, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
+    cli_line(cli, "trust",
              "%s (give it to every verifier; it tolerates %u compromised node %s)", trust_path,
              trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     requirement_print(cli->output, trust->needs_proofs, genesis->event.genesis.feature_level);

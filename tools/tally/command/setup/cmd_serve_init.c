@@ -42,21 +42,20 @@ static enum tally_err print(struct cli *cli, const struct server_files *files)
     cli_note(cli, "if it replaces 'tally gateway', 'console', 'notify' or 'tiles', move their "
                   "tokens and queues before you start it; see docs/operations/upgrade.md");
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s+, s:s, s:s*}", "config", files->folder, "/server.yaml",
-                                  "server", files->url, "authority", files->authority));
-    out_line(cli->output, "server", "%s/server.yaml (for %s)", files->folder, files->url);
+        return cli_json(cli, "{s:s+, s:s, s:s*}", "config", files->folder, "/server.yaml",
+                        "server", files->url, "authority", files->authority);
+    cli_line(cli, "server", "%s/server.yaml (for %s)", files->folder, files->url);
     if (files->authority != NULL)
-        out_line(cli->output, "reader", "%s/reader.pem (issued by the authority in %s)",
-                 files->folder, files->authority);
+        cli_line(cli, "reader", "%s/reader.pem (issued by the authority in %s)", files->folder,
+                 files->authority);
     else
-        out_line(cli->output, "reader",
+        cli_line(cli, "reader",
                  "no certificate; if the nodes restrict reading, set reader_certificate");
     (void)fputc('\n', cli->output->out);
     server_files_print_steps(files, cli->output);
-    out_line(cli->output, NULL, "Then name the server in the trust file, and distribute it:");
-    out_line(cli->output, NULL, "    tally trust documents --trust=%s %s",
-             cli_text(cli, "trust"), files->url);
+    cli_line(cli, NULL, "Then name the server in the trust file, and distribute it:");
+    cli_line(cli, NULL, "    tally trust documents --trust=%s %s", cli_text(cli, "trust"),
+             files->url);
     return TALLY_OK;
 }
 

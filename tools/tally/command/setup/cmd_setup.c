@@ -78,17 +78,16 @@ static enum tally_err print_json(struct setup *setup)
     for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
         (void)json_array_append_new(members,
                                     json_string(setup->genesis.config.members[i].name));
-    return out_json(setup->cli->output,
-                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}",
-                              "name", setup->genesis.event.genesis.name, "ledger_id",
-                              out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES),
-                              "genesis", SETUP_GENESIS, "trust", SETUP_TRUST, "members",
-                              members, "keys", keys, "cluster", setup->cluster, "receipts",
-                              publication_json(&setup->margin), "sites",
-                              publication_sites_json(&setup->margin), "authority",
-                              is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
-                              setup->trust.trust->needs_proofs, "server_config",
-                              setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL));
+    return cli_json(setup->cli,
+                    "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}", "name",
+                    setup->genesis.event.genesis.name, "ledger_id",
+                    out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES), "genesis",
+                    SETUP_GENESIS, "trust", SETUP_TRUST, "members", members, "keys", keys,
+                    "cluster", setup->cluster, "receipts", publication_json(&setup->margin),
+                    "sites", publication_sites_json(&setup->margin), "authority",
+                    is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
+                    setup->trust.trust->needs_proofs, "server_config",
+                    setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL);
 }
 
 /* Was the node set up with `tallyd setup --restrict-reading`? */
@@ -121,11 +120,11 @@ static void print_starts(struct cli *cli, const struct ledger_config *config)
         (void)snprintf(path, sizeof path, "%s.yaml", config->members[i].name);
         put_host(&text, config->members[i].peer_url);
         if (!disk_exists(path))
-            out_line(cli->output, NULL, "    scp %s%s %s:", SETUP_GENESIS,
+            cli_line(cli, NULL, "    scp %s%s %s:", SETUP_GENESIS,
                      restricted && !recorded ? " " NODE_FILES : "", host);
         else if (restricted && (!recorded || names_authority(path)))
-            out_line(cli->output, NULL, "    cp " NODE_FILES " .");
-        out_line(cli->output, NULL, "    tallyd run --config=%s", path);
+            cli_line(cli, NULL, "    cp " NODE_FILES " .");
+        cli_line(cli, NULL, "    tallyd run --config=%s", path);
     }
 }
 
@@ -158,22 +157,21 @@ static enum tally_err print_result(struct setup *setup)
     if (cli_flag(cli, "json")) return print_json(setup);
     for (size_t i = 1; i < setup->made.count; i++)
         text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
-    out_line(cli->output, "genesis", "%s (the first record of the ledger %s)", SETUP_GENESIS,
+    cli_line(cli, "genesis", "%s (the first record of the ledger %s)", SETUP_GENESIS,
              setup->genesis.event.genesis.name);
-    out_line(cli->output, "trust", "%s (give it to every client and verifier)", SETUP_TRUST);
+    cli_line(cli, "trust", "%s (give it to every client and verifier)", SETUP_TRUST);
     requirement_print(cli->output, setup->trust.trust->needs_proofs,
                       setup->genesis.event.genesis.feature_level);
     if (setup->made.count > 1)
-        out_line(cli->output, "keys", "%s (give each person their own key)", keys);
-    out_line(cli->output, "root key", "root (store it securely, not on a node)");
+        cli_line(cli, "keys", "%s (give each person their own key)", keys);
+    cli_line(cli, "root key", "root (store it securely, not on a node)");
     if (is_restricted(setup)) {
-        out_line(cli->output, "readers", "NAME.pem (give each person their own certificate)");
-        out_line(cli->output, "authority", READER_FOLDER " (store it securely, not on a node)");
+        cli_line(cli, "readers", "NAME.pem (give each person their own certificate)");
+        cli_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
     }
     if (setup->server.url != NULL) {
-        out_line(cli->output, "settings",
-                 "NAME.env (each person keeps it beside their other files)");
-        out_line(cli->output, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
+        cli_line(cli, "settings", "NAME.env (each person keeps it beside their other files)");
+        cli_line(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
                  setup->server.url);
     }
     publication_print(cli->output, &setup->margin);
@@ -243,9 +241,9 @@ static enum tally_err plan_person(struct setup *setup, const char *name)
         err = check_absent(setup, file_of(name, ".env", path));
     if (err != TALLY_OK) return err;
     if (setup->people.count == PEOPLE_MAX)
-        return cli_failf(setup->cli, TALLY_E_INVALID,
-                         "--people lists too many people; files can be written for at most %d",
-                         PEOPLE_MAX);
+        return cli_invalid(
+            setup->cli, "--people lists too many people; files can be written for at most %d",
+            PEOPLE_MAX);
     (void)snprintf(setup->people.names[setup->people.count++], LIMIT_NAME_SIZE + 1, "%.*s",
                    LIMIT_NAME_SIZE, name);
     return TALLY_OK;
@@ -329,8 +327,7 @@ static enum tally_err plan_server(struct setup *setup)
     if (server->url == NULL && server->certificate == NULL && server->key == NULL)
         return TALLY_OK;
     if (server->url == NULL)
-        return cli_failf(setup->cli, TALLY_E_INVALID,
-                         "--tls-cert and --tls-key require --server");
+        return cli_invalid(setup->cli, "--tls-cert and --tls-key require --server");
     const enum tally_err err = server_files_check(server, &diag);
 
     return err == TALLY_OK ? err : cli_fail(setup->cli, err, &diag);
@@ -380,14 +377,14 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     enum tally_err err;
 
     if (size == 0 || word[size] == '\0')
-        return cli_failf(setup->cli, TALLY_E_INVALID,
-                         "--people: '%s' is not of the form NAME:ROLE; write, for example, "
-                         "alice:admin or alice:admin+author",
-                         word);
+        return cli_invalid(setup->cli,
+                           "--people: '%s' is not of the form NAME:ROLE; write, for example, "
+                           "alice:admin or alice:admin+author",
+                           word);
     if (setup->made.count == PEOPLE_MAX)
-        return cli_failf(setup->cli, TALLY_E_INVALID,
-                         "--people lists too many people; at most %d keys can be generated",
-                         PEOPLE_MAX);
+        return cli_invalid(setup->cli,
+                           "--people lists too many people; at most %d keys can be generated",
+                           PEOPLE_MAX);
     (void)snprintf(path, sizeof path, "%.*s", (int)size, word);
     if (size < 4 || strcmp(path + size - 4, ".pub") != 0) {
         err = make_key(setup, path);
@@ -453,8 +450,7 @@ static void say_faults(struct cli *cli, const char *faults)
         const char *text = faults;
 
         for (int colons = 0; colons < 3; text++) colons += *text == ':';
-        (void)cli_failf(cli, TALLY_E_INVALID, "%.*s", (int)(size - (size_t)(text - faults) - 1),
-                        text + 1);
+        (void)cli_invalid(cli, "%.*s", (int)(size - (size_t)(text - faults) - 1), text + 1);
         faults += size + (faults[size] == '\n');
     }
 }

@@ -140,21 +140,19 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
     const int outsiders = __builtin_popcount(trust_outsiders(trust));
 
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:s, s:o, s:i, s:i, s:i, s:b}", "trust", out, "origin",
-                                  trust_origin(trust), "config",
-                                  out_json_number(renewal->config.version), "voters",
-                                  (int)trust->witnesses_count - outsiders, "outside_witnesses",
-                                  outsiders, "tolerates", (int)trust_tolerates(trust),
-                                  REQUIREMENT_KEY, trust->needs_proofs));
+        return cli_json(cli, "{s:s, s:s, s:o, s:i, s:i, s:i, s:b}", "trust", out, "origin",
+                        trust_origin(trust), "config", out_json_number(renewal->config.version),
+                        "voters", (int)trust->witnesses_count - outsiders, "outside_witnesses",
+                        outsiders, "tolerates", (int)trust_tolerates(trust), REQUIREMENT_KEY,
+                        trust->needs_proofs);
     for (uint32_t i = 0; i < renewal->config.members_count; i++)
         if (renewal->config.members[i].voter)
-            out_line(cli->output, "voter", "%s at %s", renewal->config.members[i].name,
+            cli_line(cli, "voter", "%s at %s", renewal->config.members[i].name,
                      renewal->config.members[i].site);
     if (outsiders > 0)
-        out_line(cli->output, "outside", "%u of %d witnesses must also cosign",
+        cli_line(cli, "outside", "%u of %d witnesses must also cosign",
                  trust_outsiders_needed(trust), outsiders);
-    out_line(cli->output, "trust",
+    cli_line(cli, "trust",
              "%s (give it to every verifier; it tolerates %u compromised node %s)", out,
              trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     requirement_print(cli->output, trust->needs_proofs, renewal->past.feature_level);
@@ -277,7 +275,7 @@ static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
     const enum tally_err err = file_create(kept, text, 0644, &diag);
     if (err != TALLY_OK && err != TALLY_E_CONFLICT) return cli_fail(cli, err, &diag);
     if (!cli_flag(cli, "json"))
-        out_line(cli->output, "before", "%s (a copy of the previous trust file)", kept);
+        cli_line(cli, "before", "%s (a copy of the previous trust file)", kept);
     return TALLY_OK;
 }
 

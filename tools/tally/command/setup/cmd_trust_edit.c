@@ -69,12 +69,12 @@ static const char *result_path(const struct cli *cli)
 static enum tally_err print_requirement(struct cli *cli, const char *path, bool added)
 {
     if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s, s:b, s:b}", "trust", path,
-                                               REQUIREMENT_KEY, true, "added", added));
-    out_line(cli->output, "trust", "%s (%s)", path,
+        return cli_json(cli, "{s:s, s:b, s:b}", "trust", path, REQUIREMENT_KEY, true, "added",
+                        added);
+    cli_line(cli, "trust", "%s (%s)", path,
              added ? "the requirement was added" : "it already had the requirement");
     requirement_print(cli->output, true, 0);
-    out_line(cli->output, "needs",
+    cli_line(cli, "needs",
              "a ledger at feature level 3, or 4 for --base and --strict, or 5 for --endpoint");
     return TALLY_OK;
 }
@@ -151,16 +151,16 @@ static enum tally_err run_documents(struct cli *cli)
     const char *path = cli_text(cli, "trust"), *url = cli->arguments[0];
 
     if ((url == NULL) != cli_flag(cli, "remove"))
-        return cli_failf(cli, TALLY_E_INVALID, "give either the server's URL or --remove");
+        return cli_invalid(cli, "give either the server's URL or --remove");
     const enum tally_err err = set_documents_url(cli, url == NULL ? "" : url);
 
     if (err != TALLY_OK) return err;
     if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s, s:s?}", "trust", path, "documents", url));
-    out_line(cli->output, "trust", "%s", path);
-    out_line(cli->output, "documents", "%s", url == NULL ? "the file names no store" : url);
+        return cli_json(cli, "{s:s, s:s?}", "trust", path, "documents", url);
+    cli_line(cli, "trust", "%s", path);
+    cli_line(cli, "documents", "%s", url == NULL ? "the file names no store" : url);
     if (url != NULL)
-        out_line(cli->output, "next",
+        cli_line(cli, "next",
                  "give the file to all authors and approvers; 'tally documents upload' sends "
                  "the documents that they already have");
     return TALLY_OK;
@@ -200,10 +200,10 @@ static enum tally_err check_url(struct cli *cli, const char *text)
     struct http_url url;
 
     if (strlen(text) <= TRUST_URL_MAX && http_url_parse_base(text, &url)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "a URL must begin with https:// or http://, have no user name, query or "
-                     "fragment, and be at most %d bytes long",
-                     TRUST_URL_MAX);
+    return cli_invalid(cli,
+                       "a URL must begin with https:// or http://, have no user name, query or "
+                       "fragment, and be at most %d bytes long",
+                       TRUST_URL_MAX);
 }
 
 static enum tally_err check_log_url(struct cli *cli, const char *text)
@@ -211,9 +211,8 @@ static enum tally_err check_log_url(struct cli *cli, const char *text)
     struct http_url url;
 
     if (http_url_parse_base(text, &url) && !url.tls && !http_host_is_loopback(url.host))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--log-url: clients read a log over http:// only on loopback; use https://");
+        return cli_invalid(
+            cli, "--log-url: clients read a log over http:// only on loopback; use https://");
     return check_url(cli, text);
 }
 
@@ -232,28 +231,29 @@ static enum tally_err read_witness(struct cli *cli, struct trust_witness *ret_wi
            (words[count] = strtok_r(count == 0 ? copy : NULL, " \t\r\n", &rest)) != NULL)
         count++;
     if (count != 1 && (count < 3 || count > WORDS_MAX || strcmp(words[0], "witness") != 0))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--add: expected a witness's public key, or its line 'witness NAME KEY [URL]'");
     const char *key = words[count == 1 ? 0 : 2];
 
     if (vkey_parse_any(key, strlen(key), &ret_witness->key, &diag) != TALLY_OK)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--add: %s; give the witness's key or line itself, not a file name",
-                         diag.text);
+        return cli_invalid(cli,
+                           "--add: %s; give the witness's key or line itself, not a file name",
+                           diag.text);
     if (ret_witness->key.type != VKEY_COSIGNATURE)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--add: the key has type 0x%02x; ask the witness's operator for its "
-                         "Ed25519 cosignature key (type 0x04)",
-                         (unsigned)ret_witness->key.type);
+        return cli_invalid(cli,
+                           "--add: the key has type 0x%02x; ask the witness's operator for its "
+                           "Ed25519 cosignature key (type 0x04)",
+                           (unsigned)ret_witness->key.type);
     if (name == NULL) name = count == 1 ? ret_witness->key.name : words[1];
     if (url == NULL) url = words[3];
     if (strlen(name) > LIMIT_KEY_NAME_SIZE || name[0] == '#' ||
         strpbrk(name, " \t\r\n") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "a witness's name must be one word of at most %d bytes that does not "
-                         "begin with '#'; choose one with --name",
-                         LIMIT_KEY_NAME_SIZE);
+        return cli_invalid(
+            cli,
+            "a witness's name must be one word of at most %d bytes that does not "
+            "begin with '#'; choose one with --name",
+            LIMIT_KEY_NAME_SIZE);
     (void)snprintf(ret_witness->name, sizeof ret_witness->name, "%s", name);
     if (url == NULL) return TALLY_OK;
     (void)snprintf(ret_witness->url, sizeof ret_witness->url, "%s", url);
@@ -277,9 +277,8 @@ static enum tally_err read_edit(struct cli *cli, struct trust_witness *witness,
         err = check_log_url(cli, log_url);
     if (err == TALLY_OK && ret_edit->add != NULL) return read_witness(cli, witness);
     if (err == TALLY_OK && (cli_text(cli, "name") != NULL || cli_text(cli, "url") != NULL))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--name and --url describe the witness of --add; the log's URL is --log-url");
+        return cli_invalid(
+            cli, "--name and --url describe the witness of --add; the log's URL is --log-url");
     return err;
 }
 
@@ -297,12 +296,10 @@ static enum tally_err print_witnesses_json(struct cli *cli, const struct trust *
                                               "key_name", witness->key.name, "url",
                                               witness->url[0] == '\0' ? NULL : witness->url));
     }
-    return out_json(cli->output,
-                    json_pack("{s:s, s:s?, s:o, s:i, s:i, s:b}", "trust", path, "log_url",
-                              trust->log_url[0] == '\0' ? NULL : trust->log_url, "witnesses",
-                              list, "witnesses_needed", (int)trust_outsiders_needed(trust),
-                              "tolerates", (int)trust_tolerates(trust), REQUIREMENT_KEY,
-                              trust->needs_proofs));
+    return cli_json(cli, "{s:s, s:s?, s:o, s:i, s:i, s:b}", "trust", path, "log_url",
+                    trust->log_url[0] == '\0' ? NULL : trust->log_url, "witnesses", list,
+                    "witnesses_needed", (int)trust_outsiders_needed(trust), "tolerates",
+                    (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
 }
 
 static enum tally_err print_witnesses(struct cli *cli, const struct trust *trust,
@@ -315,17 +312,17 @@ static enum tally_err print_witnesses(struct cli *cli, const struct trust *trust
         cli_note(cli, "the file has no log URL, so clients cannot fetch the outside "
                       "cosignatures; set the address of 'tally tiles' with --log-url");
     if (cli_flag(cli, "json")) return print_witnesses_json(cli, trust, path);
-    out_line(cli->output, "trust", "%s", path);
-    out_line(cli->output, "log", "%s", trust->log_url[0] == '\0' ? "no URL" : trust->log_url);
+    cli_line(cli, "trust", "%s", path);
+    cli_line(cli, "log", "%s", trust->log_url[0] == '\0' ? "no URL" : trust->log_url);
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         const struct trust_witness *witness = &trust->witnesses[i];
 
         if (!trust_is_member(trust, &witness->key))
-            out_line(cli->output, "witness", "%s %s", witness->name,
+            cli_line(cli, "witness", "%s %s", witness->name,
                      witness->url[0] == '\0' ? "(no URL, so no checkpoint is submitted to it)"
                                              : witness->url);
     }
-    out_line(cli->output, "requires", "%u of %d outside witnesses",
+    cli_line(cli, "requires", "%u of %d outside witnesses",
              (unsigned)trust_outsiders_needed(trust),
              __builtin_popcount(trust_outsiders(trust)));
     requirement_print(cli->output, trust->needs_proofs, 0);
@@ -343,9 +340,8 @@ static enum tally_err change_witnesses(struct cli *cli, const struct trust_edit 
     trust_chain_close(*chain);
     *chain = NULL;
     if (trust_chain_open(text, chain, &diag) == TALLY_OK) return write_file(cli, text);
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "nothing was changed, because the result would be an invalid %s",
-                     diag.text);
+    return cli_invalid(cli, "nothing was changed, because the result would be an invalid %s",
+                       diag.text);
 }
 
 static enum tally_err run_witness(struct cli *cli)
