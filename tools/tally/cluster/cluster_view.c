@@ -403,12 +403,10 @@ static json_t *json_members(const struct tally_status_result *status)
     for (size_t i = 0; i < status->members_count; i++) {
         const struct tally_member_status *member = &status->members[i];
 
-        (void)json_array_append_new(
-            list,
-            json_pack("{s:i, s:s, s:s, s:b, s:o, s:b, s:o}", "id", (int)member->id, "name",
-                      member->name, "site", member->site, "voter", member->voter, "match",
-                      out_json_number(member->match), "reachable", member->reachable,
-                      "heard_ms_ago", out_json_number(member->heard_ms_ago)));
+        out_push_pack(list, "{s:i, s:s, s:s, s:b, s:o, s:b, s:o}", "id", (int)member->id,
+                      "name", member->name, "site", member->site, "voter", member->voter,
+                      "match", out_json_number(member->match), "reachable", member->reachable,
+                      "heard_ms_ago", out_json_number(member->heard_ms_ago));
     }
     return list;
 }
@@ -421,8 +419,8 @@ static json_t *json_node(const struct node *node)
 
     if (object == NULL) return NULL;
     if (status == NULL) {
-        (void)json_object_set_new(object, "error", json_string(tally_err_text(node->err)));
-        (void)json_object_set_new(object, "why", json_string(node->diag.text));
+        out_put(object, "error", json_string(tally_err_text(node->err)));
+        out_put(object, "why", json_string(node->diag.text));
         return object;
     }
     json_t *facts = json_pack(
@@ -434,16 +432,15 @@ static json_t *json_node(const struct node *node)
         "published", out_json_number(status->published), "version", status->version);
 
     (void)json_object_update_new(object, facts);
-    (void)json_object_set_new(object, "time_ms", out_json_number(status->time_ms));
-    (void)json_object_set_new(object, "disk_written", out_json_number(status->disk_written));
-    (void)json_object_set_new(object, "uptime_ms", out_json_number(status->uptime_ms));
-    (void)json_object_set_new(object, "scrubbed_ms", out_json_number(status->scrubbed_ms));
-    (void)json_object_set_new(object, "scrubbed_records",
-                              out_json_number(status->scrubbed_records));
-    (void)json_object_set_new(object, "feature_level", out_json_number(status->feature_level));
-    (void)json_object_set_new(object, "readers", out_json_number(status->readers));
-    (void)json_object_set_new(object, "trouble", json_string(status->trouble));
-    (void)json_object_set_new(object, "members", json_members(status));
+    out_put(object, "time_ms", out_json_number(status->time_ms));
+    out_put(object, "disk_written", out_json_number(status->disk_written));
+    out_put(object, "uptime_ms", out_json_number(status->uptime_ms));
+    out_put(object, "scrubbed_ms", out_json_number(status->scrubbed_ms));
+    out_put(object, "scrubbed_records", out_json_number(status->scrubbed_records));
+    out_put(object, "feature_level", out_json_number(status->feature_level));
+    out_put(object, "readers", out_json_number(status->readers));
+    out_put(object, "trouble", json_string(status->trouble));
+    out_put(object, "members", json_members(status));
     return object;
 }
 
@@ -457,8 +454,7 @@ json_t *cluster_view_json(const struct cluster_view *view)
 
     restriction_of(nodes, &restriction);
     for (size_t i = 0; i < nodes->count + nodes->others; i++)
-        (void)json_array_append_new(i < nodes->count ? list : others,
-                                    json_node(&nodes->list[i]));
+        out_push(i < nodes->count ? list : others, json_node(&nodes->list[i]));
     return json_pack(
         "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o, "
         "s:o*}",

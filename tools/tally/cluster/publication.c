@@ -140,11 +140,9 @@ struct json_t *publication_sites_json(const struct publication_margin *margin)
     for (uint32_t i = 0; i < margin->sites.count; i++) {
         const struct site_loss *loss = &margin->sites.losses[i];
 
-        (void)json_array_append_new(losses, json_pack("{s:s?, s:i, s:s, s:s}", "site",
-                                                      loss->site[0] == '\0' ? NULL : loss->site,
-                                                      "voters", (int)loss->voters, "events",
-                                                      outcomes[loss->events], "proofs",
-                                                      outcomes[loss->proofs]));
+        out_push_pack(losses, "{s:s?, s:i, s:s, s:s}", "site",
+                      loss->site[0] == '\0' ? NULL : loss->site, "voters", (int)loss->voters,
+                      "events", outcomes[loss->events], "proofs", outcomes[loss->proofs]);
     }
     return json_pack("{s:o, s:i}", "losses", losses, "unavailable_voters",
                      (int)margin->sites.unavailable);

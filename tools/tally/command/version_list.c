@@ -584,13 +584,13 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
 static void take_outcome(struct list *list, struct row *row,
                          const struct tally_outcome *outcome)
 {
-    (void)json_object_set_new(row->facts, "index", out_json_number(outcome->index));
+    out_put(row->facts, "index", out_json_number(outcome->index));
     row->state = RECORDED;
     arena_reset(list->scratch, 0);
     if (!outcome->allowed)
         deny(list, row, outcome);
     else if (row->event.type == EVENT_APPROVAL_GRANTED)
-        (void)json_object_set_new(row->facts, "votes_missing", json_integer(row->votes_then));
+        out_put(row->facts, "votes_missing", json_integer(row->votes_then));
 }
 
 /* Signs the events of the rows that are ready, with one signature, and records them. */

@@ -51,7 +51,7 @@ static json_t *metadata_of(const struct comparison *comparison,
                                     : json_pack("{s:s, s:o}", "state", "shown", "keys", keys);
 
     if (old != NULL && change->files[SIDE_FROM] == NULL)
-        (void)json_object_set_new(metadata, "compared_with", json_string(old));
+        out_put(metadata, "compared_with", json_string(old));
     return metadata;
 }
 
@@ -59,7 +59,7 @@ static json_t *entry_of(const struct tally_manifest_file *file)
 {
     return file == NULL ? NULL
                         : json_pack("{s:o, s:o}", "size", out_json_number(file->size), "sha256",
-                                    out_json_hex(file->digest.bytes, TALLY_HASH_BYTES));
+                                    out_json_hash(file->digest.bytes));
 }
 
 static json_t *change_of(const struct comparison *comparison, const struct file_change *change)
@@ -86,11 +86,11 @@ static json_t *files_of(const struct comparison *comparison)
     if (pair->gap.state != CONTENT_PRESENT) {
         json_t *files = unknown_of(comparison, pair->gap);
 
-        (void)json_object_set_new(files, "changes", changes);
+        out_put(files, "changes", changes);
         return files;
     }
     for (uint32_t i = 0; i < pair->count; i++)
-        (void)json_array_append_new(changes, change_of(comparison, &pair->changes[i]));
+        out_push(changes, change_of(comparison, &pair->changes[i]));
     if (json_array_size(changes) != pair->count || !diff_add_views(pair, changes)) {
         json_decref(changes);
         return NULL;
@@ -135,10 +135,9 @@ static json_t *weights_of_prompts(const struct version_side *from,
 static json_t *source_json(const struct event *source)
 {
     if (source == NULL) return NULL;
-    return json_pack(
-        "{s:s, s:o, s:o}", "version", source->subject, "event",
-        out_json_hex(source->hash.bytes, TALLY_HASH_BYTES), "manifest_root",
-        out_json_hex(compare_artifact(source)->manifest_root.bytes, TALLY_HASH_BYTES));
+    return json_pack("{s:s, s:o, s:o}", "version", source->subject, "event",
+                     out_json_hash(source->hash.bytes), "manifest_root",
+                     out_json_hash(compare_artifact(source)->manifest_root.bytes));
 }
 
 /* Returns the member `runs_on`, without a comparison; NULL if the diff has none. */

@@ -8,6 +8,7 @@
 
 #include "base/text/out_values.h"
 #include "diff/diff_work.h"
+#include "output/out.h"
 
 enum { WORD_SIZE_MIN = 8, WORD_SIZE_MAX = 24, VALUE_SIZE_MAX = 200 }; /* bytes */
 /* The line diff has a limit, so words are joined into groups for each of these many bytes. */
@@ -94,11 +95,10 @@ static void add_found(const json_t *found, const struct words *old, const struct
         for (const char *at = out_is(first, "op", " ") ? out_text_in(first, "text") : "";
              *at != '\0'; at++)
             before += *at == '\n';
-        (void)json_array_append_new(
-            hunks, json_pack("{s:I, s:I, s:[o*, o*]}", "from_line",
-                             old->lines[out_number_in(one, "from_line") + before], "to_line",
-                             new->lines[out_number_in(one, "to_line") + before], "runs",
-                             join(one, "-", "+", old->text), join(one, "+", "-", new->text)));
+        out_push_pack(hunks, "{s:I, s:I, s:[o*, o*]}", "from_line",
+                      old->lines[out_number_in(one, "from_line") + before], "to_line",
+                      new->lines[out_number_in(one, "to_line") + before], "runs",
+                      join(one, "-", "+", old->text), join(one, "+", "-", new->text));
     }
 }
 
@@ -149,6 +149,6 @@ size_t diff_excerpt(json_t *part)
     }
     JSON_EACH (hunks, hunk)
         JSON_EACH (json_object_get(hunk, "runs"), run) runs += !out_is(run, "op", " ");
-    (void)json_object_set_new(part, "hunks", hunks);
+    out_put(part, "hunks", hunks);
     return runs + !out_is(part, "from", "") + !out_is(part, "to", "");
 }

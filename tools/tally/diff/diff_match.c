@@ -12,6 +12,7 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "diff/diff_work.h"
+#include "output/out.h"
 
 enum {
     NEIGHBOURS = 32,     /* on each side, among the texts that have no equal */
@@ -223,7 +224,7 @@ static json_t *texts_of(const json_t *list)
     JSON_EACH (list, element) {
         char *text = json_dumps(element, JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
 
-        (void)json_array_append_new(texts, json_string_nocheck(text));
+        out_push(texts, json_string_nocheck(text));
         free(text);
     }
     return texts;
@@ -260,8 +261,7 @@ static json_t *moved_of(const json_int_t *from, size_t count, struct arena *aren
         before[at - 1] = SIZE_MAX;
     }
     for (size_t i = 0; i < count; i++)
-        if (from[i] >= 0 && before[i] != SIZE_MAX)
-            (void)json_array_append_new(moved, json_integer((json_int_t)i));
+        if (from[i] >= 0 && before[i] != SIZE_MAX) out_push(moved, json_integer((json_int_t)i));
     return moved;
 }
 
@@ -310,7 +310,7 @@ json_t *diff_align_lists(const json_t *old, const json_t *new, bool plain)
     if (from != NULL && (pair_in_place(old, new, from, taken) > 0 || !plain))
         list = json_pack("{s:[], s:o}", "from", "moved", moved_of(from, count, arena));
     for (size_t i = 0; list != NULL && i < count; i++)
-        (void)json_array_append_new(json_object_get(list, "from"), json_integer(from[i]));
+        out_push(json_object_get(list, "from"), json_integer(from[i]));
     json_decref(texts[0]);
     json_decref(texts[1]);
     arena_close(arena);

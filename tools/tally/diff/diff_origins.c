@@ -112,7 +112,7 @@ static enum tally_err judge_absent(struct newer *newer, json_t *input)
     json_t *doubt = doubt_of(newer, registered, out_text_in(input, "kind"));
 
     out_set_text(input, "change", doubt == NULL ? "removed" : "unknown");
-    if (doubt != NULL) (void)json_object_set_new(input, "reason", doubt);
+    if (doubt != NULL) out_put(input, "reason", doubt);
     return TALLY_OK;
 }
 
@@ -206,17 +206,16 @@ static enum tally_err read_reference(struct records records, const struct event_
     const struct event_artifact *artifact = compare_artifact(&named.event);
 
     out_hex(artifact == NULL ? ref->event_hash.bytes : artifact->manifest_root.bytes, root);
-    (void)json_object_set_new(json_object_get(run->roots, kind), root, json_null());
+    out_put(json_object_get(run->roots, kind), root, json_null());
     if (ref->rel != REL_PRODUCED_BY) return TALLY_OK;
     const char *revision = event_value_text(named.event.bytes, "revision", records.arena);
     const char *before = out_text_in(run->shown, "code");
     const bool has_revision = revision != NULL && revision[0] != '\0';
 
-    (void)json_object_set_new(
-        run->shown, "code",
-        json_sprintf("%s%s%s (%s%s%sroot %.12s)", before, before[0] == '\0' ? "" : ", ",
-                     named.event.subject, has_revision ? "revision " : "",
-                     has_revision ? revision : "", has_revision ? ", " : "", root));
+    out_putf(run->shown, "code", "%s%s%s (%s%s%sroot %.12s)", before,
+             before[0] == '\0' ? "" : ", ", named.event.subject,
+             has_revision ? "revision " : "", has_revision ? revision : "",
+             has_revision ? ", " : "", root);
     return TALLY_OK;
 }
 
@@ -243,13 +242,11 @@ static enum tally_err read_started(struct records records, struct run *run)
     out_set_text(run->shown, "image", out_text_in(payload, "image_digest"));
     out_set_text(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
     if (json_integer_value(seed) != 0)
-        (void)json_object_set_new(run->shown, "seed",
-                                  json_sprintf("%lld", (long long)json_integer_value(seed)));
+        out_putf(run->shown, "seed", "%lld", (long long)json_integer_value(seed));
     out_set_text(run->shown, "accelerator", accelerator);
     if (count != 0)
-        (void)json_object_set_new(
-            run->shown, "accelerator",
-            json_sprintf("%lld x %s", count, accelerator[0] == '\0' ? "unnamed" : accelerator));
+        out_putf(run->shown, "accelerator", "%lld x %s", count,
+                 accelerator[0] == '\0' ? "unnamed" : accelerator);
     json_decref(payload);
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_BASE || event->refs[i].rel == REL_TRAINED_ON ||
@@ -352,8 +349,7 @@ static enum tally_err add_keys(struct bytes from, struct bytes to, json_t *part)
                 : "a file is not plain JSON or YAML with unique keys, so no keys are compared");
     for (size_t i = 0; i < count && i < KEYS_MAX; i++)
         out_append(part, "keys", json_incref(json_array_get(keys, i)));
-    if (count > KEYS_MAX)
-        (void)json_object_set_new(part, "keys_omitted", out_json_number(count - KEYS_MAX));
+    if (count > KEYS_MAX) out_put(part, "keys_omitted", out_json_number(count - KEYS_MAX));
     json_decref(keys);
     return err;
 }
@@ -371,12 +367,9 @@ static enum tally_err add_settings(const struct diff_query *query, const struct 
         err = add_keys(bytes_of(old.data, (size_t)old.size),
                        bytes_of(new.data, (size_t)new.size), part);
     else
-        (void)json_object_set_new(
-            part, "reason",
-            json_sprintf("the file of %s is %s, so no keys are compared",
-                         (new_state != NULL ? to : from)->started->event.subject,
-                         strcmp(state, DOCUMENTS_OUT_OF_SCOPE) == 0 ? "outside your scope"
-                                                                    : state));
+        out_putf(part, "reason", "the file of %s is %s, so no keys are compared",
+                 (new_state != NULL ? to : from)->started->event.subject,
+                 strcmp(state, DOCUMENTS_OUT_OF_SCOPE) == 0 ? "outside your scope" : state);
     document_free(&old);
     document_free(&new);
     return err;
@@ -458,7 +451,7 @@ static void set_state(const json_t *from, const json_t *to, json_t *training)
                  has_state(training, "different") ? "different"
                  : reason != NULL                 ? "unknown"
                                                   : "same");
-    if (reason != NULL) (void)json_object_set_new(training, "reason", reason);
+    if (reason != NULL) out_put(training, "reason", reason);
 }
 
 /* ---- reproductions ------------------------------------------------------------------- */
@@ -497,7 +490,7 @@ static enum tally_err take_completed(void *context, const struct history_event *
 
     if (same && is_by_other(search, &item->event) &&
         strcmp(item->event.subject, search->own->started->event.subject) != 0)
-        (void)json_array_append_new(search->found, json_string(item->event.subject));
+        out_push(search->found, json_string(item->event.subject));
     return TALLY_OK;
 }
 

@@ -150,14 +150,13 @@ struct json_t *diff_summary(const struct json_t *diff)
     json_t *list = json_pack("[s]", out_text_in(json_object_get(diff, "weights"), "text"));
 
     if (out_is(hosted, "state", "same"))
-        (void)json_array_append_new(list, json_sprintf("hosted model: the same identifier, %s",
-                                                       value_in(hosted, "to", "none")));
+        out_pushf(list, "hosted model: the same identifier, %s",
+                  value_in(hosted, "to", "none"));
     else if (hosted != NULL)
-        (void)json_array_append_new(list, json_sprintf("hosted model: %s -> %s",
-                                                       value_in(hosted, "from", "none"),
-                                                       value_in(hosted, "to", "none")));
-    (void)json_array_append_new(list, diff_source_summary(diff));
-    (void)json_array_append_new(list, files_summary(diff));
+        out_pushf(list, "hosted model: %s -> %s", value_in(hosted, "from", "none"),
+                  value_in(hosted, "to", "none"));
+    out_push(list, diff_source_summary(diff));
+    out_push(list, files_summary(diff));
     return list;
 }
 

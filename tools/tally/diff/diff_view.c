@@ -9,6 +9,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "diff/diff_work.h"
+#include "output/out.h"
 
 /* The entries of all `line_ends` of a diff. A file that needs more has no view. */
 enum { LINE_ENDS_MAX = 64 * 1024 };
@@ -104,10 +105,10 @@ static bool find_renames(struct view *views, json_t *changes, struct arena *aren
 
         if (plain->files[!side] != NULL || plain->files[side]->size == 0) continue;
         places[2 * json_array_size(texts[side]) + (size_t)side] = i;
-        (void)json_array_append_new(
-            texts[side], json_string_nocheck(views[i].forms[side] == NULL
-                                                 ? OUT_HEX(plain->files[side]->digest.bytes)
-                                                 : (const char *)plain->texts[side].data));
+        out_push(texts[side],
+                 json_string_nocheck(views[i].forms[side] == NULL
+                                         ? OUT_HEX(plain->files[side]->digest.bytes)
+                                         : (const char *)plain->texts[side].data));
     }
     const json_int_t *from = diff_match(texts[SIDE_FROM], texts[SIDE_TO], arena);
     bool good = places != NULL && from != NULL;

@@ -108,11 +108,9 @@ static void add_difference(json_t *list, const struct policy *policy,
     char text[POLICY_TEXT_SIZE];
 
     for (uint32_t i = 0; i < rule->clauses_count; i++)
-        (void)json_array_append_new(
-            asks, json_string(policy_text_clause(policy, &rule->clauses[i], text)));
-    (void)json_array_append_new(list,
-                                json_pack("{s:i, s:s, s:s, s:o}", "id", (int)rule->id, "rule",
-                                          rule->name, "change", change, "asks", asks));
+        out_push(asks, json_string(policy_text_clause(policy, &rule->clauses[i], text)));
+    out_push_pack(list, "{s:i, s:s, s:s, s:o}", "id", (int)rule->id, "rule", rule->name,
+                  "change", change, "asks", asks);
 }
 
 static json_t *differences(const struct policy *old, const struct policy *newer)

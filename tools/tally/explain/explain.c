@@ -471,7 +471,7 @@ static json_t *json_policy(const struct replay_decision *decision)
     if (decision->policy == NULL) return json_null();
     return json_pack("{s:s, s:o, s:o}", "name", decision->policy->name, "version",
                      out_json_number(decision->policy_version), "digest",
-                     out_json_hex(decision->policy_digest.bytes, TALLY_HASH_BYTES));
+                     out_json_hash(decision->policy_digest.bytes));
 }
 
 /* The ledger's rules, then those of the policy. */
@@ -490,9 +490,9 @@ static json_t *json_rules(const struct explain *explain, const struct replay_dec
 
     for (uint32_t i = 0; i < verdict->failed_count; i++)
         if (verdict->failed[i] < RULES_OF_POLICY)
-            (void)json_array_append_new(failed, json_rule(decision, verdict->failed[i]));
+            out_push(failed, json_rule(decision, verdict->failed[i]));
     (void)json_array_extend(failed, json_object_get(object, "failed"));
-    (void)json_object_set_new(object, "failed", failed);
+    out_put(object, "failed", failed);
     return object;
 }
 
@@ -509,8 +509,8 @@ static json_t *json_decision(const struct explain *explain,
                                decision->verdict->allowed, "policy", json_policy(decision));
 
     if (decision->facts->delegation.used_index != 0)
-        (void)json_object_set_new(object, "delegation_index",
-                                  out_json_number(decision->facts->delegation.used_index));
+        out_put(object, "delegation_index",
+                out_json_number(decision->facts->delegation.used_index));
     (void)json_object_update_new(object, json_rules(explain, decision));
     return object;
 }
@@ -558,10 +558,9 @@ static enum tally_err print_checked(struct explain *explain, const struct source
         if (err != TALLY_OK) return output_fail(output, err, NULL);
     }
     if (output->json) {
-        (void)json_object_set_new(explain->json, "covers",
-                                  json_pack("{s:o, s:b, s:s?}", "to_size",
-                                            out_json_number(result->size), "root_checked",
-                                            result->whole, "trust_file", source->trust_file));
+        out_put_pack(explain->json, "covers", "{s:o, s:b, s:s?}", "to_size",
+                     out_json_number(result->size), "root_checked", result->whole, "trust_file",
+                     source->trust_file);
         return out_json(output, json_incref(explain->json));
     }
     if (result->resumed > 0)

@@ -66,14 +66,12 @@ static json_t *facts_of(const struct policy_view *view, const struct policy_clau
 
     for (uint32_t i = 0; clause->type == POLICY_CLAUSE_APPROVALS && i < view->approvals_count;
          i++)
-        (void)json_array_append_new(
-            list, json_string(policy_text_approval(&clause->approvals, view,
-                                                   &view->approvals[i], text)));
+        out_push(list, json_string(policy_text_approval(&clause->approvals, view,
+                                                        &view->approvals[i], text)));
     for (uint32_t i = 0; clause->type == POLICY_CLAUSE_EVIDENCE && i < view->results_count; i++)
         if (view->results[i].kind == clause->evidence.kind)
-            (void)json_array_append_new(
-                list, json_string(policy_text_result(&clause->evidence, view, &view->results[i],
-                                                     text)));
+            out_push(list, json_string(policy_text_result(&clause->evidence, view,
+                                                          &view->results[i], text)));
     return list;
 }
 
@@ -169,15 +167,14 @@ static json_t *json_clause(const struct policy_why *why, uint32_t rule, uint32_t
     json_t *object = json_pack("{s:s}", "needs", policy_text_clause(why->policy, clause, text));
 
     if (why->locations != NULL)
-        (void)json_object_set_new(object, "line",
-                                  json_integer(why->locations[rule].clauses[number].line));
+        out_put(object, "line", json_integer(why->locations[rule].clauses[number].line));
     if (why->view == NULL) return object;
     if (miss != NULL)
-        (void)json_object_set_new(object, "missing",
-                                  json_string(policy_text_lack(clause, why->view, miss, text)));
+        out_put(object, "missing",
+                json_string(policy_text_lack(clause, why->view, miss, text)));
     if (breach_of(clause, why->view, text) != NULL)
-        (void)json_object_set_new(object, "breach", json_string(text));
-    (void)json_object_set_new(object, "looked_at", facts_of(why->view, clause));
+        out_put(object, "breach", json_string(text));
+    out_put(object, "looked_at", facts_of(why->view, clause));
     return object;
 }
 
@@ -191,11 +188,9 @@ static json_t *json_rule(const struct policy_why *why, uint32_t number)
                                failed(why, rule->id) ? "missing" : "clauses", clauses);
 
     for (uint32_t i = 0; i < rule->clauses_count; i++)
-        if (is_told(why, number, i))
-            (void)json_array_append_new(clauses, json_clause(why, number, i));
+        if (is_told(why, number, i)) out_push(clauses, json_clause(why, number, i));
     if (why->locations != NULL)
-        (void)json_object_set_new(object, "line",
-                                  json_integer(why->locations[number].rule.line));
+        out_put(object, "line", json_integer(why->locations[number].rule.line));
     return object;
 }
 
@@ -205,14 +200,12 @@ struct json_t *policy_why_json(const struct policy_why *why)
     json_t *failures = json_array(), *others = json_array();
 
     if (failed(why, POLICY_RULE_NO_PERMIT))
-        (void)json_array_append_new(
-            failures,
-            json_pack("{s:i, s:s}", "id", POLICY_RULE_NO_PERMIT, "name", "no_permit"));
+        out_push_pack(failures, "{s:i, s:s}", "id", POLICY_RULE_NO_PERMIT, "name", "no_permit");
     for (uint32_t i = 0; i < why->policy->rules_count; i++) {
         const struct policy_rule *rule = &why->policy->rules[i];
 
-        if (failed(why, rule->id)) (void)json_array_append_new(failures, json_rule(why, i));
-        if (held(why, rule)) (void)json_array_append_new(others, json_rule(why, i));
+        if (failed(why, rule->id)) out_push(failures, json_rule(why, i));
+        if (held(why, rule)) out_push(others, json_rule(why, i));
     }
     return json_pack("{s:s?, s:o, s:o}", "permitted_by",
                      by == 0 ? NULL : policy_load_rule_name(why->policy, by), "failed",

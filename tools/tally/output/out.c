@@ -31,10 +31,8 @@ enum tally_err out_json(struct output *output, struct json_t *object)
 {
     const size_t form = output->json_lines ? JSON_COMPACT : JSON_INDENT(2);
 
-    if (output->unconfirmed != NULL)
-        (void)json_object_set_new(object, "unconfirmed", json_true());
-    if (output->trust != NULL)
-        (void)json_object_set_new(object, "trust_fingerprint", json_string(output->trust));
+    if (output->unconfirmed != NULL) out_put(object, "unconfirmed", json_true());
+    if (output->trust != NULL) out_put(object, "trust_fingerprint", json_string(output->trust));
     char *text = object == NULL ? NULL : json_dumps(object, form);
 
     json_decref(object);
@@ -62,9 +60,8 @@ struct json_t *out_json_rules(const uint16_t *failed_rules, size_t count)
     json_t *list = json_array();
 
     for (size_t i = 0; i < count; i++)
-        (void)json_array_append_new(list, json_pack("{s:i, s:s, s:s}", "id", failed_rules[i],
-                                                    "name", rule_name(failed_rules[i]), "text",
-                                                    rule_info(failed_rules[i])->text));
+        out_push_pack(list, "{s:i, s:s, s:s}", "id", failed_rules[i], "name",
+                      rule_name(failed_rules[i]), "text", rule_info(failed_rules[i])->text);
     return list;
 }
 
@@ -109,7 +106,6 @@ struct json_t *out_json_subject(const char *subject, const struct tally_subject_
         out_json_number(result->index), "events", out_json_number(result->events));
 
     if (object != NULL && result->has_manifest_root)
-        (void)json_object_set_new(object, "manifest_root",
-                                  out_json_hex(result->manifest_root, 32));
+        out_put(object, "manifest_root", out_json_hex(result->manifest_root, 32));
     return object;
 }

@@ -11,6 +11,18 @@
 struct json_t;
 struct tally_subject_result;
 
+/* Set a member of an object, or append to an array. The value is a new reference, which they
+ * release, or the arguments of json_pack() or json_sprintf(). They do nothing if the container
+ * or the value is NULL. */
+#define out_put(object, key, value)    ((void)json_object_set_new(object, key, value))
+#define out_put_pack(object, key, ...) out_put(object, key, json_pack(__VA_ARGS__))
+#define out_putf(object, key, ...)     out_put(object, key, json_sprintf(__VA_ARGS__))
+#define out_push(array, value)         ((void)json_array_append_new(array, value))
+#define out_push_pack(array, ...)      out_push(array, json_pack(__VA_ARGS__))
+#define out_pushf(array, ...)          out_push(array, json_sprintf(__VA_ARGS__))
+/* A new JSON string with the hex digits of a hash's bytes. */
+#define out_json_hash(bytes) out_json_hex(bytes, TALLY_HASH_BYTES)
+
 /* Prints a JSON object, indented, and releases the caller's reference to it. Errors, reported
  * through output_fail: TALLY_E_NO_MEMORY (also when `object` is NULL). */
 TALLY_NODISCARD enum tally_err out_json(struct output *output, struct json_t *object);

@@ -24,12 +24,12 @@ static void add_text(json_t *view, const struct document *document)
         return;
     if (text.size > DOCUMENT_VIEW_TEXT_MAX) {
         text.size = DOCUMENT_VIEW_TEXT_MAX;
-        (void)json_object_set_new(view, "truncated", json_true());
+        out_put(view, "truncated", json_true());
     }
     char *copy = malloc(text.size + 1);
 
     if (copy == NULL) return;
-    (void)json_object_set_new(view, "text", json_stringn(copy, inert_copy(text, true, copy)));
+    out_put(view, "text", json_stringn(copy, inert_copy(text, true, copy)));
     free(copy);
 }
 
@@ -46,11 +46,10 @@ struct json_t *document_view(const struct documents *store, const struct event_d
     (void)snprintf(role, sizeof role, "%s", named->role);
     if (!named->id.salted && text_ends(role, "_digest"))
         role[strlen(role) - strlen("_digest")] = '\0';
-    json_t *view =
-        json_pack("{s:s, s:o, s:s}", "role", role, "hash",
-                  out_json_hex(named->id.hash.bytes, TALLY_HASH_BYTES), "state", state);
+    json_t *view = json_pack("{s:s, s:o, s:s}", "role", role, "hash",
+                             out_json_hash(named->id.hash.bytes), "state", state);
     if (err != TALLY_OK) return view;
-    (void)json_object_set_new(view, "size", out_json_number(document.size));
+    out_put(view, "size", out_json_number(document.size));
     if (workflow_word_in(
             NOTES_REASON " " NOTES_COMMENT " " MODEL_CARD_KIND " rationale purpose", role))
         add_text(view, &document);
@@ -164,7 +163,7 @@ static void collect_people(json_t *string, json_t *people)
     char principal[LIMIT_SUBJECT_SIZE + 1];
 
     for (const char *at = text; (at = find_principal(text, at, principal)) != NULL; at++)
-        (void)json_object_set_new(people, principal, json_null());
+        out_put(people, principal, json_null());
 }
 
 const char *document_view_name(struct naming_index *index, const struct documents *store,
@@ -195,7 +194,7 @@ struct json_t *document_view_names(struct naming_index *index, const struct docu
     json_object_foreach(people, principal, unused)
     {
         if (strcmp(document_view_name(index, store, principal, name), "present") == 0)
-            (void)json_object_set_new(names, principal, json_string(name));
+            out_put(names, principal, json_string(name));
     }
     json_decref(people);
     return names;

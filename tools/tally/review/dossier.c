@@ -168,8 +168,7 @@ static void add_change(json_t *changes, const char *what, const json_t *before,
         return;
     old = text_of(before);
     new = text_of(after);
-    if (old != NULL && new != NULL)
-        (void)json_array_append_new(changes, json_sprintf("%s: %s -> %s", what, old, new));
+    if (old != NULL && new != NULL) out_pushf(changes, "%s: %s -> %s", what, old, new);
     free(old);
     free(new);
 }
@@ -204,7 +203,7 @@ static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
         const json_t *name = json_object_get(input, "subject");
 
         if (!json_equal(name, base) && !json_equal(name, old_base))
-            (void)json_array_append_new(changes, diff_input_change(input));
+            out_push(changes, diff_input_change(input));
     }
 }
 
@@ -228,8 +227,7 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
                    suite == NULL ? "" : suite);
     add_change(changes, what, verdict_of(before), verdict_of(after));
     if (!out_same(before, after, "suite_digest")) {
-        (void)json_array_append_new(
-            changes, json_sprintf("%s: the tests differ, so no metric is compared", what));
+        out_pushf(changes, "%s: the tests differ, so no metric is compared", what);
         return;
     }
     json_object_foreach(metrics, name, value)
@@ -275,7 +273,7 @@ json_t *dossier_act(const struct history_event *item)
 {
     return json_pack("{s:s, s:o, s:o}", "by", item->event.actor, "time",
                      out_json_time(item->time_ms), "event",
-                     out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES));
+                     out_json_hash(item->event.hash.bytes));
 }
 
 static void read_rejections(struct dossier_work *work, const struct history *history)
@@ -290,9 +288,9 @@ static void read_rejections(struct dossier_work *work, const struct history *his
 
         out_set_text(rejection, "cause",
                      event_value_text(item->event.bytes, "cause", work->arena));
-        (void)json_array_append_new(list, rejection);
+        out_push(list, rejection);
     }
-    (void)json_object_set_new(work->dossier, "rejections", list);
+    out_put(work->dossier, "rejections", list);
 }
 
 /* ---- the dossier --------------------------------------------------------------------- */
@@ -309,9 +307,8 @@ static void read_location(struct dossier_work *work, const struct event *event)
         out_text_in(json_array_get(json_object_get(json, "artifacts"), 0), "media_type");
 
     if (text_begins(type, external))
-        (void)json_object_set_new(
-            work->dossier, "location",
-            json_stringn(type + strlen(external), strcspn(type + strlen(external), "\"")));
+        out_put(work->dossier, "location",
+                json_stringn(type + strlen(external), strcspn(type + strlen(external), "\"")));
     json_decref(json);
 }
 
@@ -328,14 +325,13 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
     work->dossier =
         json_pack("{s:s, s:s, s:o, s:o, s:o}", "version", item->event.subject, "registered_by",
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
-                  out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
-                  out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
+                  out_json_hash(item->event.hash.bytes), "manifest_root",
+                  out_json_hash(artifact->manifest_root.bytes));
     out_set_text(work->dossier, "kind",
                  event_value_text(item->event.bytes, "kind", work->arena));
     if (event_is_hosted(&item->event))
         out_set_text(work->dossier, "hosted", item->event.hosted);
-    if (out_true_in(payload, "pickle"))
-        (void)json_object_set_new(work->dossier, "pickle", json_true());
+    if (out_true_in(payload, "pickle")) out_put(work->dossier, "pickle", json_true());
     (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
@@ -353,10 +349,9 @@ static enum tally_err add_licences(const struct tally_approvals_result *result, 
     for (size_t i = 0; i < result->licences_count; i++) {
         const struct tally_input_licence *item = &result->licences[i];
 
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:s*, s:s*}", "input", item->input, "licence",
-                            text_or_null(item->licence), "stated_by",
-                            item->licence[0] == '\0' ? NULL : item->stated_by));
+        out_push_pack(list, "{s:s, s:s*, s:s*}", "input", item->input, "licence",
+                      text_or_null(item->licence), "stated_by",
+                      item->licence[0] == '\0' ? NULL : item->stated_by);
     }
     return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
@@ -379,8 +374,8 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
     json_t *authors = json_array();
 
     for (size_t i = 0; i < result->authors_count; i++)
-        (void)json_array_append_new(authors, json_string(result->authors[i]));
-    (void)json_object_set_new(work->dossier, "authors", authors);
+        out_push(authors, json_string(result->authors[i]));
+    out_put(work->dossier, "authors", authors);
     work->cluster.calls->free_result(result);
     return err;
 }

@@ -14,6 +14,7 @@
 #include "formats/event/event_values.h"
 #include "governance/eligibility/provenance.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "review/dossier.h"
 #include "review/dossier_work.h"
 
@@ -110,9 +111,8 @@ static void add_input(struct walk *walk, const char *subject)
     json_t *input = json_pack("{s:s}", "subject", subject);
 
     if (walk->how != NULL)
-        (void)json_object_set_new(
-            input, "inherited", json_pack("{s:s, s:s*}", "how", walk->how, "from", walk->from));
-    (void)json_array_append_new(walk->found, input);
+        out_put_pack(input, "inherited", "{s:s, s:s*}", "how", walk->how, "from", walk->from);
+    out_push(walk->found, input);
 }
 
 static enum tally_err add_referred(struct walk *walk, const struct event *event)
@@ -213,8 +213,8 @@ enum tally_err dossier_inputs_add(struct dossier_work *work, const struct event 
 
     if (err == TALLY_OK) err = visit_new(&walk);
     if (err == TALLY_OK) err = add_known(&walk, known);
-    (void)json_object_set_new(work->dossier, "sources", json_array());
-    (void)json_object_set_new(work->dossier, "data", json_array());
+    out_put(work->dossier, "sources", json_array());
+    out_put(work->dossier, "data", json_array());
     JSON_EACH (walk.found, input) {
         const char *subject = out_text_in(input, "subject");
 

@@ -17,6 +17,7 @@
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/event/hosted.h"
+#include "output/out.h"
 #include "review/dossier_work.h"
 
 #define RECORDED_AS_FAILED "the result was recorded as failed"
@@ -81,9 +82,7 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     out_set_text(result, "suite", event->judged.suite);
     DOSSIER_RESULT_DETAILS(COPY_DETAIL);
     if (event->type == EVENT_EVALUATION_RECORDED)
-        (void)json_object_set_new(
-            result, "suite_digest",
-            out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
+        out_put(result, "suite_digest", out_json_hash(event->judged.suite_digest.bytes));
     out_set_text(result, "result",
                  event_value_text(event->bytes,
                                   assesses  ? "tier"
@@ -91,7 +90,7 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
                                             : "result",
                                   work->arena));
     if (attests && !event_is_compared(event)) out_set_text(result, "result", "not-compared");
-    (void)json_object_set_new(result, "metrics", metrics_of(payload));
+    out_put(result, "metrics", metrics_of(payload));
     json_decref(payload);
     return result;
 }
@@ -109,8 +108,8 @@ static json_t *judged_result_of(struct dossier_work *work, const struct history_
     out_set_text(result, "note", judged->note);
     if (item->event.type == EVENT_EVALUATION_RECORDED)
         out_set_text(result, "outcome", judged->outcome);
-    if (judged->counts) (void)json_object_set_new(result, "counts", json_true());
-    if (judged->blocks) (void)json_object_set_new(result, "blocks", json_true());
+    if (judged->counts) out_put(result, "counts", json_true());
+    if (judged->blocks) out_put(result, "blocks", json_true());
     return result;
 }
 
@@ -175,10 +174,9 @@ enum tally_err dossier_results_add(struct dossier_work *work, const struct histo
         if (fits) err = add_result(work, history, judged, judged->deciding ? results : others);
         omitted += !fits;
     }
-    (void)json_object_set_new(work->dossier, "results", results);
-    (void)json_object_set_new(work->dossier, "other_results", others);
-    if (omitted > 0)
-        (void)json_object_set_new(work->dossier, "results_omitted", json_integer(omitted));
+    out_put(work->dossier, "results", results);
+    out_put(work->dossier, "other_results", others);
+    if (omitted > 0) out_put(work->dossier, "results_omitted", json_integer(omitted));
     return err;
 }
 
@@ -209,7 +207,7 @@ static enum tally_err take_recipe(void *context, const struct history_event *ite
     const struct runs *runs = context;
 
     if (recipe_patterns_match(&item->event.recipe.models, runs->model, runs->model))
-        (void)json_object_set_new(runs->proposed, item->event.subject, json_null());
+        out_put(runs->proposed, item->event.subject, json_null());
     return TALLY_OK;
 }
 
@@ -413,7 +411,7 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
 
     out_set_text(retracted, "cause",
                  event_value_text(retraction->event.bytes, "cause", runs->work->arena));
-    (void)json_object_set_new(row, "retracted", retracted);
+    out_put(row, "retracted", retracted);
     return row;
 }
 
@@ -457,7 +455,7 @@ static json_t *suite_of(struct runs *runs, const struct run *list, uint32_t coun
         const char *recorded = word == NULL ? "" : word;
         json_t *miss = why_missed(runs, event, judged_at(runs, list[i].item->index), recorded);
 
-        if (i >= omitted) (void)json_array_append_new(rows, run_of(runs, &list[i], miss));
+        if (i >= omitted) out_push(rows, run_of(runs, &list[i], miss));
         if (miss == NULL) {
             passed_after |= misses > 0 && may_pass(runs, &list[i], recorded);
             continue;
@@ -522,7 +520,7 @@ static enum tally_err add_runs(struct dossier_work *work, const struct dossier_n
     struct run *list = NULL;
     uint32_t count = 0;
 
-    (void)json_object_set_new(work->dossier, "runs", json_array());
+    out_put(work->dossier, "runs", json_array());
     for (const struct dossier_name *name = names; name < names + names_count; name++) {
         for (uint32_t i = 0; i < name->history.count; i++) {
             const struct history_event *item = &name->history.events[i];
@@ -552,9 +550,7 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
         const bool has_cause = !out_is(suite, "last_miss", RECORDED_AS_FAILED);
 
         if (!out_true_in(suite, "passed_after_misses")) continue;
-        (void)json_array_append_new(
-            warnings,
-            json_pack("{s:s, s:o}", "type", "passed_after_misses", "text",
+        out_push_pack(warnings, "{s:s, s:o}", "type", "passed_after_misses", "text",
                       json_sprintf("the %s suite %s was run again after a miss; these weights "
                                    "did not pass it in %lld run%s%s%s",
                                    out_text_in(suite, "kind"), out_text_in(suite, "suite"),
@@ -562,7 +558,7 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
                                    !has_cause    ? ""
                                    : misses == 1 ? ", in which "
                                                  : "; in the latest of them, ",
-                                   has_cause ? out_text_in(suite, "last_miss") : "")));
+                                   has_cause ? out_text_in(suite, "last_miss") : ""));
     }
 }
 
@@ -609,7 +605,7 @@ static void take_judged(const struct search *search, const json_t *results)
         const char *version = out_text_in(result, "version");
 
         if (version[0] != '\0' && json_object_get(search->found, version) == NULL)
-            (void)json_object_set_new(search->found, version, json_integer(0));
+            out_put(search->found, version, json_integer(0));
     }
 }
 
@@ -652,9 +648,9 @@ static void add_name(struct dossier_work *work, const struct dossier_name *name)
 {
     out_append(
         work->dossier, "same_weights",
-        json_pack("{s:s, s:o}", "version", name->registered->subject, "manifest_root",
-                  out_json_hex(event_artifact(name->registered, "adapter")->manifest_root.bytes,
-                               TALLY_HASH_BYTES)));
+        json_pack(
+            "{s:s, s:o}", "version", name->registered->subject, "manifest_root",
+            out_json_hash(event_artifact(name->registered, "adapter")->manifest_root.bytes)));
 }
 
 /* Appends the other names of the last element of `names`. */
@@ -723,7 +719,7 @@ static json_t *setback_of(struct dossier_work *work, const struct setback *setba
 
         if (item->event.type == EVENT_VERSION_RELEASED &&
             hash_equal(history_answered(&item->event), &event->hash))
-            (void)json_object_set_new(row, "released", dossier_act(item));
+            out_put(row, "released", dossier_act(item));
     }
     return row;
 }
@@ -753,7 +749,7 @@ static enum tally_err add_setbacks(struct dossier_work *work, const struct dossi
     const uint32_t omitted = count > SETBACKS_MAX ? count - SETBACKS_MAX : 0;
 
     if (count > 1) qsort(list, count, sizeof *list, oldest_first);
-    (void)json_object_set_new(work->dossier, "setbacks", json_array());
+    out_put(work->dossier, "setbacks", json_array());
     for (uint32_t i = omitted; i < count; i++)
         out_append(work->dossier, "setbacks", setback_of(work, &list[i]));
     if (omitted > 0)
@@ -770,7 +766,7 @@ enum tally_err dossier_history_add(struct dossier_work *work, const struct dossi
     struct dossier_name names[2 + NAMES_MAX] = {*own};
     size_t count = 1;
 
-    (void)json_object_set_new(work->dossier, "same_weights", json_array());
+    out_put(work->dossier, "same_weights", json_array());
     enum tally_err err = read_names(work, names, &count);
 
     if (err == TALLY_OK && work->source != NULL) {

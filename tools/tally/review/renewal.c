@@ -13,6 +13,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/event_values.h"
+#include "output/out.h"
 #include "review/dossier_work.h"
 
 enum { SCAN_MAX = 20000, ENTRIES_MAX = 64, TEXT_SIZE = 1024 };
@@ -178,7 +179,7 @@ static void add_since(struct search *search)
         out_append(search->approval, "limits",
                    json_sprintf("%zu older entries are not listed; see 'tally log'",
                                 json_object_size(entries)));
-    (void)json_object_set_new(search->approval, "since", since);
+    out_put(search->approval, "since", since);
 }
 
 enum tally_err renewal_add(struct records records, bool in_use, struct json_t *request)
@@ -209,7 +210,7 @@ enum tally_err renewal_add(struct records records, bool in_use, struct json_t *r
     out_set_text(search.approval, "recipe", last->event.transition.recipe);
     if (answer->check.answer != TALLY_OK)
         out_set_text(search.approval, "stopped", answer->check.why);
-    (void)json_object_set_new(search.approval, "unchanged", json_boolean(unchanged));
+    out_put(search.approval, "unchanged", json_boolean(unchanged));
     err = arena_open(0, &search.scratch);
     if (err == TALLY_OK) err = scan_all(&search, environment);
     arena_close(search.scratch);

@@ -42,12 +42,10 @@ static json_t *entry_of(const struct history_event *item, bool answered)
     const char *file = event->transition.file;
 
     return json_pack(
-        "{s:o, s:o, s:s, s:o, s:s*, s:o}", "event",
-        out_json_hex(event->hash.bytes, TALLY_HASH_BYTES), "index",
+        "{s:o, s:o, s:s, s:o, s:s*, s:o}", "event", out_json_hash(event->hash.bytes), "index",
         out_json_number(item->index), "by", event->actor, "time", out_json_time(item->time_ms),
         "file", file[0] == '\0' ? NULL : file, question == NULL ? "answered" : "answers",
-        question == NULL ? json_boolean(answered)
-                         : out_json_hex(question->event_hash.bytes, TALLY_HASH_BYTES));
+        question == NULL ? json_boolean(answered) : out_json_hash(question->event_hash.bytes));
 }
 
 static enum tally_err add_thread(const struct history *history,
@@ -121,20 +119,17 @@ static void add_metrics(const struct tally_approval_metrics *metrics, json_t *ro
     for (size_t i = 0; i < metrics->count; i++) {
         const struct tally_metric *metric = &metrics->items[i];
 
-        (void)json_array_append_new(
-            list,
-            json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*}", "category",
+        out_push_pack(list, "{s:s, s:s, s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*}", "category",
                       metric->category, "suite", metric->suite, "name", metric->name, "group",
                       text_or_null(metric->group), "value", text_or_null(metric->value),
                       "value_in_use", text_or_null(metric->value_in_use), "threshold",
                       text_or_null(metric->threshold), "limit", text_or_null(metric->limit),
-                      "outcome", text_or_null(metric->outcome)));
+                      "outcome", text_or_null(metric->outcome));
     }
-    (void)json_object_set_new(row, "metrics", list);
+    out_put(row, "metrics", list);
     if (metrics->version_in_use[0] != '\0')
-        (void)json_object_set_new(row, "version_in_use", json_string(metrics->version_in_use));
-    if (metrics->omitted > 0)
-        (void)json_object_set_new(row, "metrics_omitted", json_integer(metrics->omitted));
+        out_put(row, "version_in_use", json_string(metrics->version_in_use));
+    if (metrics->omitted > 0) out_put(row, "metrics_omitted", json_integer(metrics->omitted));
 }
 
 /* ---- requests ---------------------------------------------------------------------------- */
@@ -172,11 +167,9 @@ static json_t *approvals_of(const struct tally_approval *request)
     for (size_t i = 0; i < request->votes_count; i++) {
         const struct tally_vote *vote = &request->votes[i];
 
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:o, s:o, s:s*}", "by", vote->by, "time",
-                            out_json_time(vote->time_ms), "event",
-                            out_json_hex(vote->event, TALLY_HASH_BYTES), "lost",
-                            vote->lost[0] == '\0' ? NULL : vote->lost));
+        out_push_pack(list, "{s:s, s:o, s:o, s:s*}", "by", vote->by, "time",
+                      out_json_time(vote->time_ms), "event", out_json_hash(vote->event), "lost",
+                      vote->lost[0] == '\0' ? NULL : vote->lost);
     }
     return list;
 }
@@ -201,7 +194,7 @@ static bool add_notice(const struct tally_demand *demand, json_t *row)
     const char *warning = behind(demand->text, NOTICE_WARNING);
     const char *text = warning == NULL ? NULL : strstr(warning, ": ");
 
-    if (tier != NULL) (void)json_object_set_new(row, "tier", json_string(tier));
+    if (tier != NULL) out_put(row, "tier", json_string(tier));
     if (text != NULL)
         add_warning(row, json_stringn(warning, (size_t)(text - warning)),
                     json_string(text + strlen(": ")));
@@ -213,15 +206,15 @@ static void add_demands(const struct tally_approval *request, json_t *row)
 {
     json_t *asks = json_array(), *lacks = json_array();
 
-    (void)json_object_set_new(row, "warnings", json_array());
+    out_put(row, "warnings", json_array());
     for (size_t i = 0; i < request->demands_count; i++) {
         if (add_notice(&request->demands[i], row)) continue;
-        (void)json_array_append_new(asks, json_string(request->demands[i].text));
-        (void)json_array_append_new(lacks, json_string(request->demands[i].lacks));
+        out_push(asks, json_string(request->demands[i].text));
+        out_push(lacks, json_string(request->demands[i].lacks));
     }
-    (void)json_object_set_new(row, "policy_asks", asks);
-    (void)json_object_set_new(row, "policy_lacks", lacks);
-    (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
+    out_put(row, "policy_asks", asks);
+    out_put(row, "policy_lacks", lacks);
+    out_put(row, "approvals_missing", json_integer(request->votes_missing));
 }
 
 static struct records records_of(const struct inbox *inbox)
@@ -295,7 +288,7 @@ static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const
         diff_read(inbox->client, &query, inbox->arena, &diff, inbox->diag);
 
     if (err != TALLY_OK) return err;
-    (void)json_object_set_new(row, "diff", diff);
+    out_put(row, "diff", diff);
     if (other == NULL || other == dossier) return TALLY_OK;
     json_t *changes = diff_summary(diff),
            *more = dossier_compare(dossier, other, json_object_get(diff, "inputs"));
@@ -417,15 +410,15 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
         return err;
     }
     if (is_stuck) {
-        (void)json_object_set_new(row, "why", json_string(request->stuck));
-        (void)json_object_set_new(row, "again", json_boolean(request->again));
+        out_put(row, "why", json_string(request->stuck));
+        out_put(row, "again", json_boolean(request->again));
         insert_by_time(inbox->stuck, row);
         return TALLY_OK;
     }
-    if (why != NULL) (void)json_object_set_new(row, "not_for_you", json_string(why));
-    if (is_ready) (void)json_object_set_new(row, "ready", json_true());
+    if (why != NULL) out_put(row, "not_for_you", json_string(why));
+    if (is_ready) out_put(row, "ready", json_true());
     if (memcmp(request->transition, none, sizeof none) != 0)
-        (void)json_object_set_new(row, "renewal", json_true());
+        out_put(row, "renewal", json_true());
     add_demands(request, row);
     if (metrics != NULL) add_metrics(metrics, row);
     insert_by_time(inbox->requests, row);
@@ -441,12 +434,10 @@ static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
                                                                   : NULL;
 
     if (command == NULL) return; /* of a newer node */
-    (void)json_array_append_new(inbox->others,
-                                json_pack("{s:s, s:s, s:s, s:o, s:o}", "event",
-                                          event_type_info((enum event_type)duty->type)->name,
-                                          "subject", duty->subject, "by", out_actor(duty->by),
-                                          "due", out_json_time(duty->due_ms), "answer",
-                                          json_sprintf("tally %s=%s", command, duty->subject)));
+    out_push_pack(inbox->others, "{s:s, s:s, s:s, s:o, s:o}", "event",
+                  event_type_info((enum event_type)duty->type)->name, "subject", duty->subject,
+                  "by", out_actor(duty->by), "due", out_json_time(duty->due_ms), "answer",
+                  json_sprintf("tally %s=%s", command, duty->subject));
 }
 
 static enum tally_err list_all(struct inbox *inbox)

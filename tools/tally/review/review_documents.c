@@ -92,7 +92,7 @@ static void add_documents(struct work *work, const struct history_event *item, j
                                                       is_erased(work, item, named))) != 0)
             work->err = TALLY_E_NO_MEMORY;
     }
-    (void)json_object_set_new(object, "documents", list);
+    out_put(object, "documents", list);
 }
 
 static bool is_proven(struct work *work, const struct history_event *registered)
@@ -123,11 +123,11 @@ static void add_card(struct work *work, json_t *request)
 
     if (view == NULL) return;
     if (out_is(view, "state", "present"))
-        (void)json_object_set_new(view, "proven", json_boolean(is_proven(work, registered)));
+        out_put(view, "proven", json_boolean(is_proven(work, registered)));
     if (json_object_get(view, "truncated") == NULL &&
         dossier_card_is_template(out_text_in(view, "text")))
-        (void)json_object_set_new(view, "template", json_true());
-    (void)json_object_set_new(request, "model_card", view);
+        out_put(view, "template", json_true());
+    out_put(request, "model_card", view);
 }
 
 /* The texts of the request's own discussion go into its entries. */
@@ -138,7 +138,7 @@ static void add_comments(struct work *work, const struct history_event *asked, j
     JSON_EACH (json_object_get(request, "discussion"), entry) {
         json_t *view = view_of(work, event_in(work, entry, "event"), NOTES_COMMENT);
 
-        if (view != NULL) (void)json_object_set_new(entry, "comment", view);
+        if (view != NULL) out_put(entry, "comment", view);
     }
     for (uint32_t i = 0; i < work->history.count; i++) {
         const struct history_event *item = &work->history.events[i];
@@ -147,14 +147,12 @@ static void add_comments(struct work *work, const struct history_event *asked, j
                            : view_of(work, item, NOTES_COMMENT);
 
         if (view == NULL) continue;
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:s, s:s, s:o, s:o}", "event",
-                            out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "type",
-                            event_type_info(item->event.type)->name, "by",
-                            out_actor(item->event.actor), "time", out_json_time(item->time_ms),
-                            "comment", view));
+        out_push_pack(
+            list, "{s:o, s:s, s:s, s:o, s:o}", "event", out_json_hash(item->event.hash.bytes),
+            "type", event_type_info(item->event.type)->name, "by", out_actor(item->event.actor),
+            "time", out_json_time(item->time_ms), "comment", view);
     }
-    (void)json_object_set_new(request, "comments", list);
+    out_put(request, "comments", list);
 }
 
 /* The ledger does not check the cause of a request, so `change` includes the model. */
@@ -170,13 +168,12 @@ static enum tally_err add_change(const struct review_source *source, const struc
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* that event was denied */
     if (err != TALLY_OK || item.event.type != EVENT_CHANGE_REQUESTED) return err;
     struct work work = work_on(source, item.event.subject);
-    (void)json_object_set_new(
-        request, "change",
-        json_pack("{s:s, s:s*, s:s*, s:s, s:o, s:o*}", "subject", item.event.subject, "model",
-                  event_value_text(item.event.bytes, "model", source->arena), "kind",
-                  event_value_text(item.event.bytes, "kind", source->arena), "by",
-                  item.event.actor, "time", out_json_time(item.time_ms), "rationale",
-                  view_of(&work, &item, "rationale_digest")));
+    out_put_pack(request, "change", "{s:s, s:s*, s:s*, s:s, s:o, s:o*}", "subject",
+                 item.event.subject, "model",
+                 event_value_text(item.event.bytes, "model", source->arena), "kind",
+                 event_value_text(item.event.bytes, "kind", source->arena), "by",
+                 item.event.actor, "time", out_json_time(item.time_ms), "rationale",
+                 view_of(&work, &item, "rationale_digest"));
     return work_end(&work);
 }
 
@@ -187,7 +184,7 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     const json_t *facts = json_object_get(request, "facts");
     json_t *reason = view_of(&work, asked, NOTES_REASON);
 
-    if (reason != NULL) (void)json_object_set_new(request, "reason", reason);
+    if (reason != NULL) out_put(request, "reason", reason);
     if (facts == NULL) return work_end(&work);
     add_documents(&work, asked, request);
     add_card(&work, request);
@@ -225,8 +222,7 @@ enum tally_err review_documents_add_names(const struct review_source *source,
 {
     struct naming_index index = {.load = load_subject, .context = (void *)source};
 
-    (void)json_object_set_new(review, "names",
-                              document_view_names(&index, source->store, review));
+    out_put(review, "names", document_view_names(&index, source->store, review));
     naming_free(&index);
     return index.err;
 }

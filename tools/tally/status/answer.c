@@ -92,7 +92,7 @@ static json_t *ignored_json(const struct tally_manifest *manifest)
     json_t *paths = json_array();
 
     for (size_t i = 0; manifest != NULL && i < manifest->ignored_count; i++)
-        (void)json_array_append_new(paths, json_string(manifest->ignored[i]));
+        out_push(paths, json_string(manifest->ignored[i]));
     return paths;
 }
 
@@ -115,7 +115,7 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
     json_t *object;
 
     for (size_t i = 0; i < result->approvers_count; i++)
-        (void)json_array_append_new(approvers, json_string(result->approvers[i]));
+        out_push(approvers, json_string(result->approvers[i]));
     object = answer_add_json(
         json_pack("{s:b, s:b, s:s, s:s, s:o, s:s, s:o, s:s}", "approved",
                   result->answer == TALLY_OK, "verified", found->verified, "unverified",
@@ -124,7 +124,7 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
                   "approvers", approvers, "same_weights", same->version),
         answer);
     if (same->differences[0] != '\0')
-        (void)json_object_set_new(object, "differences", json_string(same->differences));
+        out_put(object, "differences", json_string(same->differences));
     if (result->index > 0)
         object =
             extend(object, json_pack("{s:o, s:o, s:o}", "index", out_json_number(result->index),

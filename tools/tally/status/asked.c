@@ -30,7 +30,7 @@ static json_t *general_question(const struct proof_extra *proof)
         if (key.size > ROOT_END && key.data[0] == 'x' && key.data[1] == 0) list = key;
         if (endpoint == NULL) endpoint = path_in(key, "Eendpoint/");
     }
-    json_t *root = list.size == 0 ? NULL : out_json_hex(list.data + 2, TALLY_HASH_BYTES);
+    json_t *root = list.size == 0 ? NULL : out_json_hash(list.data + 2);
 
     if (endpoint != NULL || root == NULL)
         return json_pack("{s:o, s:o}", "endpoint", endpoint, "root", root);
@@ -49,8 +49,8 @@ json_t *asked_questions(const struct proof_extra *proof)
         json_t *version = path_in(proof->shown[i].key, "xmodel/");
         json_t *narrower = version == NULL ? NULL : json_copy(general);
 
-        (void)json_object_set_new(narrower, "version", version);
-        (void)json_array_append_new(questions, narrower);
+        out_put(narrower, "version", version);
+        out_push(questions, narrower);
     }
     return questions;
 }

@@ -29,7 +29,7 @@ json_t *delegations_notices(struct cluster cluster, uint64_t now_ms)
     for (uint32_t i = 0; i < list.count; i++) {
         if (!needs_notice(&list.items[i], now_ms)) continue;
         if (notices == NULL) notices = json_array();
-        (void)json_array_append_new(notices, delegations_json(&list.items[i]));
+        out_push(notices, delegations_json(&list.items[i]));
     }
     arena_close(arena);
     return notices;

@@ -160,7 +160,7 @@ static json_t *lost_votes(struct cluster cluster, const struct event *event)
 
             if (lost[0] == '\0') continue;
             if (list == NULL) list = json_array();
-            (void)json_array_append_new(list, json_sprintf("a vote has lapsed: %s", lost));
+            out_pushf(list, "a vote has lapsed: %s", lost);
         }
     }
     cluster.calls->free_result(result);
@@ -217,13 +217,12 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
         const uint16_t id = outcome->failed_rules[i];
         const struct policy_rule *rule = rule_of(&policy, id);
 
-        (void)json_array_append_new(
-            list, json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
-                            rule == NULL ? rule_name(id) : rule->name, "text",
-                            rule == NULL ? builtin_text(event, id, text)
-                                         : rule_text(&policy.policy, rule, text),
-                            "remedy", remedy_of(rule, id), "details",
-                            details_of(client, event, outcome, rule, id)));
+        out_push_pack(list, "{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
+                      rule == NULL ? rule_name(id) : rule->name, "text",
+                      rule == NULL ? builtin_text(event, id, text)
+                                   : rule_text(&policy.policy, rule, text),
+                      "remedy", remedy_of(rule, id), "details",
+                      details_of(client, event, outcome, rule, id));
     }
     return list;
 }

@@ -198,10 +198,9 @@ static void add_duty(const struct tally_duty *duty, json_t *duties)
 {
     const struct event_type_info *type = event_type_info((enum event_type)duty->type);
 
-    (void)json_array_append_new(
-        duties, json_pack("{s:s, s:s, s:b, s:o}", "event", type == NULL ? "" : type->name,
-                          "subject", duty->subject, "late", duty->due_ms < clock_wall_ms(),
-                          "due", out_json_time(duty->due_ms)));
+    out_push_pack(duties, "{s:s, s:s, s:b, s:o}", "event", type == NULL ? "" : type->name,
+                  "subject", duty->subject, "late", duty->due_ms < clock_wall_ms(), "due",
+                  out_json_time(duty->due_ms));
 }
 
 /* Counts the requests that can still be completed or, if `me` is not "", those that are waiting

@@ -87,12 +87,10 @@ static json_t *member_json(const struct ledger_member *member)
                              member->voter ? "MEMBER_ROLE_VOTER" : "MEMBER_ROLE_LEARNER");
 
     if (sign_key_given(member->tls_key))
-        (void)json_object_set_new(json, "tls_key",
-                                  out_json_hex(member->tls_key, SIGN_PUBLIC_BYTES));
-    if (member->peer_url[0] != '\0')
-        (void)json_object_set_new(json, "peer_url", json_string(member->peer_url));
+        out_put(json, "tls_key", out_json_hex(member->tls_key, SIGN_PUBLIC_BYTES));
+    if (member->peer_url[0] != '\0') out_put(json, "peer_url", json_string(member->peer_url));
     if (member->client_url[0] != '\0')
-        (void)json_object_set_new(json, "client_url", json_string(member->client_url));
+        out_put(json, "client_url", json_string(member->client_url));
     return json;
 }
 
@@ -151,8 +149,7 @@ enum tally_err change_carry_out(struct change *change, const char *action,
         "config_version", out_json_number(now->config.version + 1));
     if (draft == NULL) return cli_fail(change->cli, TALLY_E_NO_MEMORY, NULL);
     if (new_log_key)
-        (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
-                                  "new_log_key", json_true());
+        out_put(json_object_get(draft, "ledger_member_changed"), "new_log_key", json_true());
     err = append(change, draft);
     json_decref(draft);
     if (err != TALLY_OK) return err;

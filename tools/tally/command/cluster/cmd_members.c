@@ -36,7 +36,7 @@ static enum tally_err say(const struct change *change, const char *what,
                       (int)member->id, "is", what, "already", already, "receipts",
                       publication_json(&margin), "sites", publication_sites_json(&margin));
 
-        if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
+        if (!already) out_put(json, "record", out_json_number(record));
         if (!already) (void)json_object_set(json, "effects", change->submit.effects);
         return out_json(cli->output, json);
     }

@@ -129,17 +129,15 @@ static void add_steps_json(const struct recovery_build *build, const struct even
         const struct trust_witness *witness = &trust->witnesses[i];
 
         if (trust_is_member(trust, &witness->key)) continue;
-        (void)json_array_append_new(witnesses,
-                                    json_pack("{s:s, s:s?}", "name", witness->name, "url",
-                                              witness->url[0] != '\0' ? witness->url : NULL));
+        out_push_pack(witnesses, "{s:s, s:s?}", "name", witness->name, "url",
+                      witness->url[0] != '\0' ? witness->url : NULL);
     }
-    for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(lost, json_string(losses[i]));
-    (void)json_object_update_new(
-        object,
-        json_pack("{s:o, s:o, s:i, s:o}", "recovery_id",
-                  out_json_hex(event->hash.bytes, TALLY_HASH_BYTES), "witnesses", witnesses,
-                  "witnesses_needed", (int)trust_outsiders_needed(trust), "not_kept", lost));
+    for (uint32_t i = 0; i < count; i++) out_push(lost, json_string(losses[i]));
+    (void)json_object_update_new(object, json_pack("{s:o, s:o, s:i, s:o}", "recovery_id",
+                                                   out_json_hash(event->hash.bytes),
+                                                   "witnesses", witnesses, "witnesses_needed",
+                                                   (int)trust_outsiders_needed(trust),
+                                                   "not_kept", lost));
 }
 
 struct copy {
@@ -391,21 +389,17 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
     for (size_t i = 0; i < recover->copies_count; i++) {
         const struct copy *copy = &recover->copies[i];
 
-        (void)json_array_append_new(copies, json_pack("{s:o?, s:o, s:b, s:b}", "directory",
-                                                      json_string(copy->directory), "size",
-                                                      out_json_number(copy->size), "verified",
-                                                      copy->err == TALLY_OK, "taken",
-                                                      copy == recover->taken));
+        out_push_pack(copies, "{s:o?, s:o, s:b, s:b}", "directory",
+                      json_string(copy->directory), "size", out_json_number(copy->size),
+                      "verified", copy->err == TALLY_OK, "taken", copy == recover->taken);
     }
     for (uint32_t i = 0; i < build->config.members_count; i++)
-        (void)json_array_append_new(members, json_pack("{s:i, s:s}", "id",
-                                                       (int)build->config.members[i].id, "name",
-                                                       build->config.members[i].name));
+        out_push_pack(members, "{s:i, s:s}", "id", (int)build->config.members[i].id, "name",
+                      build->config.members[i].name);
     json_t *object = json_pack(
         "{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:s*, s:s*, s:s*, s:o, s:b}", "complete",
-        complete, "name", build->name, "ledger_id",
-        out_json_hex(build->ledger_id.bytes, TALLY_HASH_BYTES), "size",
-        out_json_number(build->size), "root", out_json_hex(build->root.bytes, TALLY_HASH_BYTES),
+        complete, "name", build->name, "ledger_id", out_json_hash(build->ledger_id.bytes),
+        "size", out_json_number(build->size), "root", out_json_hash(build->root.bytes),
         "newest_ms", out_json_number(build->newest_ms), "config",
         out_json_number(build->config.version), "members", members, "cluster", urls, "genesis",
         complete ? recover->genesis_path : NULL, "trust", complete ? recover->trust_path : NULL,
@@ -413,8 +407,8 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
         former_members_need_proofs(&build->past, recover->taken->source.trust));
 
-    (void)json_object_set_new(object, "sites", sites);
-    (void)json_object_set_new(object, "copies", copies);
+    out_put(object, "sites", sites);
+    out_put(object, "copies", copies);
     if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }

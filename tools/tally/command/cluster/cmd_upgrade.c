@@ -54,8 +54,8 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
 
         if (!member->voter) continue;
         if (voices->signatures[i] != NULL) {
-            (void)json_array_append_new(list, json_pack("{s:i, s:O}", "member", (int)member->id,
-                                                        "signature", voices->signatures[i]));
+            out_push_pack(list, "{s:i, s:O}", "member", (int)member->id, "signature",
+                          voices->signatures[i]);
             continue;
         }
         cli_note(cli,

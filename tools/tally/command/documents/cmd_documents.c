@@ -23,7 +23,7 @@ extern const struct cli_command command_documents_check, command_documents_add,
 
 static enum tally_err print_json(struct cli *cli, const struct documents *store, json_t *object)
 {
-    (void)json_object_set_new(object, "store", json_string(store->path));
+    out_put(object, "store", json_string(store->path));
     return out_json(cli->output, object);
 }
 
@@ -120,7 +120,7 @@ static bool find_texts(const struct document *usual, const struct tally_hash *wa
         {
             if (texts_rank(path) == TEXT_BINARY) continue;
             if (set % 2 == 1 && way == WITHHELD)
-                (void)json_object_set_new(files, path, json_pack("{s:s}", "state", "withheld"));
+                out_put_pack(files, path, "{s:s}", "state", "withheld");
             else if (set % 2 == 1 ? way == ABSENT : way == UPLOADED)
                 (void)json_object_del(files, path);
             set /= 2;

@@ -54,9 +54,9 @@ static enum tally_err deliver(struct cli *cli, const struct document *document)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:o, s:b, s:o, s:s*, s:o*}", "hash",
-                        out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salted",
-                        document->id.salted, "size", out_json_number(document->size), "out",
-                        out, "text", out == NULL ? text_of(content) : NULL);
+                        out_json_hash(document->id.hash.bytes), "salted", document->id.salted,
+                        "size", out_json_number(document->size), "out", out, "text",
+                        out == NULL ? text_of(content) : NULL);
     if (out != NULL) {
         cli_line(cli, "verified", "%zu bytes, written to %s", content.size, out);
         return TALLY_OK;

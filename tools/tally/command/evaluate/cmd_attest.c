@@ -183,23 +183,20 @@ static json_t *json_files(const struct attest_found *found)
 static json_t *json_result(const struct attest_found *found)
 {
     const struct attest_view *view = &found->view;
-    json_t *object =
-        json_pack("{s:s, s:o, s:s, s:o, s:o, s:o}", "kind", attest_kind_word(view->kind),
-                  "digest", out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
-                  verdicts[found->verdict].word, "signatures",
-                  out_json_number(view->envelope.signatures_count), "signatures_verified",
-                  out_json_number(found->result.verified), "files", json_files(found));
+    json_t *object = json_pack(
+        "{s:s, s:o, s:s, s:o, s:o, s:o}", "kind", attest_kind_word(view->kind), "digest",
+        out_json_hash(found->view.digest.bytes), "verdict", verdicts[found->verdict].word,
+        "signatures", out_json_number(view->envelope.signatures_count), "signatures_verified",
+        out_json_number(found->result.verified), "files", json_files(found));
 
     if (object == NULL) return NULL;
     if (view->statement.predicate[0] != '\0')
-        (void)json_object_set_new(object, "predicate", json_string(view->statement.predicate));
+        out_put(object, "predicate", json_string(view->statement.predicate));
     if (found->trust_option != NULL) {
-        (void)json_object_set_new(object, "trust", json_string(found->trust_option));
-        (void)json_object_set_new(object, "trust_digest",
-                                  out_json_hex(found->trust_digest.bytes, TALLY_HASH_BYTES));
+        out_put(object, "trust", json_string(found->trust_option));
+        out_put(object, "trust_digest", out_json_hash(found->trust_digest.bytes));
     }
-    if (found->verdict == ATTEST_FAILED)
-        (void)json_object_set_new(object, "why", json_string(found->why.text));
+    if (found->verdict == ATTEST_FAILED) out_put(object, "why", json_string(found->why.text));
     return json_pack("{s:o}", "attestation", object);
 }
 
@@ -474,21 +471,16 @@ static enum tally_err find_root(struct cli *cli, struct submit *submit,
 static json_t *make_draft(struct cli *cli, const struct attest_found *found,
                           const uint8_t *root)
 {
-    json_t *payload =
-        json_pack("{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
-                  out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
-                  verdicts[found->verdict].name, "verifier",
-                  found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
+    json_t *payload = json_pack(
+        "{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
+        out_json_hash(found->view.digest.bytes), "verdict", verdicts[found->verdict].name,
+        "verifier", found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
 
     if (found->trust_option != NULL)
-        (void)json_object_set_new(payload, "trust_digest",
-                                  out_json_hex(found->trust_digest.bytes, TALLY_HASH_BYTES));
-    if (root != NULL)
-        (void)json_object_set_new(payload, "manifest_root",
-                                  out_json_hex(root, TALLY_HASH_BYTES));
+        out_put(payload, "trust_digest", out_json_hash(found->trust_digest.bytes));
+    if (root != NULL) out_put(payload, "manifest_root", out_json_hash(root));
     if (found->view.statement.predicate[0] != '\0')
-        (void)json_object_set_new(payload, "predicate",
-                                  json_string(found->view.statement.predicate));
+        out_put(payload, "predicate", json_string(found->view.statement.predicate));
     return json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"), "attestation_attached",
                      payload);
 }

@@ -58,15 +58,13 @@ static enum tally_err list_json(struct cli *cli)
 
         for (int role = ROLE_NONE + 1; role < ROLES_END; role++) {
             if (role_may((enum role)role, (uint32_t)info->type))
-                (void)json_array_append_new(roles, json_string(role_name((enum role)role)));
+                out_push(roles, json_string(role_name((enum role)role)));
         }
-        (void)json_array_append_new(
-            list,
-            json_pack("{s:i, s:s, s:s, s:s, s:s, s:o, s:b, s:s*}", "number", (int)info->type,
-                      "name", info->name, "subject", event_subject_form(info->subject),
-                      "actor_signs_as", event_meaning_name(event_actor_meaning(info->type)),
-                      "text", info->text, "may_append", roles, "open", info->closed == NULL,
-                      "closed", info->closed));
+        out_push_pack(
+            list, "{s:i, s:s, s:s, s:s, s:s, s:o, s:b, s:s*}", "number", (int)info->type,
+            "name", info->name, "subject", event_subject_form(info->subject), "actor_signs_as",
+            event_meaning_name(event_actor_meaning(info->type)), "text", info->text,
+            "may_append", roles, "open", info->closed == NULL, "closed", info->closed);
     }
     return cli_json(cli, "{s:o}", "events", list);
 }

@@ -29,12 +29,10 @@ static void show_event(struct shown *shown, const struct event *event, uint64_t 
         cli_line(shown->cli, NULL, "%s %s %s %s", OUT_TIME_MS(time_ms),
                  OUT_HEX(event->hash.bytes), info->name, event->subject);
     else
-        (void)json_array_append_new(
-            shown->events,
-            json_pack("{s:o, s:o, s:s, s:s, s:o}", "taken_ms", out_json_number(time_ms),
-                      "taken", out_json_time(time_ms), "type", info->name, "subject",
-                      event->subject, "event_hash",
-                      out_json_hex(event->hash.bytes, TALLY_HASH_BYTES)));
+        out_push_pack(shown->events, "{s:o, s:o, s:s, s:s, s:o}", "taken_ms",
+                      out_json_number(time_ms), "taken", out_json_time(time_ms), "type",
+                      info->name, "subject", event->subject, "event_hash",
+                      out_json_hash(event->hash.bytes));
 }
 
 static enum tally_err show_batch(void *context, const struct outbox_batch *batch)

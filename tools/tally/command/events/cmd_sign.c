@@ -47,7 +47,7 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
     (void)fflush(cli->output->out);
     if (!cli_flag(cli, "dry-run")) return TALLY_OK;
     if (cli->output->json) {
-        (void)json_object_set_new(object, "dry_run", json_true());
+        out_put(object, "dry_run", json_true());
         err = out_json(cli->output, json_incref(object));
     }
     return err == TALLY_OK ? preview_status(cli->output, preview) : err;
@@ -60,10 +60,9 @@ static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t
     struct tally_diag diag = {""};
     enum tally_err err = ask(cli, &preview, &diag);
 
-    (void)json_object_set_new(object, "warnings",
-                              submit_warn(cli->output, preview.client, event, NULL,
-                                          cli->context.documents,
-                                          err == TALLY_OK ? NULL : diag.text));
+    out_put(object, "warnings",
+            submit_warn(cli->output, preview.client, event, NULL, cli->context.documents,
+                        err == TALLY_OK ? NULL : diag.text));
     if (err == TALLY_OK) {
         err = show(cli, &preview, object);
         cluster_calls->free_result(preview.result);
@@ -83,8 +82,8 @@ static enum tally_err print_json(struct cli *cli, const struct pending *pending,
                                  json_t *dry_run)
 {
     json_t *object = json_pack("{s:b, s:o, s:o}", "added", added, "event_hash",
-                               out_json_hex(pending->event.hash.bytes, TALLY_HASH_BYTES),
-                               "missing", submit_json_missing(pending));
+                               out_json_hash(pending->event.hash.bytes), "missing",
+                               submit_json_missing(pending));
 
     (void)json_object_update(object, dry_run);
     return out_json(cli->output, object);

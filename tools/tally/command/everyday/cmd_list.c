@@ -50,9 +50,8 @@ static json_t *cells_of(const json_t *row, const json_t *environments)
                         json_sprintf("%lld", out_number_in(row, "versions")));
 
     JSON_EACH (environments, name)
-        (void)json_array_append_new(
-            cells, state_cell(json_object_get(json_object_get(row, "environments"),
-                                              json_string_value(name))));
+        out_push(cells, state_cell(json_object_get(json_object_get(row, "environments"),
+                                                   json_string_value(name))));
     return cells;
 }
 

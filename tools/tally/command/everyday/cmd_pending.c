@@ -114,7 +114,7 @@ static void print_metrics(struct output *output, const json_t *row)
     if (json_array_size(metrics) == 0) return;
     json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
 
-    JSON_EACH (metrics, metric) (void)json_array_append_new(table, cells_of(metric));
+    JSON_EACH (metrics, metric) out_push(table, cells_of(metric));
     out_table(output, "  metrics", table);
     if (omitted > 0)
         out_line(output, "",

@@ -121,7 +121,7 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     (void)json_object_del(show->model, "environments"); /* these two count only this version */
     (void)json_object_del(show->model, "versions");
     (void)json_object_set(*ret_row, "model", show->model);
-    (void)json_object_set_new(*ret_row, "facts", facts);
+    out_put(*ret_row, "facts", facts);
     json_decref(list);
     return err;
 }

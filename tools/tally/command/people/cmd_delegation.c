@@ -41,7 +41,7 @@ static enum tally_err print(struct cli *cli, const struct validity_list *list)
         if (rows == NULL)
             print_item(cli, &list->items[i]);
         else
-            (void)json_array_append_new(rows, delegations_json(&list->items[i]));
+            out_push(rows, delegations_json(&list->items[i]));
     }
     if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "delegations", rows);
     if (shown == 0)

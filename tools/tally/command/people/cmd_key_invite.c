@@ -114,7 +114,7 @@ static json_t *json_of(const struct public_file *file, const struct tally_hash *
         pubkey_type_name(pubkey_type(key)), "key_id", out_json_hex(id->bytes, sizeof id->bytes),
         "code", public_file_code(file, code), "origin",
         origin.size > 0 ? json_stringn((const char *)origin.data, origin.size) : NULL,
-        "ledger_id", is_passkey ? out_json_hex(file->ledger_id.bytes, TALLY_HASH_BYTES) : NULL,
+        "ledger_id", is_passkey ? out_json_hash(file->ledger_id.bytes) : NULL,
         "backup_eligible", is_passkey ? json_boolean(file->synced) : NULL);
 }
 

@@ -68,8 +68,8 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s, s:s, s:s?, s:o, s:s, s:s, s:s}", "name", spec->name,
                         "key", path, "public", public_path, "vkey", has_vkey ? text : NULL,
-                        "key_id", out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key",
-                        key_hex, "type", type, "held_by", custody_names[spec->custody]);
+                        "key_id", out_json_hash(key_id.bytes), "public_key", key_hex, "type",
+                        type, "held_by", custody_names[spec->custody]);
     if (spec->custody == KEY_PLAIN || spec->custody == KEY_ENCRYPTED)
         cli_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
     else

@@ -20,8 +20,7 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
         return cli_json(cli, "{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
                         "feature_level", (int)policy_level(policy), "rules",
                         (int)policy->rules_count, "size", (int)file->encoded.size, "digest",
-                        out_json_hex(file->digest.bytes, TALLY_HASH_BYTES), "file",
-                        cli_text(cli, "out"));
+                        out_json_hash(file->digest.bytes), "file", cli_text(cli, "out"));
     cli_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
              file->encoded.size);
     if (policy_level(policy) > 1)
@@ -135,7 +134,7 @@ static json_t *json_names(const struct policy *policy, const uint16_t *ids, uint
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(list, json_string(policy_load_rule_name(policy, ids[i])));
+        out_push(list, json_string(policy_load_rule_name(policy, ids[i])));
     return list;
 }
 
@@ -211,7 +210,7 @@ static uint32_t print_unseen(struct cli *cli, const struct policy_load *load, co
 
         if (seen[i]) continue;
         count++;
-        (void)json_array_append_new(list, json_string(rule->name));
+        out_push(list, json_string(rule->name));
         if (!cli_flag(cli, "json"))
             (void)fprintf(
                 cli->output->out,
@@ -237,7 +236,7 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
 
         policy_decide(policy, &test->view, &decision, NULL);
         note_seen(policy, test, &decision, seen);
-        (void)json_array_append_new(results, json_case(policy, test, &decision));
+        out_push(results, json_case(policy, test, &decision));
         if (as_expected(policy, test, &decision)) continue;
         failures++;
         if (!cli_flag(cli, "json")) print_difference(cli, policy, test, &decision);

@@ -214,14 +214,12 @@ static void tell(struct report *report, const struct policy_findings *findings,
         describe(load, finding, &description);
         *(note ? &report->notes : &report->wrong) += 1;
         if (cli_flag(report->cli, "json"))
-            (void)json_array_append_new(
-                report->list,
-                json_pack("{s:i, s:i, s:s?, s:b, s:s*, s:s}", "line", (int)location.line,
-                          "column", (int)location.column, "rule",
+            out_push_pack(report->list, "{s:i, s:i, s:s?, s:b, s:s*, s:s}", "line",
+                          (int)location.line, "column", (int)location.column, "rule",
                           finding->rule == POLICY_NO_RULE
                               ? NULL
                               : load->file.policy.rules[finding->rule].name,
-                          "note", note, "away", away, "text", text));
+                          "note", note, "away", away, "text", text);
         else
             cli_line(report->cli, NULL, "%s:%u:%u: %s%s%s%s", report->cli->arguments[0],
                      location.line, location.column, away == NULL ? "" : "while ",

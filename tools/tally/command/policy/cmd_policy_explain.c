@@ -50,7 +50,7 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
         why.view = &test->view;
         policy_decide(&load->file.policy, why.view, &why.decision, why.misses);
         if (cli_flag(cli, "json")) {
-            (void)json_array_append_new(list, json_case(&why, test));
+            out_push(list, json_case(&why, test));
         } else {
             if (count > 0) (void)fputc('\n', cli->output->out);
             print_case(cli, &why, test);

@@ -114,10 +114,10 @@ static void list_authorities(struct submit *submit, const char *what, struct byt
 
     for (size_t n = 0; authority_label(these, n, label); n++) {
         if (recorded_has_label(others, label) != among) continue;
-        (void)json_array_append_new(labels, json_string(label));
+        out_push(labels, json_string(label));
         if (!submit->output->json) out_line(submit->output, what, "%s", label);
     }
-    (void)json_object_set_new(submit->extra, what, labels);
+    out_put(submit->extra, what, labels);
 }
 
 /* The nodes' configuration decides about a certificate that `tally reader` did not issue. */
@@ -415,7 +415,7 @@ static enum tally_err list(struct cli *cli, struct reader_folder *folder)
     for (size_t i = 0; i < folder->count; i++) {
         if (!is_selected(cli, &folder->list[i])) continue;
         if (cli_flag(cli, "json"))
-            (void)json_array_append_new(all, json_reader(folder, &folder->list[i]));
+            out_push(all, json_reader(folder, &folder->list[i]));
         else
             print_reader(cli, folder, &folder->list[i]);
     }

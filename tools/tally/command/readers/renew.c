@@ -165,11 +165,10 @@ static void report(struct renewing *renewing, const struct issued *reader, const
     (void)snprintf(serial, sizeof serial, "%016llx", (unsigned long long)reader->serial);
     (void)out_time_ms(reader->end_s * 1000, time);
     if (cli_flag(renewing->cli, "json"))
-        (void)json_array_append_new(
-            path != NULL ? renewing->renewed : renewing->expired,
-            json_pack("{s:s, s:s, s:s, s:o, s:s*}", "name", reader->name, "access",
+        out_push_pack(path != NULL ? renewing->renewed : renewing->expired,
+                      "{s:s, s:s, s:s, s:o, s:s*}", "name", reader->name, "access",
                       reader->access, "serial", serial, "expires_ms",
-                      out_json_number(reader->end_s * 1000), "file", path));
+                      out_json_number(reader->end_s * 1000), "file", path);
     else if (path != NULL)
         cli_line(renewing->cli, "renewed", "%s: access %s, expiry %s, file %s", reader->name,
                  reader->access, time, path);

@@ -42,12 +42,11 @@ static json_t *recipe_json(const struct listing *listing, const struct validity_
     for (size_t i = 0; i < validity->approvals_count; i++) {
         const struct recipe_approval *approval = &validity->approvals[i];
 
-        (void)json_array_append_new(
-            approvals, json_pack("{s:s, s:o, s:o, s:o?, s:s*}", "by", approval->by, "index",
-                                 out_json_number(approval->index), "time",
-                                 out_json_time(approval->time_ms), "counts",
-                                 is_known(validity) ? json_boolean(counts(validity, i)) : NULL,
-                                 "lost", text_or_null(approval->lost)));
+        out_push_pack(approvals, "{s:s, s:o, s:o, s:o?, s:s*}", "by", approval->by, "index",
+                      out_json_number(approval->index), "time",
+                      out_json_time(approval->time_ms), "counts",
+                      is_known(validity) ? json_boolean(counts(validity, i)) : NULL, "lost",
+                      text_or_null(approval->lost));
     }
     return json_pack(
         "{s:s, s:s, s:o, s:s, s:o, s:o, s:o?, s:o?}", "recipe", event->subject, "state",
@@ -193,7 +192,7 @@ static enum tally_err print_all(const struct listing *listing)
         const struct validity_item *item = &listing->recipes.items[i];
 
         if (as_json)
-            (void)json_array_append_new(list, recipe_json(listing, item));
+            out_push(list, recipe_json(listing, item));
         else
             print_row(listing, item);
     }

@@ -12,10 +12,9 @@ static json_t *json_files(const struct tally_manifest *manifest)
     json_t *list = json_array();
 
     for (size_t i = 0; i < manifest->files_count; i++)
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:o, s:o}", "path", manifest->files[i].path, "size",
-                            out_json_number(manifest->files[i].size), "sha256",
-                            out_json_hex(manifest->files[i].digest.bytes, TALLY_HASH_BYTES)));
+        out_push_pack(list, "{s:s, s:o, s:o}", "path", manifest->files[i].path, "size",
+                      out_json_number(manifest->files[i].size), "sha256",
+                      out_json_hash(manifest->files[i].digest.bytes));
     return list;
 }
 
@@ -25,8 +24,8 @@ static json_t *json_weights(const struct weight_digests *weights)
     json_t *primary = json_array(), *secondary = json_array();
 
     for (uint32_t i = 0; i < weights->count; i++)
-        (void)json_array_append_new(i < weights->primary_count ? primary : secondary,
-                                    out_json_hex(weights->digests[i].bytes, TALLY_HASH_BYTES));
+        out_push(i < weights->primary_count ? primary : secondary,
+                 out_json_hash(weights->digests[i].bytes));
     return json_pack("{s:o, s:o}", "primary", primary, "secondary", secondary);
 }
 
@@ -34,21 +33,18 @@ static enum tally_err print_json(struct cli *cli, const struct tally_manifest *m
                                  const struct weight_digests *weights)
 {
     json_t *ignored = json_array();
-    json_t *object = json_pack("{s:o, s:o, s:o, s:o, s:o*}", "manifest_root",
-                               out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
-                               out_json_number(manifest->size), "file_count",
-                               out_json_number(manifest->files_count), "weights",
-                               json_weights(weights), "behaviour",
-                               hash_is_zero(&weights->behaviour)
-                                   ? NULL
-                                   : out_json_hex(weights->behaviour.bytes, TALLY_HASH_BYTES));
+    json_t *object = json_pack(
+        "{s:o, s:o, s:o, s:o, s:o*}", "manifest_root", out_json_hash(manifest->root.bytes),
+        "size", out_json_number(manifest->size), "file_count",
+        out_json_number(manifest->files_count), "weights", json_weights(weights), "behaviour",
+        hash_is_zero(&weights->behaviour) ? NULL : out_json_hash(weights->behaviour.bytes));
 
     for (size_t i = 0; i < manifest->ignored_count; i++)
-        (void)json_array_append_new(ignored, json_string(manifest->ignored[i]));
+        out_push(ignored, json_string(manifest->ignored[i]));
     if (object != NULL) (void)json_object_set(object, "ignored", ignored);
     json_decref(ignored);
     if (object != NULL && cli_flag(cli, "files"))
-        (void)json_object_set_new(object, "files", json_files(manifest));
+        out_put(object, "files", json_files(manifest));
     return out_json(cli->output, object);
 }
 

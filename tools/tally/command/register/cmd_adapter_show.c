@@ -184,8 +184,7 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
     if (cli_flag(cli, "json")) {
         json_t *object = adapter_json(manifest, &adapter);
 
-        if (object != NULL && word[0] != '\0')
-            (void)json_object_set_new(object, "kind", json_string(word));
+        if (object != NULL && word[0] != '\0') out_put(object, "kind", json_string(word));
         err = out_json(cli->output, object);
         if (err != TALLY_OK) return err;
     } else {

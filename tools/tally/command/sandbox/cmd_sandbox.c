@@ -533,10 +533,9 @@ static enum tally_err print_json(const struct start *start)
                           "choose another with --dir");
     json_t *list = json_array();
     for (size_t i = 0; i < COUNT(people); i++)
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:[s, s], s:s}", "name", people[i].name, "roles",
-                            people[i].roles[0], people[i].roles[1], "key",
-                            sandbox_path(sandbox, people[i].name, key)));
+        out_push_pack(list, "{s:s, s:[s, s], s:s}", "name", people[i].name, "roles",
+                      people[i].roles[0], people[i].roles[1], "key",
+                      sandbox_path(sandbox, people[i].name, key));
     return cli_json(
         sandbox->cli, "{s:o, s:s, s:s, s:i, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s*}",
         "directory", directory, "cluster", start->node.url, "trust",

@@ -22,11 +22,10 @@ static enum tally_err print_targets(struct cli *cli, const struct notify_setting
         for (enum notify_type type = 0; type < NOTIFY_TYPES; type++) {
             if (!notify_wants_type(target, type)) continue;
             text_put(&text, "%s%s", text.at == 0 ? "" : ", ", notify_type_names[type]);
-            (void)json_array_append_new(types, json_string(notify_type_names[type]));
+            out_push(types, json_string(notify_type_names[type]));
         }
-        (void)json_array_append_new(rows, json_pack("{s:s, s:s, s:o}", "name",
-                                                    target->delivery.name.text, "kind", kind,
-                                                    "types", types));
+        out_push_pack(rows, "{s:s, s:s, s:o}", "name", target->delivery.name.text, "kind", kind,
+                      "types", types);
         if (!cli_flag(cli, "json"))
             cli_line(cli, "target", "%s: a %s for %s", target->delivery.name.text, kind, list);
     }

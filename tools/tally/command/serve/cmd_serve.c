@@ -20,7 +20,7 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
     json_t *object = json_object();
 
     for (size_t i = 0; i < COUNT(parts); i++) {
-        (void)json_object_set_new(object, parts[i].name, json_boolean(parts[i].enabled));
+        out_put(object, parts[i].name, json_boolean(parts[i].enabled));
         if (!cli_flag(cli, "json"))
             cli_line(cli, parts[i].name, "%s", parts[i].enabled ? "on" : "off");
     }

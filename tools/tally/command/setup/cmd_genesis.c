@@ -30,7 +30,7 @@ static json_t *json_missing(const struct genesis *genesis)
         struct tally_hash key_id;
 
         sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
-        (void)json_array_append_new(list, out_json_hex(key_id.bytes, TALLY_HASH_BYTES));
+        out_push(list, out_json_hash(key_id.bytes));
     }
     return list;
 }
@@ -76,7 +76,7 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s, s:s*, s:o, s:o, s:o, s:o}", "file", path, "name",
                         genesis->event.genesis.name, "policy", policy, "event_hash",
-                        out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES), "missing",
+                        out_json_hash(genesis->event.hash.bytes), "missing",
                         json_missing(genesis), "receipts", publication_json(&margin), "sites",
                         publication_sites_json(&margin));
     print_genesis(cli, genesis);
@@ -234,8 +234,8 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:o, s:s, s:s, s:s, s:i, s:b}", "name",
                         genesis->event.genesis.name, "ledger_id",
-                        out_json_hex(ledger_id->bytes, TALLY_HASH_BYTES), "origin",
-                        trust_origin(trust), "genesis", out, "trust", trust_path, "tolerates",
+                        out_json_hash(ledger_id->bytes), "origin", trust_origin(trust),
+                        "genesis", out, "trust", trust_path, "tolerates",
                         (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
     print_genesis(cli, genesis);
     cli_line(cli, "ledger id", "%s", OUT_HEX(ledger_id->bytes));

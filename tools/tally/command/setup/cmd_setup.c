@@ -74,20 +74,18 @@ static enum tally_err print_json(struct setup *setup)
     json_t *keys = json_array(), *members = json_array();
 
     for (size_t i = 0; i < setup->made.count; i++)
-        (void)json_array_append_new(keys, json_string(setup->made.names[i]));
+        out_push(keys, json_string(setup->made.names[i]));
     for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
-        (void)json_array_append_new(members,
-                                    json_string(setup->genesis.config.members[i].name));
-    return cli_json(setup->cli,
-                    "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}", "name",
-                    setup->genesis.event.genesis.name, "ledger_id",
-                    out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES), "genesis",
-                    SETUP_GENESIS, "trust", SETUP_TRUST, "members", members, "keys", keys,
-                    "cluster", setup->cluster, "receipts", publication_json(&setup->margin),
-                    "sites", publication_sites_json(&setup->margin), "authority",
-                    is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
-                    setup->trust.trust->needs_proofs, "server_config",
-                    setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL);
+        out_push(members, json_string(setup->genesis.config.members[i].name));
+    return cli_json(
+        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}", "name",
+        setup->genesis.event.genesis.name, "ledger_id",
+        out_json_hash(setup->trust.ledger_id.bytes), "genesis", SETUP_GENESIS, "trust",
+        SETUP_TRUST, "members", members, "keys", keys, "cluster", setup->cluster, "receipts",
+        publication_json(&setup->margin), "sites", publication_sites_json(&setup->margin),
+        "authority", is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
+        setup->trust.trust->needs_proofs, "server_config",
+        setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL);
 }
 
 /* Was the node set up with `tallyd setup --restrict-reading`? */

@@ -291,10 +291,8 @@ static enum tally_err print_witnesses_json(struct cli *cli, const struct trust *
         const struct trust_witness *witness = &trust->witnesses[i];
 
         if (trust_is_member(trust, &witness->key)) continue;
-        (void)json_array_append_new(list,
-                                    json_pack("{s:s, s:s, s:s?}", "name", witness->name,
-                                              "key_name", witness->key.name, "url",
-                                              witness->url[0] == '\0' ? NULL : witness->url));
+        out_push_pack(list, "{s:s, s:s, s:s?}", "name", witness->name, "key_name",
+                      witness->key.name, "url", witness->url[0] == '\0' ? NULL : witness->url);
     }
     return cli_json(cli, "{s:s, s:s?, s:o, s:i, s:i, s:b}", "trust", path, "log_url",
                     trust->log_url[0] == '\0' ? NULL : trust->log_url, "witnesses", list,

@@ -260,7 +260,7 @@ static enum tally_err print(const struct drill *drill)
                 &drill->manifest,
                 json_pack("{s:b, s:s, s:o, s:o, s:o, s:i, s:i, s:o}", "ok", true, "name",
                           build->name, "size", out_json_number(build->size), "root",
-                          out_json_hex(build->root.bytes, TALLY_HASH_BYTES), "newest_ms",
+                          out_json_hash(build->root.bytes), "newest_ms",
                           out_json_number(build->newest_ms), "root_threshold",
                           (int)drill->roots_threshold, "root_keys", (int)drill->roots_count,
                           "documents", reconcile_json(&drill->documents))));

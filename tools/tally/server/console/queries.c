@@ -16,6 +16,7 @@
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "output/out.h"
 #include "review/document_view.h"
 #include "server/api/api_mirror.h"
 #include "server/api/guard.h"
@@ -38,7 +39,7 @@ static const char type_text[] = "text/plain", type_json[] = "application/json";
 
 static enum tally_err answer_strict_status(struct call *call)
 {
-    (void)json_object_set_new(call->parameters, "strict", json_true());
+    out_put(call->parameters, "strict", json_true());
     return reads_status(call);
 }
 
@@ -109,7 +110,7 @@ static enum tally_err answer_names(struct call *call)
         const char *principal = map_key(facts);
 
         if (strcmp(document_view_name(&index, store, principal, name), "present") == 0)
-            (void)json_object_set_new(names, principal, json_string(name));
+            out_put(names, principal, json_string(name));
     }
     naming_free(&index);
     if (err == TALLY_OK) return call_json(call, names);

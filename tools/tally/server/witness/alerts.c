@@ -22,6 +22,7 @@
 #include "governance/authority/person.h"
 #include "governance/state/people.h"
 #include "log/export_dir.h"
+#include "output/out.h"
 #include "report/report.h"
 #include "server/delivery/courier.h"
 #include "server/runtime/metrics.h"
@@ -441,8 +442,7 @@ static enum tally_err take_config(struct witness_alerts *alerts, const struct re
         const struct ledger_member *member = &config.members[i];
 
         delivery_put_quoted(&text, i == 0 ? " has " : ", ", member->name);
-        (void)json_array_append_new(
-            members, json_pack("{s:s, s:b}", "name", member->name, "voter", member->voter));
+        out_push_pack(members, "{s:s, s:b}", "name", member->name, "voter", member->voter);
     }
     return stage_alert(alerts, item, "config", &text,
                        json_pack("{s:o, s:o, s:o}", "version", out_json_number(config.version),

@@ -13,6 +13,7 @@
 #include "crypto/hash.h"
 #include "log/export/fork.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 
@@ -47,7 +48,7 @@ static void stop_at_fork(struct witness *witness, const struct evidence *evidenc
 
     if (file_write(WITNESS_PATH(witness, proof_name), evidence->proof, 0644, &diag) != TALLY_OK)
         output_note(witness->output, "cannot store the fork proof: %s", diag.text);
-    (void)json_object_set_new(data, "proof", json_string(proof_name));
+    out_put(data, "proof", json_string(proof_name));
     (void)snprintf(line, sizeof line,
                    "Fork: the members signed two different histories, of %" PRIu64
                    " and %" PRIu64 " records; the proof is %s in the witness's folder",

@@ -17,6 +17,7 @@
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
 #include "log/source/source.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/witness_internal.h"
 
@@ -46,9 +47,8 @@ static void list_event(struct bytes leaf, struct arena *arena, json_t *events)
         record_decode(leaf, arena, record, NULL) != TALLY_OK || record->kind != RECORD_EVENT ||
         record_event(record, arena, event, NULL) != TALLY_OK)
         return;
-    (void)json_array_append_new(
-        events, json_pack("{s:o, s:s, s:s}", "index", out_json_number(record->index), "event",
-                          event_type_info(event->type)->name, "subject", event->subject));
+    out_push_pack(events, "{s:o, s:s, s:s}", "index", out_json_number(record->index), "event",
+                  event_type_info(event->type)->name, "subject", event->subject);
 }
 
 /* Lists the first events among the dropped records. */
