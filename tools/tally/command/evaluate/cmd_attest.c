@@ -183,23 +183,20 @@ static json_t *json_files(const struct attest_found *found)
 static json_t *json_result(const struct attest_found *found)
 {
     const struct attest_view *view = &found->view;
-    json_t *object =
-        json_pack("{s:s, s:o, s:s, s:o, s:o, s:o}", "kind", attest_kind_word(view->kind),
-                  "digest", out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
-                  verdicts[found->verdict].word, "signatures",
-                  out_json_number(view->envelope.signatures_count), "signatures_verified",
-                  out_json_number(found->result.verified), "files", json_files(found));
+    json_t *object = json_pack(
+        "{s:s, s:o, s:s, s:o, s:o, s:o}", "kind", attest_kind_word(view->kind), "digest",
+        out_json_hash(found->view.digest.bytes), "verdict", verdicts[found->verdict].word,
+        "signatures", out_json_number(view->envelope.signatures_count), "signatures_verified",
+        out_json_number(found->result.verified), "files", json_files(found));
 
     if (object == NULL) return NULL;
     if (view->statement.predicate[0] != '\0')
-        (void)json_object_set_new(object, "predicate", json_string(view->statement.predicate));
+        out_put(object, "predicate", json_string(view->statement.predicate));
     if (found->trust_option != NULL) {
-        (void)json_object_set_new(object, "trust", json_string(found->trust_option));
-        (void)json_object_set_new(object, "trust_digest",
-                                  out_json_hex(found->trust_digest.bytes, TALLY_HASH_BYTES));
+        out_put(object, "trust", json_string(found->trust_option));
+        out_put(object, "trust_digest", out_json_hash(found->trust_digest.bytes));
     }
-    if (found->verdict == ATTEST_FAILED)
-        (void)json_object_set_new(object, "why", json_string(found->why.text));
+    if (found->verdict == ATTEST_FAILED) out_put(object, "why", json_string(found->why.text));
     return json_pack("{s:o}", "attestation", object);
 }
 
@@ -216,14 +213,14 @@ static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
     const enum attest_kind declared = word == NULL ? ATTEST_UNKNOWN : attest_kind_of(word);
 
     if (declared == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "cannot determine the kind of document from the content of %s; add "
-                         "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
-                         "fria, conformity, cyclonedx or spdx",
-                         cli->arguments[0]);
+        return cli_invalid(cli,
+                           "cannot determine the kind of document from the content of %s; add "
+                           "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
+                           "fria, conformity, cyclonedx or spdx",
+                           cli->arguments[0]);
     if (view->kind != ATTEST_UNKNOWN && declared != ATTEST_UNKNOWN && declared != view->kind)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--kind=%s does not match %s, whose content is of kind %s; correct or omit --kind",
             word, cli->arguments[0], attest_kind_word(view->kind));
     if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(declared))
@@ -265,15 +262,15 @@ static enum tally_err check_options(struct cli *cli)
     const char *why = "";
 
     if (event_subject_kind(subject, &why) == SUBJECT_NONE)
-        return cli_failf(cli, TALLY_E_INVALID, "--subject=%.200s: %s", subject, why);
+        return cli_invalid(cli, "--subject=%.200s: %s", subject, why);
     if (kind != NULL && attest_kind_of(kind) == ATTEST_UNKNOWN)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
-                         "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
-                         kind);
+        return cli_invalid(
+            cli,
+            "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
+            "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
+            kind);
     if (cli_text(cli, "public-key") != NULL && cli_text(cli, "root") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --public-key or --root, but not both");
+        return cli_invalid(cli, "give either --public-key or --root, but not both");
     return TALLY_OK;
 }
 
@@ -283,10 +280,11 @@ static enum tally_err check_options(struct cli *cli)
 static enum tally_err check_trust(struct cli *cli, const struct attest_found *found)
 {
     if (found->view.has_envelope && found->trust_option == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
-                         "key or certificate inside the file is not trusted",
-                         cli->arguments[0]);
+        return cli_invalid(
+            cli,
+            "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
+            "key or certificate inside the file is not trusted",
+            cli->arguments[0]);
     if (!found->view.has_envelope && found->trust_option != NULL)
         return cli_failf(cli, TALLY_E_SIGNATURE,
                          "%s has no signature to verify with %s; nothing was recorded",
@@ -450,10 +448,10 @@ static enum tally_err find_root(struct cli *cli, struct submit *submit,
     cluster_calls->free_result(result);
     if (!found->has_directory) return TALLY_OK;
     if (!*ret_has_root)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--dir cannot be used because the subject '%s' has no registered "
-                         "artifact; omit --dir",
-                         subject);
+        return cli_invalid(cli,
+                           "--dir cannot be used because the subject '%s' has no registered "
+                           "artifact; omit --dir",
+                           subject);
     const bool same = recorded_without_it(found, cli->arena, ret_root) ||
                       folder_recorded(&cli->context, cli_text(cli, "dir"), &found->manifest,
                                       ret_root, &whole) != NULL;
@@ -473,21 +471,16 @@ static enum tally_err find_root(struct cli *cli, struct submit *submit,
 static json_t *make_draft(struct cli *cli, const struct attest_found *found,
                           const uint8_t *root)
 {
-    json_t *payload =
-        json_pack("{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
-                  out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
-                  verdicts[found->verdict].name, "verifier",
-                  found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
+    json_t *payload = json_pack(
+        "{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
+        out_json_hash(found->view.digest.bytes), "verdict", verdicts[found->verdict].name,
+        "verifier", found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
 
     if (found->trust_option != NULL)
-        (void)json_object_set_new(payload, "trust_digest",
-                                  out_json_hex(found->trust_digest.bytes, TALLY_HASH_BYTES));
-    if (root != NULL)
-        (void)json_object_set_new(payload, "manifest_root",
-                                  out_json_hex(root, TALLY_HASH_BYTES));
+        out_put(payload, "trust_digest", out_json_hash(found->trust_digest.bytes));
+    if (root != NULL) out_put(payload, "manifest_root", out_json_hash(root));
     if (found->view.statement.predicate[0] != '\0')
-        (void)json_object_set_new(payload, "predicate",
-                                  json_string(found->view.statement.predicate));
+        out_put(payload, "predicate", json_string(found->view.statement.predicate));
     return json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"), "attestation_attached",
                      payload);
 }

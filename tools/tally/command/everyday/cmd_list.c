@@ -50,9 +50,8 @@ static json_t *cells_of(const json_t *row, const json_t *environments)
                         json_sprintf("%lld", out_number_in(row, "versions")));
 
     JSON_EACH (environments, name)
-        (void)json_array_append_new(
-            cells, state_cell(json_object_get(json_object_get(row, "environments"),
-                                              json_string_value(name))));
+        out_push(cells, state_cell(json_object_get(json_object_get(row, "environments"),
+                                                   json_string_value(name))));
     return cells;
 }
 
@@ -96,9 +95,8 @@ static enum tally_err run(struct cli *cli)
         const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
 
         if (!event_segment_valid(name))
-            return cli_failf(cli, TALLY_E_INVALID,
-                             "'%s' is not the name of a model; for a version, use 'tally show'",
-                             name);
+            return cli_invalid(
+                cli, "'%s' is not the name of a model; for a version, use 'tally show'", name);
         (void)snprintf(model, sizeof model, "model/%s", name);
     }
     enum tally_err err = options_open_cluster(cli, true, &client);

@@ -114,7 +114,7 @@ static void print_metrics(struct output *output, const json_t *row)
     if (json_array_size(metrics) == 0) return;
     json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
 
-    JSON_EACH (metrics, metric) (void)json_array_append_new(table, cells_of(metric));
+    JSON_EACH (metrics, metric) out_push(table, cells_of(metric));
     out_table(output, "  metrics", table);
     if (omitted > 0)
         out_line(output, "",
@@ -441,8 +441,7 @@ static enum tally_err find_me(struct cli *cli, struct user_key *key,
     struct tally_diag diag = {""};
 
     if (path != NULL && name != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either --key or --principal, but not both");
+        return cli_invalid(cli, "give either --key or --principal, but not both");
     if (name != NULL)
         return workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL, name, ret_me);
     if (path == NULL) return TALLY_OK;

@@ -17,18 +17,16 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
     const struct policy *policy = &file->policy;
 
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
-                                  "feature_level", (int)policy_level(policy), "rules",
-                                  (int)policy->rules_count, "size", (int)file->encoded.size,
-                                  "digest", out_json_hex(file->digest.bytes, TALLY_HASH_BYTES),
-                                  "file", cli_text(cli, "out")));
-    out_line(cli->output, "policy", "%s, %u rules, %zu bytes", policy->name,
-             policy->rules_count, file->encoded.size);
+        return cli_json(cli, "{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
+                        "feature_level", (int)policy_level(policy), "rules",
+                        (int)policy->rules_count, "size", (int)file->encoded.size, "digest",
+                        out_json_hash(file->digest.bytes), "file", cli_text(cli, "out"));
+    cli_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
+             file->encoded.size);
     if (policy_level(policy) > 1)
-        out_line(cli->output, "level", "requires feature level %u", policy_level(policy));
-    out_line(cli->output, "digest", "%s", OUT_HEX(file->digest.bytes));
-    out_line(cli->output, "file", "%s", cli_text(cli, "out"));
+        cli_line(cli, "level", "requires feature level %u", policy_level(policy));
+    cli_line(cli, "digest", "%s", OUT_HEX(file->digest.bytes));
+    cli_line(cli, "file", "%s", cli_text(cli, "out"));
     return TALLY_OK;
 }
 
@@ -136,7 +134,7 @@ static json_t *json_names(const struct policy *policy, const uint16_t *ids, uint
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(list, json_string(policy_load_rule_name(policy, ids[i])));
+        out_push(list, json_string(policy_load_rule_name(policy, ids[i])));
     return list;
 }
 
@@ -212,7 +210,7 @@ static uint32_t print_unseen(struct cli *cli, const struct policy_load *load, co
 
         if (seen[i]) continue;
         count++;
-        (void)json_array_append_new(list, json_string(rule->name));
+        out_push(list, json_string(rule->name));
         if (!cli_flag(cli, "json"))
             (void)fprintf(
                 cli->output->out,
@@ -238,30 +236,27 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
 
         policy_decide(policy, &test->view, &decision, NULL);
         note_seen(policy, test, &decision, seen);
-        (void)json_array_append_new(results, json_case(policy, test, &decision));
+        out_push(results, json_case(policy, test, &decision));
         if (as_expected(policy, test, &decision)) continue;
         failures++;
         if (!cli_flag(cli, "json")) print_difference(cli, policy, test, &decision);
     }
     const uint32_t unseen_count = print_unseen(cli, load, seen, unseen);
     if (cli_flag(cli, "json"))
-        err = out_json(cli->output, json_pack("{s:i, s:i, s:O, s:O}", "cases",
-                                              (int)load->cases.count, "failures", (int)failures,
-                                              "unseen_rules", unseen, "results", results));
+        err = cli_json(cli, "{s:i, s:i, s:O, s:O}", "cases", (int)load->cases.count, "failures",
+                       (int)failures, "unseen_rules", unseen, "results", results);
     else
-        out_line(cli->output, NULL, "%u cases, %u failed; %u of %u rules not covered",
+        cli_line(cli, NULL, "%u cases, %u failed; %u of %u rules not covered",
                  load->cases.count, failures, unseen_count, policy->rules_count);
     json_decref(results);
     json_decref(unseen);
     if (err != TALLY_OK) return err;
     if (failures > 0)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%u of %u cases did not give the expected result", failures,
-                         load->cases.count);
+        return cli_invalid(cli, "%u of %u cases did not give the expected result", failures,
+                           load->cases.count);
     if (unseen_count > 0 && cli_flag(cli, "every-rule"))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%u rules are not covered by any case; add a case for each",
-                         unseen_count);
+        return cli_invalid(cli, "%u rules are not covered by any case; add a case for each",
+                           unseen_count);
     return TALLY_OK;
 }
 

@@ -184,13 +184,12 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
     if (cli_flag(cli, "json")) {
         json_t *object = adapter_json(manifest, &adapter);
 
-        if (object != NULL && word[0] != '\0')
-            (void)json_object_set_new(object, "kind", json_string(word));
+        if (object != NULL && word[0] != '\0') out_put(object, "kind", json_string(word));
         err = out_json(cli->output, object);
         if (err != TALLY_OK) return err;
     } else {
         print_adapter(cli->output, manifest, &adapter);
-        out_line(cli->output, "kind", "%s",
+        cli_line(cli, "kind", "%s",
                  word[0] == '\0' ? "cannot be determined from the files" : word);
     }
     adapter_warn(&cli->context, &adapter);
