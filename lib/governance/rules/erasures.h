@@ -10,11 +10,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-struct entries;
-struct event;
-struct facts;
-struct failures;
-struct govern;
+#include "governance/rules/step.h"
 
 struct decide_erasure {
     /* erasure.requested: an event about this subject has all the commitments; erasure.executed:
@@ -34,11 +30,9 @@ TALLY_NODISCARD enum tally_err erasures_duties(const struct entries *entries,
                                                const char *subject, uint64_t now_ms,
                                                bool with_retention,
                                                struct decide_erasure *erasure);
-TALLY_NODISCARD enum tally_err erasures_gather(struct govern *govern, const struct event *event,
-                                               struct facts *facts);
+TALLY_NODISCARD rule_step erasures_gather;
 void erasures_decide(const struct decide_erasure *erasure, const struct event *event,
                      struct failures *failures);
-TALLY_NODISCARD enum tally_err erasures_change(struct govern *govern, const struct event *event,
-                                               struct facts *facts);
+TALLY_NODISCARD rule_step erasures_change;
 
 #endif

@@ -11,11 +11,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-struct batch;
-struct event;
-struct facts;
-struct failures;
-struct govern;
+#include "governance/rules/step.h"
 
 struct decide_delegation {
     /* Any event: the record of the delegation that covers it; 0 if none does, or if a person
@@ -29,14 +25,9 @@ struct decide_delegation {
 };
 
 /* Call it after the parties were gathered, and before any module that reads them. */
-TALLY_NODISCARD enum tally_err delegations_gather(struct govern *govern,
-                                                  const struct batch *batch,
-                                                  const struct event *event,
-                                                  struct facts *facts);
+TALLY_NODISCARD rule_batch_step delegations_gather;
 void delegations_decide(const struct decide_delegation *delegation, struct failures *failures);
 /* Call it before people_change(), which replaces the responsible person. */
-TALLY_NODISCARD enum tally_err delegations_change(struct govern *govern,
-                                                  const struct event *event,
-                                                  const struct facts *facts);
+TALLY_NODISCARD rule_change delegations_change;
 
 #endif

@@ -7,11 +7,8 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-struct batch;
-struct event;
-struct facts;
-struct failures;
-struct govern;
+#include "governance/rules/step.h"
+
 struct policy;
 struct policy_view;
 
@@ -40,13 +37,11 @@ struct decide_governed {
     bool role_known;     /* role.granted: the policy names the role */
 };
 
-TALLY_NODISCARD enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
-                                               const struct event *event, struct facts *facts);
+TALLY_NODISCARD rule_batch_step policies_gather;
 /* policy.published */
 void policies_decide_publish(const struct decide_publish *publish, struct failures *failures);
 /* Check the built-in rules that apply to every event while a policy is in force. */
 void policies_decide(const struct decide_governed *governed, struct failures *failures);
-TALLY_NODISCARD enum tally_err policies_change(struct govern *govern, const struct event *event,
-                                               struct facts *facts);
+TALLY_NODISCARD rule_step policies_change;
 
 #endif

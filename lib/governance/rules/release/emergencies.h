@@ -11,11 +11,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-
-struct event;
-struct facts;
-struct failures;
-struct govern;
+#include "governance/rules/step.h"
 
 enum { EMERGENCY_USES_MAX = 16 };
 #define EMERGENCY_MS_MAX        (UINT64_C(24) * 60 * 60 * 1000) /* from opening to expiry */
@@ -39,13 +35,9 @@ struct decide_emergency {
     bool participant; /* the actor took part in it */
 };
 
-TALLY_NODISCARD enum tally_err emergencies_gather(struct govern *govern,
-                                                  const struct event *event,
-                                                  struct facts *facts);
+TALLY_NODISCARD rule_step emergencies_gather;
 void emergencies_decide(const struct decide_emergency *emergency, const struct event *event,
                         struct failures *failures);
-TALLY_NODISCARD enum tally_err emergencies_change(struct govern *govern,
-                                                  const struct event *event,
-                                                  struct facts *facts);
+TALLY_NODISCARD rule_step emergencies_change;
 
 #endif
