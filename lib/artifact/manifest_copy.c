@@ -1,4 +1,5 @@
 /* Copies the files of a manifest into a directory, and verifies each while it is written.
+ * A staged file (stage.h) was hashed when it was written, and only gets its name.
  *
  * A process locks the directory, and keeps a marker file with a unique name in it until its
  * copy is complete. The next process that finds a marker takes the directory over by removing
@@ -23,6 +24,7 @@
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
+#include "artifact/stage.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -164,6 +166,7 @@ struct copying {
     const char *from_name, *to_name;
     int from, to; /* open directories */
     struct copy_target target;
+    struct tally_stage *stage; /* may be NULL */
     uint8_t *part;
     uint64_t done, total;
     tally_manifest_progress *progress;
@@ -175,6 +178,13 @@ static enum tally_err refuse_path(struct copying *copying, enum tally_err err,
                                   const char *directory, const char *path, const char *why)
 {
     return fail(copying->diag, err, "%.100s/%.80s: %s", directory, path, why);
+}
+
+static void add_done(struct copying *copying, uint64_t size)
+{
+    copying->done += size;
+    if (copying->progress != NULL)
+        copying->progress(copying->context, copying->done, copying->total);
 }
 
 /* Copy a file to its end, hashing it at the same time. */
@@ -194,9 +204,7 @@ static enum tally_err copy_bytes(struct copying *copying, int from, int to, cons
         hash_update(&state, copying->part, (size_t)size);
         if (!file_write_on(to, bytes_of(copying->part, (size_t)size)))
             return refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
-        copying->done += (uint64_t)size;
-        if (copying->progress != NULL)
-            copying->progress(copying->context, copying->done, copying->total);
+        add_done(copying, (uint64_t)size);
     }
     hash_finish(&state, ret_digest);
     return TALLY_OK;
@@ -216,6 +224,12 @@ static bool make_directories(int to, const char *path)
 
 static enum tally_err copy_file(struct copying *copying, const struct tally_manifest_file *file)
 {
+    if (!make_directories(copying->to, file->path))
+        return refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+    if (stage_link(copying->stage, file, copying->to)) {
+        add_done(copying, file->size);
+        return TALLY_OK;
+    }
     const int from = location_open(copying->from, copying->from_name, file->path);
     struct tally_hash digest = {{0}};
     enum tally_err err = TALLY_OK;
@@ -226,11 +240,8 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
         return refuse_path(copying, TALLY_E_IO, copying->from_name, file->path,
                            strerror(errno));
     }
-    const mode_t mode = (status.st_mode & S_IXUSR) != 0 ? 0755 : 0644;
-    const int to =
-        !make_directories(copying->to, file->path)
-            ? -1
-            : openat(copying->to, file->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    const int to = openat(copying->to, file->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                          stage_mode(status.st_mode));
     if (to < 0)
         err = refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
     if (err == TALLY_OK) err = copy_bytes(copying, from, to, file->path, &digest);
@@ -432,7 +443,16 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
                                    const char *to, tally_manifest_progress *progress,
                                    void *context, struct tally_diag *diag)
 {
+    return tally_stage_copy(NULL, manifest, directory, to, progress, context, diag);
+}
+
+enum tally_err tally_stage_copy(struct tally_stage *stage,
+                                const struct tally_manifest *manifest, const char *directory,
+                                const char *to, tally_manifest_progress *progress,
+                                void *context, struct tally_diag *diag)
+{
     struct copying copying = {.from_name = directory,
+                              .stage = stage,
                               .to_name = to,
                               .total = manifest->size,
                               .progress = progress,

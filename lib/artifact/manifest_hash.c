@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "artifact/location.h"
+#include "artifact/stage.h"
 #include "base/assert.h"
 #include "crypto/hash.h"
 
@@ -85,22 +86,37 @@ static void *read_second(void *context)
 {
     struct second *second = context;
 
-    if (second->reader != NULL)
+    if (second->reader != NULL && second->reader->read != NULL)
         second->err = second->reader->read(second->reader->context, second->path, second->fd,
                                            second->size);
     return NULL;
 }
 
-/* Hash a file to its end. Returns 0 or an errno value. */
-static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint8_t *buffer,
-                        struct tally_manifest_file *file, struct claim_check *check)
+static struct staged_file *stage_file(struct hashing *hashing, const char *path, mode_t mode)
 {
+    const struct manifest_reader *reader = hashing->how->reader;
+
+    if (reader == NULL || reader->stage == NULL) return NULL;
+    pthread_mutex_lock(&hashing->lock);
+    struct staged_file *file =
+        reader->stage->add(reader->stage, path, mode, hashing->how->size);
+
+    pthread_mutex_unlock(&hashing->lock);
+    return file;
+}
+
+/* Hash a file to its end. Returns 0 or an errno value. */
+static int hash_content(struct hashing *hashing, int fd, const struct stat *status,
+                        uint8_t *buffer, struct tally_manifest_file *file,
+                        struct claim_check *check)
+{
+    struct staged_file *staged = stage_file(hashing, file->path, status->st_mode);
     struct hash_state state;
     uint64_t size = 0, ahead = 0;
 
     hash_begin(&state);
     for (;;) {
-        if (size + AHEAD_SIZE / 2 >= ahead && ahead < expected) {
+        if (size + AHEAD_SIZE / 2 >= ahead && ahead < (uint64_t)status->st_size) {
             (void)posix_fadvise(fd, (off_t)ahead, AHEAD_SIZE, POSIX_FADV_WILLNEED);
             ahead += AHEAD_SIZE;
         }
@@ -111,11 +127,14 @@ static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint
         if (got == 0) break;
         hash_update(&state, buffer, (size_t)got);
         claim_update(check, buffer, (size_t)got);
+        if (staged != NULL)
+            hashing->how->reader->stage->write(staged, bytes_of(buffer, (size_t)got));
         size += (uint64_t)got;
         add_done(hashing, (uint64_t)got);
     }
     file->size = size;
     hash_finish(&state, &file->digest);
+    if (staged != NULL) staged->digest = file->digest;
     return 0;
 }
 
@@ -137,7 +156,7 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buff
     struct second second = {hashing->how->reader, file->path, fd, size, TALLY_OK};
     const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
                         pthread_create(&thread, NULL, read_second, &second) == 0;
-    const int error = hash_content(hashing, fd, size, buffer, file, check);
+    const int error = hash_content(hashing, fd, &before, buffer, file, check);
 
     if (beside)
         pthread_join(thread, NULL);
@@ -294,6 +313,8 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
     for (size_t i = 0; i < count; i++) order[i] = (struct job){files[i].size, i};
     qsort(order, count, sizeof *order, compare_jobs);
     hashing.order = order;
+    if (how->reader != NULL && how->reader->begin != NULL)
+        how->reader->begin(how->reader->context, how, files, count);
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);
     if (threads > 1)

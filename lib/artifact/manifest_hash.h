@@ -13,13 +13,19 @@
 
 enum { MANIFEST_THREADS_MAX = 32 };
 
+struct manifest_hash;
+
 /* A second reader of every file. For a large file it runs on a thread of its own while the file
  * is hashed, so the disk is read once, and the check for changes covers both readers. `read` is
  * called from several threads at once and must not move the descriptor's position. It returns
- * TALLY_OK, TALLY_E_IO or TALLY_E_NO_MEMORY. */
+ * TALLY_OK, TALLY_E_IO or TALLY_E_NO_MEMORY. Every field may be NULL. */
 struct manifest_reader {
     enum tally_err (*read)(void *context, const char *path, int fd, uint64_t size);
     void *context;
+    /* Called once, with the paths and sizes, before any file is read. */
+    void (*begin)(void *context, const struct manifest_hash *how,
+                  const struct tally_manifest_file *files, size_t count);
+    struct tally_stage *stage; /* receives the bytes that are hashed */
 };
 
 struct manifest_hash {

@@ -14,6 +14,10 @@
 
 enum { WEIGHTS_DIGESTS_MAX = 64, WEIGHTS_FOLLOWED_MAX = 32 };
 
+/* Gates keep these digests by manifest root and scheme (client/gate/kept.h). Raise the scheme
+ * whenever the structure changes, or any of its values changes for some folder. */
+enum { WEIGHTS_SCHEME = 1 };
+
 struct weight_digests {
     struct tally_hash name; /* the alias "weights", see weights_name(); zeros: there is none */
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX]; /* distinct; the primary ones come first */

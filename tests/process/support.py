@@ -24,6 +24,7 @@ os.environ["PATH"] = os.pathsep.join([*filter(None, [os.environ.get("TALLY_COMMA
 DATA = tempfile.TemporaryDirectory(prefix="tally-data-")
 os.environ["XDG_DATA_HOME"] = DATA.name
 os.environ.pop("TALLY_DOCUMENTS", None)
+os.environ.pop("TALLY_DIGESTS", None)
 
 
 def fail(text):

@@ -36,6 +36,7 @@ rules:
       - actor_role: [author]
 """
 TIMEOUT, NOT_APPROVED, REVOKED, BLOCKED, LEVEL, WARNING = 10, 20, 21, 22, 26, 30
+ABSENT, LARGE = 23, 4 << 20
 CACHE = "--cache=cache --max-age=1h"
 
 
@@ -45,13 +46,13 @@ def record(command: str, who: str = "ada") -> None:
     good("tally", *command.split(), f"--key=keys/{who}", *second, "--ack=committed")
 
 
-def folder(name: str, *seeds: str, file: str = "adapter_model") -> None:
+def folder(name: str, *seeds: str, file: str = "adapter_model", size: int = 32) -> None:
     """Write one tensor file for each seed. Their metadata, and so their hashes, are unique."""
     Path(name).mkdir()
     for number, seed in enumerate(seeds):
-        tensor = {"dtype": "U8", "shape": [32], "data_offsets": [0, 32]}
+        tensor = {"dtype": "U8", "shape": [size], "data_offsets": [0, size]}
         header = json.dumps({"__metadata__": {"folder": name}, "w": tensor}).encode()
-        data = struct.pack("<Q", len(header)) + header + hashlib.sha256(seed.encode()).digest()
+        data = struct.pack("<Q", len(header)) + header + hashlib.sha256(seed.encode()).digest() * (size // 32)
         Path(name, f"{file}{number or ''}.safetensors").write_bytes(data)
 
 
@@ -251,6 +252,57 @@ def test_watch(sidecar: Client) -> None:
             watch.kill()
 
 
+def passes(words: str) -> int:
+    """Return how often a command that answers yes reads LARGE bytes. Linux counts a child's reads for its parent."""
+    before = int(Path("/proc/self/io").read_text(encoding="ascii").split()[1])
+    good("tally", *words.replace(" ", " --environment=production ", 1).split())
+    return (int(Path("/proc/self/io").read_text(encoding="ascii").split()[1]) - before) // LARGE
+
+
+def test_kept_digests(sidecar: Client) -> None:
+    """Every gate reads known files once, and still notices changed bytes and revoked weights."""
+    for name, seed in ("m-0", "m"), ("m", "m"), ("n", "n"):
+        folder(name, seed, size=LARGE)
+    record("register --model=scorer --version=m-0 --base=tiny --any-files m-0")
+    approve(sidecar, "m")
+    approve(sidecar, "n", **{key: described("n")[key] for key in ("weights", "behaviour")})
+    for name in "mn":  # they have the same paths and sizes
+        check(passes(f"check {name} --out=kept.status") == 2, "a first check has another cost")
+        for words in f"check {name}", f"check {CACHE} {name}", f"verify kept.status {name}", f"exec {name} -- true":
+            check(passes(words) == 1, f"{words} does not read once")
+    try:
+        os.close(os.open(".", os.O_TMPFILE | os.O_WRONLY))
+        copying = 1
+    except OSError:
+        copying = 2
+    check(passes("check --copy=m-copy m") == copying, "the copy reads its source again")
+    check(passes("check m-copy") == 1, "the digests depend on the path")
+
+    weights = Path("m-copy/adapter_model.safetensors")
+    before = weights.stat()
+    with weights.open("r+b") as file:
+        file.seek(4096)
+        file.write(b"changed")
+    os.utime(weights, ns=(before.st_atime_ns, before.st_mtime_ns))
+    expect(ABSENT, "check m-copy")
+    record("revoke --version=scorer/m-0 --cause=safety")
+    names = set(Path().iterdir())
+    expect(REVOKED, "check --copy=never m")
+    check(set(Path().iterdir()) == names, "a no left files behind")
+
+
+def test_wrong_entry() -> None:
+    """A strict check replaces an entry with wrong digests, and another check removes it after its no."""
+    [entry] = Path(os.environ["XDG_DATA_HOME"], "tally/digests").glob(f"v1-{described('n')['manifest_root']}-*")
+    correct = entry.read_text()
+    data = bytes.fromhex(correct)[:-64] + bytes(range(32))
+    for status, words in (0, "check --strict n"), (NOT_APPROVED, "check n"):
+        entry.write_text(data.hex() + hashlib.sha256(entry.name.encode() + b"\0" + data).hexdigest())
+        expect(status, words)
+        expect(0, "check n")
+        check(entry.read_text() == correct, f"{words} left the entry")
+
+
 def test_witnessed(sidecar: Client, home: Path) -> None:
     """The tile server's proof covers the most digests that two folders can have."""
     folder("large-base", *(f"base {n}" for n in range(70)), file="model")
@@ -326,6 +378,8 @@ def main(home: Path) -> None:
         test_base(sidecar)
         test_ignored_files()
         test_watch(sidecar)
+        test_kept_digests(sidecar)
+        test_wrong_entry()
         test_witnessed(sidecar, home / "newest")
         test_cache(cluster)
     with ledger(home / "older", "--feature-level=3") as (_, sidecar):

@@ -15,6 +15,7 @@ int check_main(Suite *suite)
     /* The default document store must not be in the home folder. */
     folder_make(data, sizeof data);
     (void)setenv("XDG_DATA_HOME", data, 1);
+    (void)unsetenv("TALLY_DIGESTS");
     (void)unsetenv("TALLY_DOCUMENTS");
     (void)unsetenv("TALLY_KEY");
     (void)unsetenv("TALLY_RECEIPTS");

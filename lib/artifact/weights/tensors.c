@@ -650,7 +650,7 @@ enum tally_err tensors_open(struct tensors **ret_tensors)
     struct tensors *tensors = calloc(1, sizeof *tensors);
 
     if (tensors == NULL) return TALLY_E_NO_MEMORY;
-    tensors->reader = (struct manifest_reader){read_file, tensors};
+    tensors->reader = (struct manifest_reader){.read = read_file, .context = tensors};
     pthread_mutex_init(&tensors->lock, NULL);
     *ret_tensors = tensors;
     return TALLY_OK;

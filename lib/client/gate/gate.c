@@ -10,12 +10,13 @@
 #include <tally/gate.h>
 #include <tally/hosted.h>
 
-#include "artifact/weights.h"
+#include "artifact/manifest.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
+#include "client/gate/kept.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "crypto/hash.h"
@@ -73,9 +74,23 @@ enum tally_err tally_gate_read(const char *directory, tally_manifest_progress *p
                                void *context, struct tally_manifest *ret_manifest,
                                struct tally_hash *ret_behaviour, struct tally_diag *diag)
 {
+    return tally_gate_read_staged(directory, NULL, progress, context, ret_manifest,
+                                  ret_behaviour, diag);
+}
+
+enum tally_err tally_gate_read_staged(const char *directory, struct tally_stage *stage,
+                                      tally_manifest_progress *progress, void *context,
+                                      struct tally_manifest *ret_manifest,
+                                      struct tally_hash *ret_behaviour, struct tally_diag *diag)
+{
+    const struct manifest_reader reader = {.stage = stage};
     struct weight_digests weights;
+
+    if (ret_behaviour == NULL)
+        return manifest_read_with(directory, stage == NULL ? NULL : &reader, progress, context,
+                                  ret_manifest, diag);
     const enum tally_err err =
-        weights_read_folder(directory, progress, context, ret_manifest, &weights, diag);
+        kept_read_folder(directory, stage, progress, context, ret_manifest, &weights, diag);
 
     if (err == TALLY_OK)
         behaviour_key(&weights.behaviour, weights.digests, weights.primary_count,

@@ -6,7 +6,8 @@
  * version whose behaviour key is not that of the files.
  *
  * The gate therefore repeats its question with each digest that a registration lacks, until a
- * yes covers them all. It reads the files only after a first yes. */
+ * yes covers them all. It reads the files only after a first yes, and unless it is strict, only
+ * if their digests are not kept. */
 #include <string.h>
 
 #include "artifact/leftovers.h"
@@ -16,6 +17,7 @@
 #include "client/gate/cache.h"
 #include "client/gate/gate.h"
 #include "client/gate/gate_internal.h"
+#include "client/gate/kept.h"
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
@@ -97,11 +99,11 @@ static enum tally_err count_differences(struct gate_folder *folder,
     return TALLY_OK;
 }
 
-static enum tally_err read_files(struct gate_folder *folder, struct weight_digests *weights,
-                                 struct tally_diag *diag)
+static enum tally_err read_files(struct gate_folder *folder, bool strict,
+                                 struct weight_digests *weights, struct tally_diag *diag)
 {
-    const enum tally_err err = weights_read(folder->files->directory, folder->files->manifest,
-                                            NULL, NULL, weights, diag);
+    const enum tally_err err =
+        kept_read(folder->files->directory, folder->files->manifest, strict, weights, diag);
 
     if (err != TALLY_OK) return err;
     behaviour_key(&weights->behaviour, weights->digests, weights->primary_count,
@@ -113,13 +115,14 @@ static enum tally_err read_files(struct gate_folder *folder, struct weight_diges
 
 /* Reads the files to set `behaviour`, unless it is known or there are no files. Errors: those
  * of weights_read(). */
-static enum tally_err find_behaviour(struct gate_folder *folder, struct tally_diag *diag)
+static enum tally_err find_behaviour(struct gate_folder *folder, bool strict,
+                                     struct tally_diag *diag)
 {
     struct weight_digests weights;
 
     if (folder->files->manifest == NULL || folder->hosted || !hash_is_zero(&folder->behaviour))
         return TALLY_OK;
-    return read_files(folder, &weights, diag);
+    return read_files(folder, strict, &weights, diag);
 }
 
 /* Compares the folder with the contents in a yes, and sets *ret_unlisted if `weights` has a
@@ -146,7 +149,7 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     const size_t others = listed.count - names - roots;
 
     if (!folder->read && (strict || roots > 0 || others == 0)) {
-        err = read_files(folder, weights, diag);
+        err = read_files(folder, strict, weights, diag);
         folder->read = err == TALLY_OK;
     }
     if (folder->read) err = count_differences(folder, listed, others, ret_unlisted);
@@ -348,7 +351,7 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
         err = add_unlisted(checking, ARTIFACT, yes->contents, diag);
         if (err == TALLY_OK) err = add_unlisted(checking, BASE, yes->base_contents, diag);
         if (err == TALLY_OK && !hash_is_zero(&yes->behaviour))
-            err = find_behaviour(&checking->folders[ARTIFACT], diag);
+            err = find_behaviour(&checking->folders[ARTIFACT], checking->question.strict, diag);
         const bool added = checking->question.weights_count != asked;
 
         if (err != TALLY_OK || (!added && folders_read(checking) == read)) return err;
@@ -364,8 +367,10 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
 /* Versions with one key share their results, so a false key may have borrowed the passes. */
-static enum tally_err judge_behaviour(struct gate_result *result, const struct tally_hash *key)
+static enum tally_err judge_behaviour(struct gate_result *result,
+                                      const struct gate_folder *folder)
 {
+    const struct tally_hash *key = &folder->behaviour;
     struct tally_answer *answer = &result->answer;
     struct tally_diag text = {""};
 
@@ -373,6 +378,9 @@ static enum tally_err judge_behaviour(struct gate_result *result, const struct t
     if (!gate_is_yes(result) || hash_is_zero(key) || hash_is_zero(&answer->behaviour) ||
         hash_equal(key, &answer->behaviour))
         return TALLY_OK;
+    /* A wrong entry must not refuse these files for ever. */
+    if (folder->files->manifest != NULL)
+        kept_forget(folder->files->directory, folder->files->manifest);
     tally_diag_set(&text,
                    "%.90s was registered with another behaviour digest or other primary weight "
                    "digests than its files have, so its approval may rest on another "
@@ -518,11 +526,14 @@ static enum tally_err decide_with_files(struct gate_source source,
     for (size_t i = 0; i < question->weights_count; i++)
         checking.weights[i] = question->weights[i];
     checking.question.weights = checking.weights;
+    /* The caller's key may come from kept digests. */
+    if (question->strict && gate->artifact.manifest != NULL)
+        checking.folders[ARTIFACT].behaviour = (struct tally_hash){{0}};
     enum tally_err err = ask_until_complete(&checking, diag);
     struct gate_result *result = checking.result;
 
     if (err == TALLY_OK && hosted) judge_hosted(result, question->weights);
-    if (err == TALLY_OK) err = judge_behaviour(result, &checking.folders[ARTIFACT].behaviour);
+    if (err == TALLY_OK) err = judge_behaviour(result, &checking.folders[ARTIFACT]);
     if (err == TALLY_OK && question->strict && gate_is_yes(result)) {
         err = judge_folder(result, &checking.folders[ARTIFACT], result->answer.check.version);
         if (err == TALLY_OK)

@@ -37,13 +37,23 @@ struct tally_gate_files {
 };
 
 /* Works like tally_manifest_read_model(), and computes the files' behaviour key in the same
- * pass, so that a gate need not read them again for it. The function is thread-safe. */
+ * pass, so that a gate need not read them again for it. It keeps the weight and behaviour
+ * digests by manifest root in `$TALLY_DIGESTS` or the user's data folder, so that a later call
+ * hashes each byte only once (docs/reference/files.md). The function is thread-safe. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read(const char *directory,
                                                          tally_manifest_progress *progress,
                                                          void *context,
                                                          struct tally_manifest *ret_manifest,
                                                          struct tally_hash *ret_behaviour,
                                                          struct tally_diag *diag);
+
+/* Works like tally_gate_read(), and writes the bytes that it hashes to `stage`. After a yes,
+ * call tally_stage_copy(). `ret_behaviour` may be NULL, which saves time for a base model and
+ * for a strict question. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read_staged(
+    const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
+    void *context, struct tally_manifest *ret_manifest, struct tally_hash *ret_behaviour,
+    struct tally_diag *diag);
 
 /* What a gate trusts and where it keeps its proofs. Everything is borrowed for the call. */
 struct tally_gate {
@@ -107,10 +117,11 @@ struct tally_gate_result {
  * `gate` forbids that. If `question` sets `check.proof`, a yes without any proof is an error.
  *
  * After a yes, the function reads the gate's files again if their registration lists no weight
- * digests, or if `question` is strict, and asks again, with any digests that are missing. A yes
- * whose proof cannot cover them is unverified, unless the trust file forbids that. A strict
- * question also gets TALLY_E_WARNING if the registration lists other digests than the files
- * have, or if a directory that is not copied has ignored files that a loader may use.
+ * digests and none are kept, or if `question` is strict, and asks again, with any digests that
+ * are missing. A yes whose proof cannot cover them is unverified, unless the trust file forbids
+ * that. A strict question also gets TALLY_E_WARNING if the registration lists other digests
+ * than the files have, or if a directory that is not copied has ignored files that a loader may
+ * use.
  *
  * Strict or not, the answer is TALLY_E_NOT_APPROVED with the reason "wrong_behaviour" if the
  * approved version has a behaviour key and the artifact's files have another.

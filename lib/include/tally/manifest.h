@@ -90,6 +90,25 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_copy(
     const struct tally_manifest *manifest, const char *directory, const char *to,
     tally_manifest_progress *progress, void *context, struct tally_diag *diag);
 
+/* Unnamed files that tally_gate_read_staged() writes while it hashes a folder, so that a copy
+ * need not read the folder again. One thread at a time may use a stage, and a forked child must
+ * not use it. */
+struct tally_stage;
+
+/* Opens a stage for one copy to the directory `to`, which it neither creates nor changes. It
+ * returns NULL if `to` is NULL or nothing can be staged for it. That is not an error, and every
+ * function accepts NULL as a stage. */
+TALLY_API struct tally_stage *tally_stage_open(const char *to);
+
+/* Works like tally_manifest_copy(), but takes each file from the stage if it is there with the
+ * manifest's digest. A later change of its source then has no effect. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_stage_copy(
+    struct tally_stage *stage, const struct tally_manifest *manifest, const char *directory,
+    const char *to, tally_manifest_progress *progress, void *context, struct tally_diag *diag);
+
+/* Frees a stage, and the disk space of the files that were not copied. */
+TALLY_API void tally_stage_close(struct tally_stage *stage);
+
 /* Verifies that a copy in `to`, which need not exist, would be separate from the files of
  * `manifest` in `directory`. tally_manifest_copy() does this for its own source. Before each
  * copy, call it for every other folder that was checked, and for every copy that was made.

@@ -3,9 +3,12 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <tally/gate.h>
 #include <tally/manifest.h>
 #include <unistd.h>
 
@@ -251,6 +254,75 @@ START_TEST(a_kubernetes_volume_has_the_root_of_its_files)
 }
 END_TEST
 
+static struct tally_stage *read_staged(void)
+{
+    struct tally_stage *stage = tally_stage_open(to);
+
+    tally_manifest_free(&manifest);
+    return tally_gate_read_staged(from, stage, NULL, NULL, &manifest, NULL, NULL) == TALLY_OK
+               ? stage
+               : NULL;
+}
+
+static void copy_staged(struct tally_stage *stage)
+{
+    ck_assert_ptr_nonnull(stage);
+    ck_assert_int_eq(tally_stage_copy(stage, &manifest, from, to, NULL, NULL, NULL), TALLY_OK);
+    tally_stage_close(stage);
+    ck_assert(same());
+}
+
+START_TEST(staged_files_are_invisible_and_need_no_source)
+{
+    if (_i == 1) ck_assert_int_eq(mkdir(to, 0755), 0);
+    ck_assert_int_eq(chmod(in(from, "top"), 0700), 0);
+    struct tally_stage *stage = read_staged();
+    const int unnamed = open(folder, O_TMPFILE | O_WRONLY, 0600);
+
+    ck_assert_int_eq(rmdir(to), _i == 1 ? 0 : -1);
+    ck_assert_int_ne(access(to, F_OK), 0);
+    ck_assert_ptr_null(tally_stage_open(to)); /* one stage for each target */
+    if (unnamed >= 0) {                       /* some file systems have no such files */
+        (void)close(unnamed);
+        put(from, "top", "xx");
+        ck_assert_int_eq(unlink(in(from, "a/b/deep")), 0);
+    }
+    copy_staged(stage);
+    ck_assert(access(in(to, "top"), X_OK) == 0 || access(in(from, "top"), X_OK) != 0);
+    ck_assert_int_ne(access(in(to, "a/b/deep"), X_OK), 0);
+    copy_staged(tally_stage_open(to));
+}
+END_TEST
+
+START_TEST(staged_bytes_of_another_manifest_are_not_used)
+{
+    struct tally_stage *stage = read_staged();
+
+    put(from, "top", "xx");
+    tally_manifest_free(&manifest);
+    ck_assert_int_eq(tally_manifest_read(from, NULL, NULL, &manifest, NULL), TALLY_OK);
+    copy_staged(stage);
+}
+END_TEST
+
+/* A write fails halfway, or there are too few descriptors for all files. */
+START_TEST(files_that_cannot_be_staged_are_copied)
+{
+    struct rlimit before;
+
+    for (char name[] = "b"; name[0] <= 'z'; name[0]++) put(from, name, name);
+    ck_assert(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
+    ck_assert_int_eq(getrlimit(_i == 0 ? RLIMIT_FSIZE : RLIMIT_NOFILE, &before), 0);
+    const struct rlimit low = {_i == 0 ? 1 : 24, before.rlim_max};
+    const int lowered = setrlimit(_i == 0 ? RLIMIT_FSIZE : RLIMIT_NOFILE, &low);
+    struct tally_stage *stage = read_staged();
+    const int restored = setrlimit(_i == 0 ? RLIMIT_FSIZE : RLIMIT_NOFILE, &before);
+
+    ck_assert(lowered == 0 && restored == 0);
+    copy_staged(stage);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("manifest_copy");
@@ -267,6 +339,9 @@ int main(void)
     tcase_add_test(all, concurrent_copies_are_all_whole);
     tcase_add_test(all, a_copy_that_was_taken_over_fails_and_removes_nothing);
     tcase_add_test(all, a_kubernetes_volume_has_the_root_of_its_files);
+    tcase_add_loop_test(all, staged_files_are_invisible_and_need_no_source, 0, 2);
+    tcase_add_test(all, staged_bytes_of_another_manifest_are_not_used);
+    tcase_add_loop_test(all, files_that_cannot_be_staged_are_copied, 0, 2);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

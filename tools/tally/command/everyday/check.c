@@ -269,6 +269,7 @@ static enum tally_err print_answer(const struct check *check)
 /* Copy exactly the files that were checked to the folder that the option names. It must be
  * separate from the other checked folder, and from the copy of that unless it is NULL. */
 static enum tally_err copy_checked(struct cli *cli, const char *option,
+                                   struct tally_stage *stage,
                                    const struct question_artifact *artifact,
                                    const struct question_artifact *other,
                                    const char *other_copy)
@@ -283,8 +284,8 @@ static enum tally_err copy_checked(struct cli *cli, const char *option,
     if (err == TALLY_OK && other_copy != NULL)
         err = tally_manifest_check_apart(&other->manifest, other_copy, to, &diag);
     if (err == TALLY_OK)
-        err = tally_manifest_copy(&artifact->manifest, artifact->directory, to, NULL, NULL,
-                                  &diag);
+        err = tally_stage_copy(stage, &artifact->manifest, artifact->directory, to, NULL, NULL,
+                               &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "quiet")) return TALLY_OK;
     cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
@@ -362,7 +363,8 @@ static enum tally_err save_roots(const struct check *check)
 }
 
 /* A yes is printed last, so that its reader finds the proof and the complete copies. */
-static enum tally_err deliver_answer(struct check *check, bool watches)
+static enum tally_err deliver_answer(struct check *check, struct question_stages stages,
+                                     bool watches)
 {
     const struct tally_answer *answer = check->result->answer;
     const struct question_artifact *artifact = &check->question.artifact,
@@ -372,9 +374,10 @@ static enum tally_err deliver_answer(struct check *check, bool watches)
     if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
         err = confirm_base_name(check, answer);
         /* The base comes first, so that a server never finds the adapter without it. */
-        if (err == TALLY_OK) err = copy_checked(check->cli, "copy-base", base, artifact, NULL);
         if (err == TALLY_OK)
-            err = copy_checked(check->cli, "copy", artifact, base,
+            err = copy_checked(check->cli, "copy-base", stages.base, base, artifact, NULL);
+        if (err == TALLY_OK)
+            err = copy_checked(check->cli, "copy", stages.artifact, artifact, base,
                                cli_text(check->cli, "copy-base"));
         if (err == TALLY_OK && watches &&
             (cli_flag(check->cli, "copy") || cli_flag(check->cli, "copy-base")))
@@ -472,19 +475,25 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
                              cli_text(cli, "cache") == NULL && cli_text(cli, "copy") == NULL &&
                              cli_text_if_any(cli, "save-roots") == NULL;
     const char *roots = cli_text_if_any(cli, "roots");
+    const struct question_stages stages = {tally_stage_open(cli_text(cli, "copy")),
+                                           tally_stage_open(cli_text(cli, "copy-base"))};
     struct check *check = ret_check;
     enum tally_err err = check_options(cli, directory);
 
     *check = (struct check){.cli = cli};
     if (err == TALLY_OK) err = read_cache_options(check, watches);
     if (err == TALLY_OK) err = read_trust(check);
-    if (err == TALLY_OK) err = question_read(cli, directory, accept_name, &check->question);
+    if (err == TALLY_OK)
+        err = question_read(cli, directory, accept_name, stages, &check->question);
     if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
     check->question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = options_open_cluster(cli, true, &check->client);
     if (err == TALLY_OK) err = question_find_base(cli, check->client, &check->question);
     if (err == TALLY_OK) err = ask_with_retries(check);
-    return err == TALLY_OK ? deliver_answer(check, watches) : err;
+    if (err == TALLY_OK) err = deliver_answer(check, stages, watches);
+    tally_stage_close(stages.artifact);
+    tally_stage_close(stages.base);
+    return err;
 }
 
 void check_close(struct check *check)

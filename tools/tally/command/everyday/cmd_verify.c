@@ -457,7 +457,8 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     if (text != NULL && !duration_parse(text, &max_age_ms))
         return cli_failf(cli, TALLY_E_INVALID,
                          "--max-age=%s is not a duration such as 10m or 12h", text);
-    err = question_read(cli, directory_of(cli), false, &proven.question);
+    err = question_read(cli, directory_of(cli), false, (struct question_stages){0},
+                        &proven.question);
     if (err == TALLY_OK) {
         verify_status(&proven);
         if (proven.err == TALLY_E_MISMATCH && !question_is_hosted(&proven.question))

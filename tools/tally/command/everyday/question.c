@@ -115,34 +115,25 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
                       "accepts a name");
 }
 
-static enum tally_err read_with_behaviour(struct cli *cli, struct question_artifact *artifact)
+static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact,
+                                  struct tally_stage *stage, bool with_behaviour)
 {
     const struct command_context *context = &cli->context;
     struct tally_diag diag = {""};
-    const enum tally_err err =
-        tally_gate_read(artifact->directory, context->progress, context->context,
-                        &artifact->manifest, &artifact->behaviour, &diag);
-
-    if (context->progress != NULL) context->progress(context->context, 0, 0);
-    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
-}
-
-static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact,
-                                  bool with_behaviour)
-{
-    enum tally_err err;
 
     if (artifact->directory == NULL) return TALLY_OK;
-    err = with_behaviour
-              ? read_with_behaviour(cli, artifact)
-              : folder_read(&cli->context, artifact->directory, NULL, &artifact->manifest);
-    if (err == TALLY_OK && !cli_flag(cli, "quiet"))
-        folder_tell(&cli->context, &artifact->manifest);
-    return err;
+    const enum tally_err err = tally_gate_read_staged(
+        artifact->directory, stage, context->progress, context->context, &artifact->manifest,
+        with_behaviour ? &artifact->behaviour : NULL, &diag);
+
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    if (!cli_flag(cli, "quiet")) folder_tell(context, &artifact->manifest);
+    return TALLY_OK;
 }
 
 enum tally_err question_read(struct cli *cli, const char *directory, bool accept_name,
-                             struct question *ret_question)
+                             struct question_stages stages, struct question *ret_question)
 {
     const char *root = cli_text(cli, "root"), *base = cli_text(cli, "base");
     struct question *question = ret_question;
@@ -162,10 +153,10 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
     if (err == TALLY_OK && base != NULL) err = take_base(cli, base, accept_name, question);
     /* A strict gate reads the tensors itself, and a base has no behaviour to compare. */
     if (err == TALLY_OK)
-        err = read_folder(cli, &question->artifact,
+        err = read_folder(cli, &question->artifact, stages.artifact,
                           !question->asked.strict && cli_text(cli, "hosted") == NULL);
     if (err == TALLY_OK) err = take_hosted(cli, question);
-    return err == TALLY_OK ? read_folder(cli, &question->base, false) : err;
+    return err == TALLY_OK ? read_folder(cli, &question->base, stages.base, false) : err;
 }
 
 enum tally_err question_find_base(struct cli *cli, struct tally_client *client,

@@ -31,12 +31,18 @@ struct question {
     char model[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
 };
 
+/* The stages that receive the directories while they are read. Each may be NULL. */
+struct question_stages {
+    struct tally_stage *artifact, *base;
+};
+
 /* Parses the options, and reads `directory` (NULL: none) and the directory of --base. With
  * `accept_name`, --base may be a name, and the caller must then call question_find_base().
  * The caller must free the question even after an error. Errors: TALLY_E_INVALID,
  * TALLY_E_NOT_FOUND (--base), and those of folder_read(). */
 TALLY_NODISCARD enum tally_err question_read(struct cli *cli, const char *directory,
-                                             bool accept_name, struct question *ret_question);
+                                             bool accept_name, struct question_stages stages,
+                                             struct question *ret_question);
 /* Asks a node for the manifest root of `base_name`, if it is set. The response is unverified.
  * Errors: TALLY_E_NOT_FOUND and those of the client. */
 TALLY_NODISCARD enum tally_err question_find_base(struct cli *cli, struct tally_client *client,

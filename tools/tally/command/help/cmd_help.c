@@ -151,6 +151,7 @@ static const char variables[] =
     "  TALLY_RECEIPTS         folder for receipts and .pending files, unless --out is given\n"
     "  TALLY_DOCUMENTS        folder or server of the document store (--documents)\n"
     "  TALLY_TOKEN            token for that server; TALLY_TOKEN_FILE names a file with it\n"
+    "  TALLY_DIGESTS          absolute path of the folder where checks keep digests, or off\n"
     "  TALLY_CA               certificates of the nodes (--ca)\n"
     "  TALLY_CERT             your reader certificate (--cert); TALLY_CERT_KEY is its key\n"
     "  TALLY_LOG_CA           certificate authorities for https:// addresses\n"

@@ -1,0 +1,25 @@
+/* kept - A cache of weight and behaviour digests by manifest root, in a private folder.
+ *
+ * docs/reference/files.md, "Kept digests", specifies the folder. One that cannot be used is
+ * never an error, because the digests are then computed. Threads and processes may share it. */
+#ifndef GATE_KEPT_H
+#define GATE_KEPT_H
+
+#include "artifact/weights.h"
+
+/* Works like weights_read_folder(), but hashes no tensors if the digests are kept. `stage` may
+ * be NULL. */
+TALLY_NODISCARD enum tally_err kept_read_folder(
+    const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
+    void *context, struct tally_manifest *ret_manifest, struct weight_digests *ret_weights,
+    struct tally_diag *diag);
+/* Works like weights_read(), but reads no file if the digests are kept. With `recompute`, it
+ * replaces them instead. */
+TALLY_NODISCARD enum tally_err kept_read(const char *directory,
+                                         const struct tally_manifest *manifest, bool recompute,
+                                         struct weight_digests *ret_weights,
+                                         struct tally_diag *diag);
+/* Removes the kept digests of a manifest that was read from `directory`, if it can. */
+void kept_forget(const char *directory, const struct tally_manifest *manifest);
+
+#endif
