@@ -1,6 +1,7 @@
 """Every yes is verified against the trust file, or says that it is not."""
 
 import asyncio
+import os
 import shutil
 import socket
 from datetime import timedelta
@@ -105,6 +106,28 @@ def test_strict_refuses_bytecode_unless_it_copies(adapter, ledger, tmp_path):
     with pytest.raises(errors.WarningError):
         ledger.approved(folder, **PRODUCTION, strict=True)
     ledger.approved(folder, **PRODUCTION, strict=True, copy=tmp_path / "copy")
+
+
+def test_a_copy_has_the_bytes_that_were_hashed(adapter, ledger, tmp_path, monkeypatch):
+    try:
+        os.close(os.open(tmp_path, os.O_TMPFILE | os.O_WRONLY))
+    except OSError:
+        pytest.skip("this file system has no unnamed files")
+    folder = shutil.copytree(adapter.folder, tmp_path / "from/adapter")
+    base = shutil.copytree(adapter.folder.parent / "base", tmp_path / "from/base")
+    copy, copy_base, demand = tmp_path / "copy", tmp_path / "base", ledger._demand
+
+    def demand_and_change(*arguments):
+        demand(*arguments)
+        assert not copy.exists()
+        for path in tmp_path.glob("from/*/*"):
+            path.write_text("changed")
+
+    with pytest.raises(errors.NotApprovedError):
+        ledger.approved(folder, environment="staging", copy=copy)
+    monkeypatch.setattr(ledger, "_demand", demand_and_change)
+    ledger.approved(folder, **PRODUCTION, base=base, copy=copy, copy_base=copy_base)
+    assert ledger.check(copy, **PRODUCTION, base=copy_base).approved
 
 
 def test_a_registration_by_root_hides_no_revoked_weights(people, ledger, cluster, tmp_path):  # noqa: F811

@@ -102,12 +102,17 @@ class Resolved(Generic[Folder]):
 class Manifest:
     """The files of a folder at the time that they were hashed, and their manifest root."""
 
-    def __init__(self, folder: str | os.PathLike[str], read: Any) -> None:
+    def __init__(
+        self, folder: str | os.PathLike[str], read: Any, *, for_gate: bool = False, stage: Any = ffi.NULL
+    ) -> None:
         manifest = ffi.new("struct tally_manifest *")
         key = ffi.new("struct tally_hash *")
-        results = (manifest, key) if read is lib.tally_gate_read else (manifest,)
+        inputs, results = [chars(folder, [])], [manifest]
+        if read is lib.tally_gate_read_staged:
+            inputs.append(stage)
+            results.append(key if for_gate else ffi.NULL)
         with Progress() as context:
-            call(read, chars(folder, []), lib.on_progress, context, *results)
+            call(read, *inputs, lib.on_progress, context, *results)
         self.behaviour = bytes(key.bytes)  # zeros if it was not computed
         self._manifest = ffi.gc(manifest, lib.tally_manifest_free)
         self._folder = folder
@@ -141,12 +146,13 @@ class Manifest:
         folder = chars(self._folder if copy is None else copy, keep)
         call(lib.tally_manifest_check_apart, self._manifest, folder, chars(to, keep))
 
-    def copy(self, to: str | os.PathLike[str]) -> None:
-        """Copy exactly the files that were hashed, and fail if one of them has changed."""
+    def copy(self, to: str | os.PathLike[str], stage: Any = ffi.NULL) -> None:
+        """Copy exactly the files that were hashed, or fail if one has changed and is not staged."""
         keep: list[Any] = []
         with Progress() as context:
             call(
-                lib.tally_manifest_copy,
+                lib.tally_stage_copy,
+                stage,
                 self._manifest,
                 chars(self._folder, keep),
                 chars(to, keep),
@@ -181,13 +187,15 @@ class Files:
             to.manifest, to.copied = self.manifest._manifest, self.copied
 
 
-def manifests(folder: str | os.PathLike[str], *, for_gate: bool = False) -> Iterator[Manifest]:
+def manifests(
+    folder: str | os.PathLike[str], *, for_gate: bool = False, stage: Any = ffi.NULL
+) -> Iterator[Manifest]:
     """Yield the folder's manifest, then one that includes files left by other programs, if any.
 
     Roots that the first release of Tally recorded include such files, so a lookup tries both.
     With `for_gate`, the same pass computes the behaviour key that a gate needs of an artifact.
     """
-    manifest = Manifest(folder, lib.tally_gate_read if for_gate else lib.tally_manifest_read_model)
+    manifest = Manifest(folder, lib.tally_gate_read_staged, for_gate=for_gate, stage=stage)
     yield manifest
     if manifest.left_out:
         yield Manifest(folder, lib.tally_manifest_read)

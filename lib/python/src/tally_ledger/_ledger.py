@@ -174,8 +174,9 @@ class Ledger:
         ).at_provider(hosted, any_prompt=False)
         gate = Gate(self._trust, cache, max_age)
         source, target = Resolved(folder), None if copy is None else Resolved(copy).path
-        self._demand(question, source.path, base, gate, copy, copy_base)
-        question.copy(target, copy_base)
+        with question.staging(target, copy_base):
+            self._demand(question, source.path, base, gate, copy, copy_base)
+            question.copy(target, copy_base)
         return source.to_load() if target is None else target
 
     @waits
@@ -222,8 +223,8 @@ class Ledger:
         gate = Gate(self._trust, cache, None if cache is None else max_age)
         source = Resolved(folder or "")
         copy = None if copy is None else Resolved(copy).path
-        yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
-        with contextlib.ExitStack() as on_error:
+        with question.staging(copy, copy_base), contextlib.ExitStack() as on_error:
+            yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
             watch = on_error.enter_context(Watch(self, yes, question.name(folder), max_age))
             question.copy(copy, copy_base)
             watch.wait(0)  # a copy can take minutes

@@ -237,9 +237,24 @@ class Question:
         self.artifact: Files | None = None
         self.base: Files | None = None
         self.copied = self.base_copied = False  # whether the caller of ask() loads copies
+        self._stage = self._base_stage = ffi.NULL
         self.hosted: str | None = None
         self._any_prompt = False
         self._hosted_digests = b""
+
+    @contextlib.contextmanager
+    def staging(
+        self, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
+    ) -> Iterator[None]:
+        """Stage the folders that are hashed in this block, so that `copy()` need not read them."""
+        try:
+            self._stage = lib.tally_stage_open(chars(to, self._keep))
+            self._base_stage = lib.tally_stage_open(chars(base_to, self._keep))
+            yield
+        finally:
+            lib.tally_stage_close(self._stage)
+            lib.tally_stage_close(self._base_stage)
+            self._stage = self._base_stage = ffi.NULL
 
     def copy(
         self, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
@@ -250,14 +265,14 @@ class Question:
             assert base
             if artifact:
                 artifact.check_apart(base_to)
-            base.copy(base_to)
+            base.copy(base_to, self._base_stage)
         if to is not None:
             assert artifact
             if base:
                 base.check_apart(to)
                 if base_to is not None:
                     base.check_apart(to, copy=base_to)
-            artifact.copy(to)
+            artifact.copy(to, self._stage)
 
     def name(self, folder: str | os.PathLike[str] | None) -> str | os.PathLike[str]:
         """Return what messages call the artifact."""
@@ -273,10 +288,10 @@ class Question:
     def manifests(self, folder: str | os.PathLike[str] | None) -> Iterator[Manifest | None]:
         """Yield the manifests that the artifact may have been registered with."""
         if self.hosted is not None:
-            return iter([None if folder is None else next(manifests(folder))])
+            return iter([None if folder is None else next(manifests(folder, stage=self._stage))])
         if folder is None:
             raise InvalidError("no artifact was given", "pass a folder, or hosted=PROVIDER:ID")
-        return manifests(folder, for_gate=not self.struct.strict)
+        return manifests(folder, for_gate=not self.struct.strict, stage=self._stage)
 
     def about(self, artifact: Files | None, base: Files | None = None) -> Question:
         """Set the artifact and the base of the question."""
@@ -344,7 +359,7 @@ class Question:
             return answer(self.about(artifact, None if base is None else Files(str(base))).struct)
         if not os.fspath(base):
             raise InvalidError("base is an empty string", "pass a folder or a manifest root")
-        for candidate in manifests(base_folder(base)):
+        for candidate in manifests(base_folder(base), stage=self._base_stage):
             self.about(artifact, Files.of(candidate, copied=self.base_copied))
             found = answer(self.struct)
             if found.reason != "other_base":
