@@ -36,6 +36,7 @@ VIOLATIONS = (
     (f"{GATE}/args", ["--help"], "tally-gate.args"),
     (f"{GATE}/env", [{"name": "LD_PRELOAD", "value": "/tally/model/x"}], "tally-gate.env"),
     (f"{GATE}/env", [{"name": "DD_ENV"}, {"name": "TALLY_CA"}], "tally-gate.env"),
+    (f"{GATE}/env", [{"name": "TALLY_DIGESTS", "value": "/tally/model"}], "tally-gate.env"),
     (f"{GATE}/env", [{"name": "UNKNOWN"}], 'the value "agents"'),
     (f"{GATE}/envFrom", [{"prefix": "DD_", "configMapRef": {"name": "other"}}], "tally-gate.envFrom"),
     (f"{GATE}/restartPolicy", "Always", "tally-gate.restartPolicy"),

@@ -39,17 +39,19 @@ def record(who, line):
     return tally(f"{line} --key={who} --ack=committed")
 
 
-def adapter(name):
+def adapter(name, padding=0):
     """Write store/NAME, an adapter whose weights are unlike any other's."""
     folder = Path("store", name)
     good(f"{SOURCE}/cluster/sample-adapter", folder)
     weights = folder / "adapter_model.safetensors"
     weights.write_bytes(weights.read_bytes()[:-16] + name.encode().ljust(16, b"\0"))
+    if padding:
+        (folder / "vocab.txt").write_text("a" * padding, encoding="ascii")
     return folder
 
 
-def approve(name):
-    record("alice", f"register --model=scorer --version={name} --base=base/tiny {adapter(name)}")
+def approve(name, padding=0):
+    record("alice", f"register --model=scorer --version={name} --base=base/tiny {adapter(name, padding)}")
     Path("report").write_text(f"The report about {name}.", encoding="ascii")
     version = f"--version=scorer/{name}"
     record("alice", f"evaluate {version} --category=quality --suite=basic --tests=store/base --result=passed "

@@ -8,6 +8,7 @@ test_gate_chart.py [--all]: --all adds an outage, the replacement of a member, a
 """
 
 import contextlib
+import hashlib
 import json
 import os
 import shutil
@@ -21,7 +22,7 @@ import kube  # sets the path of the other imports
 # isort: split
 from runner import procedures
 from runner.installation import ADMINS, tally
-from support import check
+from support import check, good
 
 import admission
 import gate_world as world
@@ -93,6 +94,35 @@ def only_approved_models_start(_):
     check(order == ["download-model", "tally-gate", "tally-watcher"], order)
     check(world.root_of("good") in end_of(item, "tally-gate")["message"], "the status does not show the root")
     kubectl("delete", "pod", "correct", "webhook", "-n", NAMESPACE)
+
+
+def kept_digests(release):
+    """A gate uses the digests in the chart's values. A wrong entry shows that, because it causes a no."""
+    entries = {}
+    for name in "kept", "wrong":
+        world.approve(name, padding=1 << 20)
+        folder = Path(f"digests-{name}").resolve()
+        good("env", f"TALLY_DIGESTS={folder}", "tally", "check", "--environment=production", f"store/{name}")
+        [entry] = folder.iterdir()
+        entries[entry.name] = entry.read_text()
+    data = bytearray.fromhex(entries[entry.name])[:-32]
+    data[40] ^= 1  # in the behaviour digest
+    entries[entry.name] = data.hex() + hashlib.sha256(entry.name.encode() + b"\0" + data).hexdigest()
+    release.upgrade(digests=entries)
+    eventually(lambda: "TALLY_DIGESTS" in dry_run(pod("kept", "kept")).out, "the policy adds the variable")
+    for uses in True, False:
+        document = pod("template", "kept")
+        containers, volumes = release.template(model={"volume": "model"}, digests=uses)
+        document["spec"]["initContainers"] += containers
+        document["spec"]["volumes"] += volumes
+        result = dry_run(document)
+        check(result.status == 0 and ('"/tally/trust"' in json.dumps(containers[0].get("env"))) == uses, result.text)
+    create(pod("kept", "kept", copy=True))
+    create(pod("wrong", "wrong"))
+    check("behaviour digest" in refusal("wrong")["message"], "the gate has another reason")
+    eventually(lambda: ready("kept"), "kept is ready")
+    admission.no_type_warnings()
+    kubectl("delete", "pod", "kept", "wrong", "-n", NAMESPACE)
 
 
 # ---- the observer, and a revocation
@@ -245,7 +275,7 @@ def under_exec(release):
 def main():
     check(sys.argv[1:] in ([], ["--all"]), __doc__)
     kube.enter_lab()
-    steps = [install, only_approved_models_start, revocation]
+    steps = [install, only_approved_models_start, kept_digests, revocation]
     with world.ledger() as system:
         world.approve("good")
         release = world.Release()

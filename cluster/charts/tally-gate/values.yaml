@@ -9,6 +9,9 @@ previousImage: ""
 cluster: ""
 # The text of the trust file: --set-file trust=ledger.trust.
 trust: ""
+# Kept digests, with which a gate hashes its model once and not twice: the name and the text of each file that a check
+# has written to $TALLY_DIGESTS. They are trusted like the trust file.
+digests: {}
 # If the ledger restricts reading, the name of a Secret in each namespace with the file reader.pem.
 readerSecret: ""
 # How long a Pod stays ready while no node confirms the yes.

@@ -105,6 +105,9 @@ expression that replaces `object`, such as the template of a workload.
     variables.positions.map(n,
     {'name': dyn('tally-gate' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
      'resources': dyn(variables.resources), 'command': dyn(variables.common + variables.inputArguments[n]),
+     {{- if .Values.digests }}
+     'env': dyn([{'name': 'TALLY_DIGESTS', 'value': '/tally/trust'}]),
+     {{- end }}
      'volumeMounts': dyn(variables.mounts + variables.inputMounts[n]), 'securityContext': dyn(variables.rights),
      'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
 - {name: questions, expression: "variables.suffixes.map(s, variables.common + ['--roots=/tally/state/roots' + s])"}

@@ -7,6 +7,7 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
   model, base   each a map of volume, subPath and copyFrom, as in the Pod's annotations and mounts; base is optional
   more          optional: a list with a map of model and base for each further volume in the annotation tally/volume
   resources     optional
+  digests       optional: true if the gates are to use the value digests of that release
   kubeVersion   optional: .Capabilities.KubeVersion.Version
 */}}
 {{- define "tally-gate.containers" -}}
@@ -46,6 +47,9 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
 {{- if $position }}{{ "\n" }}{{ end -}}
 - name: tally-gate{{ $suffix }}
   command: {{ concat $command $copies | toJson }}
+  {{- if $.digests }}
+  env: [{name: TALLY_DIGESTS, value: /tally/trust}]
+  {{- end }}
   volumeMounts: {{ concat $gateMounts $sourceMounts | toJson }}
   {{- include "tally-gate.shared" $ | nindent 2 }}
 {{- end }}

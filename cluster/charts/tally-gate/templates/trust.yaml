@@ -23,6 +23,9 @@ kind: ConfigMap
 metadata: {name: tally-trust, namespace: {{ $name | quote }}}
 data:
   ledger.trust: {{ $.Values.trust | quote }}
+  {{- range $file, $text := $.Values.digests }}
+  {{ $file }}: {{ quote $text }}
+  {{- end }}
 ---
 {{- end }}
 # Only someone who could remove the policies may write a trust file. A comparison with the chart's value would not work,
