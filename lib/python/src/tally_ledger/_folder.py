@@ -103,7 +103,12 @@ class Manifest:
     """The files of a folder at the time that they were hashed, and their manifest root."""
 
     def __init__(
-        self, folder: str | os.PathLike[str], read: Any, *, for_gate: bool = False, stage: Any = ffi.NULL
+        self,
+        folder: str | os.PathLike[str],
+        read: Any,
+        *,
+        for_gate: bool = False,
+        stage: Any = ffi.NULL,
     ) -> None:
         manifest = ffi.new("struct tally_manifest *")
         key = ffi.new("struct tally_hash *")
