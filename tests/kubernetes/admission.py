@@ -37,6 +37,8 @@ VIOLATIONS = (
     (f"{GATE}/env", [{"name": "LD_PRELOAD", "value": "/tally/model/x"}], "tally-gate.env"),
     (f"{GATE}/env", [{"name": "DD_ENV"}, {"name": "TALLY_CA"}], "tally-gate.env"),
     (f"{GATE}/env", [{"name": "TALLY_DIGESTS", "value": "/tally/model"}], "tally-gate.env"),
+    (f"{GATE}/env", [{"name": "XDG_DATA_HOME", "value": "/opt/agent"}], "tally-gate.env"),
+    (f"{GATE}/env", [{"name": "HOME", "value": "/opt/agent"}], "tally-gate.env"),
     (f"{GATE}/env", [{"name": "UNKNOWN"}], 'the value "agents"'),
     (f"{GATE}/envFrom", [{"prefix": "DD_", "configMapRef": {"name": "other"}}], "tally-gate.envFrom"),
     (f"{GATE}/restartPolicy", "Always", "tally-gate.restartPolicy"),

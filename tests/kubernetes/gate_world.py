@@ -128,7 +128,7 @@ class Release:
             "cluster": os.environ["TALLY_CLUSTER"],
             "readerSecret": "reader",
             "ignoredVolumes": ["settings"],
-            "agents": {"env": ["OWN_AGENT_", "LD"], "mounts": ["/opt/agent"]},
+            "agents": {"env": ["OWN_AGENT_", "LD", "XDG_", "HO"], "mounts": ["/opt/agent"]},
             "namespaces": {NAMESPACE: {"endpoint": "serving", "exempt": ["monitoring"]}},
             "observer": {"image": observer, "keySecret": "observer", "schedule": "0 0 29 2 *"},
         }

@@ -50,7 +50,7 @@ spec:
              (k == 'image' && c.image == '{{ .Values.previousImage | default .Values.image }}') ||
              (k == 'env' && c.env.all(e, (e.name == 'TALLY_DIGESTS' && e.?value.orValue('') == '/tally/trust') ||
                e.name.matches('^({{ join "|" $prefixes }})') &&
-               !e.name.matches('^(TALLY_|LD_|GLIBC_|GCONV_|OPENSSL_|SSL_|PATH$)'))) ||
+               !e.name.matches('^(TALLY_|LD_|GLIBC_|GCONV_|OPENSSL_|SSL_|PATH$|HOME$|XDG_DATA_HOME$)'))) ||
              (k == 'volumeMounts' &&
                own.volumeMounts == c.volumeMounts.filter(m, m.name in variables.checked ||
                  !m.mountPath.matches('^({{ join "|" $folders }})(/[a-z][a-z0-9._-]*)*$')) &&
