@@ -111,6 +111,7 @@ START_TEST(every_proof_gives_the_current_answer)
     struct bytes checkpoints[STEPS];
     unsigned seed = (unsigned)_i;
     bool stopped = false, deployed = false;
+    int last_no = 0;
 
     for (int step = 0; step < STEPS; step++) {
         enum step next = (enum step)(rand_r(&seed) % STEP_KINDS);
@@ -120,9 +121,17 @@ START_TEST(every_proof_gives_the_current_answer)
             ck_assert(proves(checkpoints[i], false) || i < step);
             ck_assert(proves(checkpoints[i], true) || i < step);
         }
+        /* Clients refuse a yes that is older than a no, even if the stop has ended. */
+        if (stopped) last_no = step;
+        for (int i = 0; !stopped && i < last_no; i++) ck_assert(!proves(checkpoints[i], false));
         if (next == QUARANTINE || next == RELEASE) next = stopped ? RELEASE : QUARANTINE;
         if (next == DEPLOY && (stopped || deployed)) next = NOTE_ELSEWHERE;
-        if (append(next) == 0 && (next == QUARANTINE || next == RELEASE)) stopped = !stopped;
+        const uint16_t denial = append(next);
+
+        if (next == QUARANTINE || next == RELEASE) {
+            ck_assert_uint_eq(denial, 0);
+            stopped = !stopped;
+        }
         deployed |= next == DEPLOY;
     }
 }
