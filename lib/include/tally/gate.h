@@ -87,7 +87,9 @@ struct tally_gate_result {
     /* What the proof shows, or NULL if none was verified. An unverified answer can have one
      * that covers only a part of the question. */
     const struct tally_status *status;
-    /* The status proof, or empty. Without `status` it has not been verified. */
+    /* The status proof, or empty. Without `status` it has not been verified. Unless the
+     * question sets `check.proof` or the gate has a cache, that of a yes can be for an earlier
+     * checkpoint at which the answer was the same. */
     struct tally_bytes proof;
     /* True if the proof came from the cache. It cannot show a later revocation. */
     bool cached;
