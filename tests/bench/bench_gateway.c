@@ -1,10 +1,11 @@
 /* bench_gateway - HTTP load generator for tests/bench/gateway.
  *
- *   bench_gateway ADDRESS PORT CLIENTS SECONDS PATH BODY
+ *   bench_gateway ADDRESS PORT CLIENTS SECONDS PATH BODY...
  *
  * Each client has one connection and one POST request at a time, with the bearer token in
- * TALLY_TOKEN. The text EVENT_ID in BODY is replaced by a new id in each request. Any status
- * but 200 ends the program. It prints one line of JSON; the first second is not measured. */
+ * TALLY_TOKEN. The requests have each BODY in turn, with a new id in place of the text
+ * EVENT_ID. Any status but 200 ends the program. It prints one line of JSON; the first second
+ * is not measured. */
 #include <event2/buffer.h>
 #include <event2/event.h>
 #include <event2/http.h>
@@ -21,7 +22,9 @@ enum { CLIENTS_MAX = 1024, WARM_UP_US = 1000000 };
 
 static struct event_base *base;
 static char host[64], authorization[256];
-static const char *path, *body;
+static const char *path;
+static char **bodies;
+static size_t bodies_count;
 static uint64_t begin_us, end_us, sent, answered;
 
 static void on_response(struct evhttp_request *request, void *connection);
@@ -31,7 +34,7 @@ static void send_next(struct evhttp_connection *connection)
     struct evhttp_request *request = evhttp_request_new(on_response, connection);
     struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
     struct evbuffer *buffer = evhttp_request_get_output_buffer(request);
-    const char *at = strstr(body, "EVENT_ID");
+    const char *body = bodies[sent % bodies_count], *at = strstr(body, "EVENT_ID");
     uint8_t unique[10] = {0}, id[EVENT_ID_BYTES];
     char hex[2 * EVENT_ID_BYTES + 1];
 
@@ -71,8 +74,8 @@ static void on_response(struct evhttp_request *request, void *connection)
 
 int main(int argc, char **argv)
 {
-    const unsigned long clients = argc == 7 ? strtoul(argv[3], NULL, 10) : 0;
-    const uint64_t seconds = argc == 7 ? strtoull(argv[4], NULL, 10) : 0;
+    const unsigned long clients = argc >= 7 ? strtoul(argv[3], NULL, 10) : 0;
+    const uint64_t seconds = argc >= 7 ? strtoull(argv[4], NULL, 10) : 0;
     static struct evhttp_connection *connections[CLIENTS_MAX];
     const char *token = getenv("TALLY_TOKEN");
 
@@ -83,7 +86,8 @@ int main(int argc, char **argv)
     (void)snprintf(host, sizeof host, "%s:%s", argv[1], argv[2]);
     (void)snprintf(authorization, sizeof authorization, "Bearer %s", token);
     path = argv[5];
-    body = argv[6];
+    bodies = argv + 6;
+    bodies_count = (size_t)argc - 6;
     base = allocated(event_base_new());
     begin_us = clock_monotonic_us() + WARM_UP_US;
     end_us = begin_us + seconds * 1000000;
