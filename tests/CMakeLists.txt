@@ -184,8 +184,8 @@ set(further
   bare_seed catch_up gateway_lists keys missing_links partitioned remote_log replicas sandbox serve_resources serve_rolling
   supervisor tool_runs witness_members witness_resume)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
-set(sanitized bad_input console console_https disk_fault everything halt hostile http http_client library recorder root
-  serve stop story workflow)
+set(sanitized bad_input console console_https disk_fault everything gateway_checks halt hostile http http_client
+  library recorder root serve stop story workflow)
 # These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.

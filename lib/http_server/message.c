@@ -44,6 +44,15 @@ struct http_response http_response_copy(unsigned status, const char *type, struc
     return response;
 }
 
+struct http_response http_response_clone(const struct http_response *response)
+{
+    struct http_response copy = *response;
+
+    copy.body = response->body == NULL ? NULL : malloc(response->size + 1);
+    if (copy.body != NULL) memcpy(copy.body, response->body, response->size);
+    return copy;
+}
+
 struct http_response http_response_text(unsigned status, const char *text)
 {
     return http_response_copy(status, "text/plain", text_bytes(text));

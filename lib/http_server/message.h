@@ -70,6 +70,8 @@ bool http_abandoned(const struct http_request *request);
 
 /* Return a response with a copy of `body`. */
 struct http_response http_response_copy(unsigned status, const char *type, struct bytes body);
+/* Return a copy of a response that has no file. */
+struct http_response http_response_clone(const struct http_response *response);
 /* Return a response of type text/plain with a copy of `text`. */
 struct http_response http_response_text(unsigned status, const char *text);
 /* Return a response with status 200 and the first `size` bytes of the regular file `fd`, which

@@ -4,7 +4,6 @@
 
 #include <jansson.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "server/api/routes.h"
 
@@ -26,15 +25,6 @@ static json_t *question_of(const struct call *call)
                      call->caller.scope, call->caller.by_roles);
 }
 
-static struct http_response copy_of(const struct http_response *response)
-{
-    const struct http_response copy =
-        http_response_copy(200, response->type, bytes_of(response->body, response->size));
-
-    ALLOCATED(copy.body != NULL);
-    return copy;
-}
-
 /* Returns the call's turn, or NULL if the call now has a kept response or is parked. */
 static struct turn *begin_turn(struct call *call, const json_t *question)
 {
@@ -45,7 +35,7 @@ static struct turn *begin_turn(struct call *call, const json_t *question)
         if (!turn->taken) idle = turn;
         if (call->response.status == 0 && call->request->arrived_ms < turn->begun_ms &&
             json_equal(turn->question, question))
-            call->response = copy_of(&turn->response);
+            call->response = http_response_clone(&turn->response);
     }
     if (call->response.status != 0) {
         idle = NULL;
@@ -73,8 +63,8 @@ enum tally_err diff_turns_run(struct call *call, enum tally_err (*handler)(struc
         http_response_free(&turn->response);
         *turn = (struct turn){.taken = false};
         if (has_waiting && err == TALLY_OK && call->response.size <= KEPT_SIZE_MAX)
-            *turn =
-                (struct turn){false, json_incref(question), begun_ms, copy_of(&call->response)};
+            *turn = (struct turn){false, json_incref(question), begun_ms,
+                                  http_response_clone(&call->response)};
         if (has_waiting) http_server_wake(call->api->server);
         has_waiting = false;
         (void)pthread_mutex_unlock(&lock);

@@ -1,7 +1,7 @@
 /* reads - The handlers that routes of the API share with the console's queries.
  *
  * Each reads the call's parameters that its comment names, and follows the rules of call.h.
- * Their routes must have `asks_nodes`. */
+ * Their routes must have `asks_nodes`, except for that of reads_check(). */
 #ifndef API_READS_H
 #define API_READS_H
 

@@ -4,6 +4,7 @@
 
 #include "client/gate/gate.h"
 #include "log/cluster.h"
+#include "server/api/check_groups.h"
 #include "server/api/member_words.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
@@ -78,6 +79,7 @@ enum tally_err reads_check(struct call *call, struct tally_gate_result **ret_res
     struct check *check = arena_zalloc(call->arena, 1, sizeof *check);
     enum tally_err err = check == NULL ? TALLY_E_NO_MEMORY : read_question(call, check);
 
+    if (err == TALLY_OK) err = call_client(call, &call->client);
     if (err == TALLY_OK) err = read_trust(call, &gate);
     gate.needs_proof = err == TALLY_OK && check->asked.check.proof && gate.trust != NULL;
     if (err != TALLY_OK) return err;
@@ -114,7 +116,7 @@ static enum tally_err respond(struct call *call, const struct tally_gate_result 
     return call_problem(call, 422, call_fail(call, verdict, "%s", answer->check.why), result);
 }
 
-static enum tally_err post_check(struct call *call)
+static enum tally_err answer_check(struct call *call)
 {
     struct tally_gate_result *result = NULL;
     enum tally_err err = reads_check(call, &result);
@@ -123,6 +125,12 @@ static enum tally_err post_check(struct call *call)
     err = respond(call, result);
     tally_gate_result_free(result);
     return err;
+}
+
+static enum tally_err post_check(struct call *call)
+{
+    check_groups_run(call, answer_check);
+    return TALLY_OK;
 }
 
 static const struct api_field question_fields[] = {
@@ -173,7 +181,6 @@ const struct route route_check = {
     "Status 200 means yes, and 422 means no. After any other status the artifact should not "
     "run either. The read is linearizable, so the answer reflects every acknowledged event.",
     .access = ACCESS_GATE,
-    .asks_nodes = true,
     .request = &question,
     .request_max = BODY_MAX,
     .response = &result,
