@@ -97,7 +97,7 @@ START_TEST(a_revocation_follows_the_promotion_that_overtook_it)
 }
 END_TEST
 
-START_TEST(a_rollback_does_not_undo_the_one_that_overtook_it)
+static void deploy_two_versions(void)
 {
     team_adapter("b", 2, "");
     team_register("m/2", "b", "");
@@ -105,6 +105,11 @@ START_TEST(a_rollback_does_not_undo_the_one_that_overtook_it)
     team_approve("m/2");
     team_deploy("m/1", "a");
     team_deploy("m/2", "b");
+}
+
+START_TEST(a_rollback_does_not_undo_the_one_that_overtook_it)
+{
+    deploy_two_versions();
     prepare_rival("deploy rollback --endpoint=e --cause=quality --key=ops", _i);
     ck_assert_int_eq(
         cli_run("deploy rollback --endpoint=e --cause=quality --key=ops --cluster=u"),
@@ -143,12 +148,7 @@ START_TEST(a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one)
                                : "deploy rollback --endpoint=e --cause=quality --key=ops "
                                  "--cluster=u";
 
-    team_adapter("b", 2, "");
-    team_register("m/2", "b", "");
-    team_approve("m/1");
-    team_approve("m/2");
-    team_deploy("m/1", "a");
-    team_deploy("m/2", "b");
+    deploy_two_versions();
     forget(line);
     team_deploy("m/2", "b");
     must_record_again(line);
@@ -167,6 +167,33 @@ START_TEST(a_forgotten_failure_does_not_replace_that_of_a_new_rollout)
 }
 END_TEST
 
+static enum tally_err no_log(struct tally_client *client, const struct tally_log_query *query,
+                             const struct tally_log_result **ret_result,
+                             struct tally_diag *diag)
+{
+    (void)client, (void)query, (void)ret_result, (void)diag;
+    calls.log = real->log;
+    return TALLY_E_TIMEOUT;
+}
+
+static enum tally_err dry_run_and_no_log(struct tally_client *client, const uint8_t *event,
+                                         size_t size,
+                                         const struct tally_ask_result **ret_result,
+                                         struct tally_diag *diag)
+{
+    calls.effects = real->effects;
+    calls.log = no_log;
+    return real->effects(client, event, size, ret_result, diag);
+}
+
+static enum tally_err no_dry_run(struct tally_client *client, const uint8_t *event, size_t size,
+                                 const struct tally_ask_result **ret_result,
+                                 struct tally_diag *diag)
+{
+    (void)client, (void)event, (void)size, (void)ret_result, (void)diag;
+    return TALLY_E_TIMEOUT;
+}
+
 START_TEST(a_forgotten_withdrawal_does_not_replace_that_of_a_new_request)
 {
     static const char line[] = "withdraw m/1 --key=ann --cluster=u";
@@ -174,7 +201,23 @@ START_TEST(a_forgotten_withdrawal_does_not_replace_that_of_a_new_request)
     team_do("ann", "request m/1 --environment=production");
     forget(line);
     team_do("ann", "request m/1 --environment=production");
+    if (_i > 0) calls.effects = _i == 1 ? dry_run_and_no_log : no_dry_run;
+    if (_i == 2) calls.ask = no_dry_run;
     must_record_again(line);
+}
+END_TEST
+
+START_TEST(a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated)
+{
+    static const char line[] =
+        "deploy rollback --endpoint=e --cause=quality --key=ops --cluster=u";
+
+    deploy_two_versions();
+    forget(line);
+    calls.effects = dry_run_and_no_log;
+    ck_assert_int_eq(cli_run("%s", line), TALLY_E_TIMEOUT);
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "already recorded"));
 }
 END_TEST
 
@@ -190,7 +233,9 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one, 0,
                         2);
     tcase_add_test(cases, a_forgotten_failure_does_not_replace_that_of_a_new_rollout);
-    tcase_add_test(cases, a_forgotten_withdrawal_does_not_replace_that_of_a_new_request);
+    tcase_add_loop_test(cases, a_forgotten_withdrawal_does_not_replace_that_of_a_new_request, 0,
+                        3);
+    tcase_add_test(cases, a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated);
     suite_add_tcase(suite, cases);
     return suite;
 }

@@ -166,8 +166,10 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
-/* Can a later event have undone the pending one, which is the stop with this index? */
-static bool is_undone(const struct submit *submit, uint64_t index)
+/* Can a later event have undone the pending one, which is the stop with this index? If the
+ * history cannot be read, it can, and the error is returned. */
+static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
+                                   bool *ret_undone, struct tally_diag *diag)
 {
     static const enum event_type undoers[][4] = {
         {EVENT_APPROVAL_REJECTED, EVENT_APPROVAL_REQUESTED},
@@ -184,15 +186,16 @@ static bool is_undone(const struct submit *submit, uint64_t index)
         {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED},
     };
     const struct event *event = &submit->pending.event;
-    struct history later;
+    struct history later = {0};
+    enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(undoers); i++)
         if (undoers[i][0] == event->type)
-            return history_read_types(cluster_of(submit->client), event->subject,
-                                      &undoers[i][1], submit->arena, &later,
-                                      NULL) == TALLY_OK &&
-                   later.count > 0 && later.events[later.count - 1].index > index;
-    return false;
+            err = history_read_types(cluster_of(submit->client), event->subject, &undoers[i][1],
+                                     submit->arena, &later, diag);
+    *ret_undone =
+        err != TALLY_OK || (later.count > 0 && later.events[later.count - 1].index > index);
+    return err;
 }
 
 /* Makes the command start again with another OUT. */
@@ -204,13 +207,34 @@ static enum tally_err pass_over(struct submit *submit, const char *holds, const 
     return TALLY_E_CONFLICT;
 }
 
+/* Accepts the record with this index as the command's result, unless it is a forgotten stop:
+ * that would report success and stop nothing. In doubt a stop is recorded again, except for a
+ * rollback, because a second one would change what serves. */
+static enum tally_err check_repeat(struct submit *submit, uint64_t index)
+{
+    struct tally_diag diag = {""};
+    bool undone = false;
+
+    if (!submit->may_pass_over || !submit->resumed || submit->expects_repeat) return TALLY_OK;
+    const enum tally_err err = find_undoing(submit, index, &undone, &diag);
+
+    if (err != TALLY_OK && submit->pending.event.type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        return output_failf(
+            submit->output, err,
+            "'%s' holds a rollback that was recorded earlier, and the later deployments cannot "
+            "be read: %s; run the command again, or delete the file to roll back once more",
+            submit->pending_path, diag.text);
+    return undone ? pass_over(submit, "a stop that may have been undone", "delete the file")
+                  : TALLY_OK;
+}
+
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
-    /* Sending a forgotten file again would report success and stop nothing. */
-    if (submit->may_pass_over && submit->resumed && result->outcome.repeated &&
-        is_undone(submit, result->outcome.index))
-        return pass_over(submit, "a stop that may have been undone", "delete the file");
+    const enum tally_err err =
+        result->outcome.repeated ? check_repeat(submit, result->outcome.index) : TALLY_OK;
+
+    if (err != TALLY_OK) return err;
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {
@@ -674,8 +698,12 @@ enum tally_err submit_send(struct submit *submit)
     if (pending_missing(&submit->pending, missing) > 0) {
         struct record record;
 
-        if (submit->resumed && !submit->unheard && submit_find_record(submit, &record))
+        if (submit->resumed && !submit->unheard && submit_find_record(submit, &record)) {
+            const enum tally_err err = check_repeat(submit, record.index);
+
+            if (err != TALLY_OK) return err;
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
+        }
         const enum tally_err reported = tell_missing(submit);
 
         if (reported != TALLY_OK) return reported;
@@ -695,7 +723,10 @@ enum tally_err submit_send(struct submit *submit)
     enum tally_err err = cluster_calls->append(submit->client, batch.data, batch.size,
                                                submit->ack, &result, &diag);
     if (err != TALLY_OK) return send_failed(submit, err, &diag);
-    err = submit_receipt(submit, result, deadline_ms);
+    /* After a successful dry run, a repeat is the client's own retry, or was checked there. */
+    if (submit->unasked && result->outcomes_count == 1 && result->outcomes[0].repeated)
+        err = check_repeat(submit, result->outcomes[0].index);
+    if (err == TALLY_OK) err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
     return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);
 }
