@@ -500,6 +500,23 @@ static void read_request(struct http_connection *connection)
     }
 }
 
+/* A socket nearly always has room for a response, and waiting for libevent to confirm that
+ * costs three system calls. The stream sends what remains, and reports any error. */
+static void send_output(struct http_connection *connection, struct evbuffer *output)
+{
+    struct bufferevent *stream = connection->stream;
+
+    if (connection->all->tls == NULL &&
+        evbuffer_get_length(bufferevent_get_output(stream)) == 0)
+        (void)evbuffer_write_atmost(output, bufferevent_getfd(stream), WRITE_SIZE);
+    if (evbuffer_get_length(output) == 0) {
+        bufferevent_trigger(stream, EV_WRITE, BEV_TRIG_DEFER_CALLBACKS);
+        return;
+    }
+    ALLOCATED(bufferevent_write_buffer(stream, output) == 0);
+    (void)bufferevent_enable(stream, EV_WRITE);
+}
+
 void http_connection_respond(struct http_connection *connection, struct http_response *response)
 {
     const struct http_connections *all = connection->all;
@@ -512,12 +529,15 @@ void http_connection_respond(struct http_connection *connection, struct http_res
     connection->state = WRITING;
     connection->last = !connection->complete || !reading->keep_alive || all->stopping ||
                        all->options->embedded;
+    struct evbuffer *output = allocated(evbuffer_new());
+
     write_response(
-        bufferevent_get_output(connection->stream), response,
+        output, response,
         (struct http_framing){.head_only = strcmp(reading->request.method, "HEAD") == 0,
                               .last = connection->last,
                               .started = connection->started});
-    (void)bufferevent_enable(connection->stream, EV_WRITE);
+    send_output(connection, output);
+    evbuffer_free(output);
     set_timer(connection, all->options->response_ms + response->size / HTTP_DOWNLOAD_RATE);
 }
 

@@ -37,7 +37,7 @@ struct http_request {
     bool cross_site;     /* a link on another site led to "/", so strict cookies are absent */
     bool expired;        /* in `handle`: the request was parked and must be answered now */
     bool crowded;        /* `expired` is set because too many requests are parked */
-    const void *caller;  /* for `screen` to set and `handle` to read; the server ignores it */
+    size_t body_max;     /* the server's limit in bytes, which `screen` may lower */
     char *caller_name;   /* for the access log; "" until http_note_caller() */
     const _Atomic bool *abandoned; /* see http_abandoned() */
 };

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,10 +65,11 @@ struct http_server {
     struct http_site site;
     struct event_base *base;
     struct http_connections *connections;
-    struct queue *done; /* has room for a job from every connection */
-    int signal;         /* an eventfd: `done` or `wakes` has changed */
+    struct queue *done;     /* has room for a job from every connection */
+    int signal;             /* an eventfd: `done` or `wakes` has changed */
+    _Atomic bool announced; /* on_signal() will look at `done` without a further signal */
     _Atomic uint64_t wakes;
-    struct event *signalled, *tick;
+    struct event *signalled, *dispatched, *tick;
     _Atomic bool stop_wanted;
     uint64_t stop_end_ms; /* 0 until the stop begins */
     size_t jobs;
@@ -79,6 +81,8 @@ struct http_server {
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
     struct job_list waiting; /* for a worker, the oldest first */
+    unsigned idle;           /* the workers that wait for `changed` */
+    bool waking;             /* one of them has been signalled, and has not run yet */
     bool closed;
 };
 
@@ -86,11 +90,11 @@ struct http_server {
 
 static void hand_back(struct job *job)
 {
-    const struct http_server *server = job->server;
+    struct http_server *server = job->server;
     const bool queued = queue_push(server->done, job);
 
     ASSERT(queued);
-    (void)eventfd_write(server->signal, 1);
+    if (!atomic_exchange(&server->announced, true)) (void)eventfd_write(server->signal, 1);
 }
 
 static struct job *job_of(const struct http_request *request)
@@ -112,18 +116,46 @@ void http_answer(const struct http_request *request, struct http_response respon
     if (--job->holders == 0) hand_back(job);
 }
 
+/* Workers are woken one at a time, each by the previous one before it handles its job. No job
+ * therefore waits for a slow handler, and a running worker can take many short jobs without a
+ * context switch for each. */
+static void unlock_and_wake(struct http_server *server)
+{
+    const bool needed = !TAILQ_EMPTY(&server->waiting) && server->idle > 0 && !server->waking;
+
+    server->waking |= needed;
+    (void)pthread_mutex_unlock(&server->lock);
+    if (needed) (void)pthread_cond_signal(&server->changed);
+}
+
+/* Runs after the requests that were ready have been read, so that no worker preempts that. */
+static void on_dispatched(evutil_socket_t fd, short what, void *argument)
+{
+    struct http_server *server = argument;
+
+    (void)fd;
+    (void)what;
+    (void)pthread_mutex_lock(&server->lock);
+    server->waking = false; /* so that new work never depends on one earlier signal */
+    unlock_and_wake(server);
+}
+
 /* Wait for the next job. Returns NULL when the worker must end. */
 static struct job *next_job(struct http_server *server)
 {
     (void)pthread_mutex_lock(&server->lock);
-    while (TAILQ_EMPTY(&server->waiting) && !server->closed)
+    while (TAILQ_EMPTY(&server->waiting) && !server->closed) {
+        server->idle++;
         (void)pthread_cond_wait(&server->changed, &server->lock);
+        server->idle--;
+        server->waking = false;
+    }
     struct job *job = TAILQ_FIRST(&server->waiting);
     if (job != NULL) {
         TAILQ_REMOVE(&server->waiting, job, link);
         job->queued = false;
     }
-    (void)pthread_mutex_unlock(&server->lock);
+    unlock_and_wake(server);
     return job;
 }
 
@@ -181,7 +213,7 @@ static void dispatch(struct job *job)
     TAILQ_INSERT_TAIL(&server->waiting, job, link);
     job->queued = true;
     (void)pthread_mutex_unlock(&server->lock);
-    (void)pthread_cond_signal(&server->changed);
+    event_active(server->dispatched, 0, 0);
 }
 
 static void send_response(struct job *job)
@@ -264,6 +296,7 @@ static void on_signal(evutil_socket_t fd, short what, void *argument)
 
     (void)what;
     (void)eventfd_read(fd, &count);
+    server->announced = false;
     if (server->stop_wanted && server->stop_end_ms == 0) begin_stop(server);
     while (queue_count(server->done) > 0) {
         job = queue_pop(server->done, 0);
@@ -347,7 +380,6 @@ static void on_head(void *context, struct http_connection *connection,
                     const struct http_reading *reading)
 {
     struct http_server *server = context;
-    const struct http_server_options *options = &server->options;
     struct job *job = allocated(malloc(sizeof *job));
 
     *job =
@@ -355,17 +387,14 @@ static void on_head(void *context, struct http_connection *connection,
     job->request.arrived_ms = clock_monotonic_ms();
     job->request.caller_name = job->caller_name;
     job->request.abandoned = &job->abandoned;
+    job->request.body_max = server->options.body_max;
     server->jobs++;
     if (answer_head(job, reading->refusal)) {
         send_response(job);
         return;
     }
     job->response = (struct http_response){0};
-    const size_t limit = options->body_limit == NULL || !job->request.has_body
-                             ? SIZE_MAX
-                             : options->body_limit(options->context, &job->request);
-    http_connection_accept(connection, job,
-                           limit < options->body_max ? limit : options->body_max);
+    http_connection_accept(connection, job, job->request.body_max);
 }
 
 static void on_request(void *argument, const struct http_reading *reading)
@@ -460,6 +489,7 @@ static enum tally_err start(struct http_server *server, const struct address *ad
     }
     server->signalled = allocated(
         event_new(server->base, server->signal, EV_READ | EV_PERSIST, on_signal, server));
+    server->dispatched = allocated(event_new(server->base, -1, 0, on_dispatched, server));
     server->tick = allocated(event_new(server->base, -1, EV_PERSIST, on_tick, server));
     (void)event_add(server->signalled, NULL);
     (void)event_add(server->tick, &second);
@@ -524,6 +554,7 @@ void http_server_close(struct http_server *server)
     free(server->workers);
     http_connections_close(server->connections);
     if (server->signalled != NULL) event_free(server->signalled);
+    if (server->dispatched != NULL) event_free(server->dispatched);
     if (server->tick != NULL) event_free(server->tick);
     if (server->base != NULL) {
         (void)event_base_loop(server->base, EVLOOP_NONBLOCK); /* frees the closed streams */

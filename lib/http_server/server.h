@@ -4,7 +4,7 @@
  * request, the server has checked its framing, its Host and Origin headers and the proxy's
  * secret (site.h). A HEAD request is handled like any other, and the server omits the body.
  *
- * `probe`, `screen` and `body_limit` see a request before its body is read, so a caller without
+ * `probe` and `screen` see a request before its body is read, so a caller without
  * credentials can be refused there. connections.h has the limits on time and memory. When a
  * client leaves, its request is dropped unless a handler has it; see http_abandoned(). */
 #ifndef HTTP_SERVER_SERVER_H
@@ -59,9 +59,6 @@ struct http_server_options {
      * return false. The response must disclose nothing. It runs like `screen`. */
     bool (*probe)(void *context, const struct http_request *request,
                   struct http_response *ret_response);
-    /* Return the size in bytes that the body of this request may have. It runs like `screen`,
-     * and after it. Default and maximum: `body_max`. */
-    size_t (*body_limit)(void *context, const struct http_request *head);
     /* Answer or refuse a request without a worker, or return false to pass it to `handle`. It
      * runs on the server's thread and must not block. The body has not been read: if there is
      * one, the connection closes after the response. */

@@ -83,15 +83,10 @@ static bool screen(void *context, struct http_request *request,
                    struct http_response *ret_response)
 {
     (void)context;
+    if (strcmp(request->path, "/small") == 0) request->body_max = HTTP_SMALL_BODY;
     if (strcmp(request->path, "/private") != 0) return false;
     *ret_response = http_response_text(401, "");
     return true;
-}
-
-static size_t body_limit(void *context, const struct http_request *head)
-{
-    (void)context;
-    return strcmp(head->path, "/small") == 0 ? HTTP_SMALL_BODY : SIZE_MAX;
 }
 
 static void count_left(void *context, const struct http_request *request, unsigned status,
@@ -121,7 +116,6 @@ static enum tally_err serve(int count, char **words, uint32_t ms, struct tally_d
         .stop_ms = stop_ms == NULL ? 0 : (uint32_t)strtoul(stop_ms, NULL, 10),
         .probe = probe,
         .screen = screen,
-        .body_limit = body_limit,
         .handle = handle,
         .access = count_left,
     };

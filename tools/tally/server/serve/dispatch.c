@@ -205,13 +205,21 @@ static bool screen_api(const struct server *server, const struct http_request *r
     return true;
 }
 
-static bool screen_body(const struct server *server, const struct http_request *request,
+static void limit_body(struct http_request *request)
+{
+    if (request->body_max > HTTP_SMALL_BODY) request->body_max = HTTP_SMALL_BODY;
+}
+
+static bool screen_body(const struct server *server, struct http_request *request,
                         struct http_response *ret_response)
 {
     if (!request->has_body) return false;
     const struct caller caller = identify(server, request);
 
-    return routes_screen(server->api, &caller, request, ret_response);
+    if (routes_screen(server->api, &caller, request, ret_response)) return true;
+    if (caller.access != ACCESS_FULL && !key_callers_known(server->api, request))
+        limit_body(request);
+    return false;
 }
 
 /* ---- tiles ----------------------------------------------------------------------------- */
@@ -255,16 +263,13 @@ static bool screen(void *context, struct http_request *request,
     const struct server *server = context;
 
     if (probe(context, request, ret_response)) return true; /* below the public URL's path */
-    switch (part_of(server, request->path)) {
-    case PART_API:
+    const enum part part = part_of(server, request->path);
+
+    if (part == PART_API)
         return screen_api(server, request, ret_response) ||
                screen_body(server, request, ret_response);
-    case PART_TILES:
-        return screen_tiles(server, request, ret_response);
-    case PART_CONSOLE:
-        break;
-    }
-    return screen_console(server, request, ret_response);
+    limit_body(request);
+    return (part == PART_TILES ? screen_tiles : screen_console)(server, request, ret_response);
 }
 
 static struct http_response handle(void *context, const struct http_request *request)
@@ -278,17 +283,6 @@ static struct http_response handle(void *context, const struct http_request *req
     const struct caller caller = identify(server, request);
 
     return routes_serve(server->api, &caller, request);
-}
-
-static size_t body_limit(void *context, const struct http_request *head)
-{
-    const struct server *server = context;
-
-    return part_of(server, head->path) == PART_API &&
-                   (identify(server, head).access == ACCESS_FULL ||
-                    key_callers_known(server->api, head))
-               ? SIZE_MAX
-               : HTTP_SMALL_BODY;
 }
 
 static size_t body_max(const struct server_settings *settings)
@@ -323,7 +317,6 @@ struct http_server_options dispatch_options(struct server *server)
         .idle_ms = settings->idle_ms,
         .probe = probe,
         .screen = screen,
-        .body_limit = body_limit,
         .handle = handle,
         .refuse = tiles_alone         ? tiles_refuse
                   : settings->gateway ? problem_refuse
