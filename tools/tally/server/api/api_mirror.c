@@ -43,10 +43,9 @@ enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
 enum tally_err api_count_records(struct call *call, uint64_t *ret_records)
 {
     const struct tally_status_result *status = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = cluster_calls->status(client, &status, &call->diag);
+    if (err == TALLY_OK) err = cluster_calls->status(call->client, &status, &call->diag);
     if (err != TALLY_OK) return err;
     *ret_records = status->records;
     cluster_calls->free_result(status);

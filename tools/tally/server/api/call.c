@@ -224,12 +224,11 @@ void call_answer(struct call *deferred, enum tally_err err)
     free(deferred);
 }
 
-enum tally_err call_client(struct call *call, struct tally_client **ret_client)
+enum tally_err call_client(struct call *call)
 {
     if (call->client == NULL &&
         api_take_client(call->api, &call->client, &call->diag) != TALLY_OK)
         return TALLY_E_IO;
-    *ret_client = call->client;
     return TALLY_OK;
 }
 

@@ -49,8 +49,8 @@ struct http_response call_end(struct call *call, enum tally_err err);
 struct call *call_defer(struct call *call);
 void call_answer(struct call *deferred, enum tally_err err);
 
-/* Returns a client that the call keeps until its end. Errors: TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err call_client(struct call *call, struct tally_client **ret_client);
+/* Sets `client`, which the call keeps until its end. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err call_client(struct call *call);
 
 /* These read a parameter or, failing that, a member of the body. */
 const char *call_text(const struct call *call, const char *name); /* NULL if it is absent */

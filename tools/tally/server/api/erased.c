@@ -77,11 +77,11 @@ static enum tally_err add_erasures(struct call *call, struct place *place)
 {
     const struct tally_log_query query = {.from = place->index, .type = EVENT_ERASURE_EXECUTED};
     struct scan scan = {call->api->erased, place, place->index == 0};
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
     if (err == TALLY_OK)
-        err = history_scan_query(cluster_of(client), &query, add_erasure, &scan, &call->diag);
+        err = history_scan_query(cluster_of(call->client), &query, add_erasure, &scan,
+                                 &call->diag);
     return err == TALLY_OK && !scan.joined ? TALLY_E_LOST : err;
 }
 

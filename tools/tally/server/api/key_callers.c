@@ -208,18 +208,17 @@ static enum tally_err find_fault(struct call *call, struct tally_client *client,
 enum tally_err key_callers_confirm(struct call *call)
 {
     char principal[LIMIT_SUBJECT_SIZE + 1];
-    struct tally_client *client = NULL;
     struct credential credential;
     const char *fault = NULL;
     struct bytes note;
 
     if (!read_credential(call->api, call->request, &credential, &call->diag))
         return unauthorised(call);
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = find_principal(call, client, &credential, principal);
+    if (err == TALLY_OK) err = find_principal(call, call->client, &credential, principal);
     if (err == TALLY_OK) err = encode_note(call, &credential, principal, &note);
-    if (err == TALLY_OK) err = find_fault(call, client, note, &fault);
+    if (err == TALLY_OK) err = find_fault(call, call->client, note, &fault);
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {

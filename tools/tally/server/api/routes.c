@@ -261,6 +261,6 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
                         request->body.size, call.route->path, body_max);
     if (err == TALLY_OK && call.route->request != NULL)
         err = schema_parse_body(call.route->request, request->body, &call.body, &call.diag);
-    if (err == TALLY_OK && call.route->asks_nodes) err = call_client(&call, &call.client);
+    if (err == TALLY_OK && call.route->asks_nodes) err = call_client(&call);
     return call_end(&call, err == TALLY_OK ? call.route->handle(&call) : err);
 }

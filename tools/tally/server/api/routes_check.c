@@ -79,7 +79,7 @@ enum tally_err reads_check(struct call *call, struct tally_gate_result **ret_res
     struct check *check = arena_zalloc(call->arena, 1, sizeof *check);
     enum tally_err err = check == NULL ? TALLY_E_NO_MEMORY : read_question(call, check);
 
-    if (err == TALLY_OK) err = call_client(call, &call->client);
+    if (err == TALLY_OK) err = call_client(call);
     if (err == TALLY_OK) err = read_trust(call, &gate);
     gate.needs_proof = err == TALLY_OK && check->asked.check.proof && gate.trust != NULL;
     if (err != TALLY_OK) return err;

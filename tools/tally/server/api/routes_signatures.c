@@ -48,11 +48,10 @@ static enum tally_err check_prospect(struct call *call, const struct event *even
                                      json_t **ret_rules)
 {
     const struct tally_ask_result *result = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
     if (err == TALLY_OK)
-        err = tally_client_ask(client, event->bytes.data, event->bytes.size, &result,
+        err = tally_client_ask(call->client, event->bytes.data, event->bytes.size, &result,
                                &call->diag);
     if (err != TALLY_OK) return err;
     if (result->outcome.repeated)
@@ -64,7 +63,7 @@ static enum tally_err check_prospect(struct call *call, const struct event *even
                         "'failed_rules'");
     if (err == TALLY_E_DENIED && ret_rules != NULL)
         *ret_rules =
-            member_words_rules(denial_json(client, call->arena, event, &result->outcome));
+            member_words_rules(denial_json(call->client, call->arena, event, &result->outcome));
     tally_client_result_free(result);
     return err;
 }
@@ -246,10 +245,9 @@ static enum tally_err add_owner(struct call *call, const struct tally_hash *key_
                                 json_t *entry, const char *member)
 {
     const struct tally_key_result *key = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = tally_client_key(client, key_id->bytes, &key, &call->diag);
+    if (err == TALLY_OK) err = tally_client_key(call->client, key_id->bytes, &key, &call->diag);
     if (err != TALLY_OK) return err == TALLY_E_UNKNOWN_KEY ? TALLY_OK : err;
     ALLOCATED(json_array_append_new(json_object_get(entry, member),
                                     json_string(key->principal)) == 0);

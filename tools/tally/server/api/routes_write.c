@@ -36,10 +36,9 @@ static struct write_draft draft_for(struct call *call)
 static enum tally_err make_event(struct call *call, const struct write_request *request,
                                  struct write_draft *draft)
 {
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
-    draft->cluster = cluster_of(client);
+    draft->cluster = cluster_of(call->client);
     if (err == TALLY_OK) err = write_draft_make(draft, request);
     return err == TALLY_OK ? writer_admit(call, &draft->event) : err;
 }
@@ -135,11 +134,10 @@ static enum tally_err post_draft(struct call *call)
 static json_t *expect_decision(struct call *call, const struct event *event, bool follows)
 {
     struct write_draft draft = draft_for(call);
-    struct tally_client *client = NULL;
     json_t *expected = NULL;
-    enum tally_err err = call_client(call, &client);
+    enum tally_err err = call_client(call);
 
-    draft.cluster = cluster_of(client);
+    draft.cluster = cluster_of(call->client);
     draft.event = *event;
     if (err == TALLY_OK) err = write_draft_ask(&draft);
     if (err == TALLY_OK) expected = describe_expected(&draft, follows);
@@ -267,14 +265,13 @@ static enum tally_err post_command_dry_run(struct call *call)
 {
     struct sidecar_entry entry = {0};
     struct write_request request = {0};
-    struct tally_client *client = NULL;
     enum tally_err err = take_command(call, &request);
 
-    if (err == TALLY_OK) err = call_client(call, &client);
+    if (err == TALLY_OK) err = call_client(call);
     if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
 
-    draft.cluster = cluster_of(client);
+    draft.cluster = cluster_of(call->client);
     err = find_event(call, &request, &draft, &entry);
     if (err == TALLY_OK)
         err = event_decode(entry.event, call->arena, &draft.event, &call->diag);

@@ -245,16 +245,15 @@ json_t *write_effects_none(void)
 json_t *write_effects_find(struct call *call, const struct event *events, uint32_t count)
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + BATCH_MS;
-    struct tally_client *client = NULL;
-    bool asks = !call_flag(call, "skip_effects") && call_client(call, &client) == TALLY_OK;
+    bool asks = !call_flag(call, "skip_effects") && call_client(call) == TALLY_OK;
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < count; i++) {
         const struct tally_ask_result *dry_run = NULL;
 
         asks = asks && (i == 0 || clock_monotonic_ms() < deadline_ms) &&
-               cluster_foresee(cluster_of(client), events[i].bytes, true, &dry_run, NULL) ==
-                   TALLY_OK;
+               cluster_foresee(cluster_of(call->client), events[i].bytes, true, &dry_run,
+                               NULL) == TALLY_OK;
         ALLOCATED(json_array_append_new(list, write_effects_if_allowed(dry_run, i > 0)) == 0);
         tally_client_result_free(dry_run);
     }

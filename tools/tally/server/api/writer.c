@@ -165,12 +165,11 @@ static enum tally_err screen_event(struct call *call, const struct event *event)
     const enum tally_err err =
         event_is_stop(event) ? TALLY_OK : event_screen(&bytes, call->arena, &call->diag);
     const struct tally_ask_result *asked = NULL;
-    struct tally_client *client = NULL;
 
     if (err != TALLY_E_INVALID) return err;
-    enum tally_err failure = call_client(call, &client);
+    enum tally_err failure = call_client(call);
     if (failure == TALLY_OK)
-        failure = cluster_foresee(cluster_of(client), event->bytes, false, &asked, NULL);
+        failure = cluster_foresee(cluster_of(call->client), event->bytes, false, &asked, NULL);
     const bool repeated = failure == TALLY_OK && asked->outcome.repeated;
 
     tally_client_result_free(asked);
@@ -286,17 +285,16 @@ static json_t *failed_rules(struct call *call, const struct event *event,
                                     .failed_rules_count = recorded->failed_rules_count};
     enum tally_verdict verdict = TALLY_VERDICT_NONE;
     struct tally_receipt *receipt = NULL;
-    struct tally_client *client = NULL;
     struct bytes trust = {0};
 
-    if (is_allowed(recorded) || call_client(call, &client) != TALLY_OK) return json_array();
+    if (is_allowed(recorded) || call_client(call) != TALLY_OK) return json_array();
     if (api_trust(call->api, call->arena, &trust, NULL) == TALLY_OK &&
         tally_receipt_verify_members(trust.data, trust.size, recorded->receipt.data,
                                      recorded->receipt.size, &verdict, &receipt,
                                      NULL) == TALLY_OK)
         outcome.policy_version = receipt->policy_version;
     tally_receipt_free(receipt);
-    return member_words_rules(denial_json(client, call->arena, event, &outcome));
+    return member_words_rules(denial_json(call->client, call->arena, event, &outcome));
 }
 
 static void add_outcome(struct sending *sending, uint32_t n)
