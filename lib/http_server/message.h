@@ -37,7 +37,7 @@ struct http_request {
     bool cross_site;     /* a link on another site led to "/", so strict cookies are absent */
     bool expired;        /* in `handle`: the request was parked and must be answered now */
     bool crowded;        /* `expired` is set because too many requests are parked */
-    const void *caller;  /* for `screen` to set and `handle` to read; the server ignores it */
+    size_t body_max;     /* the server's limit in bytes, which `screen` may lower */
     char *caller_name;   /* for the access log; "" until http_note_caller() */
     const _Atomic bool *abandoned; /* see http_abandoned() */
 };
@@ -70,6 +70,8 @@ bool http_abandoned(const struct http_request *request);
 
 /* Return a response with a copy of `body`. */
 struct http_response http_response_copy(unsigned status, const char *type, struct bytes body);
+/* Return a copy of a response that has no file. */
+struct http_response http_response_clone(const struct http_response *response);
 /* Return a response of type text/plain with a copy of `text`. */
 struct http_response http_response_text(unsigned status, const char *text);
 /* Return a response with status 200 and the first `size` bytes of the regular file `fd`, which
