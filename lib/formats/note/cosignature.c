@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/text/decimal.h"
+#include "crypto/verified.h"
 
 static const char header[] = "cosignature/v1\ntime ";
 
@@ -49,7 +50,7 @@ enum tally_err cosignature_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES],
     if (time_s > TIME_MAX) return TALLY_E_SIGNATURE;
     const size_t message_size = message(text, time_s, signed_bytes);
     const enum tally_err err =
-        sign_verify(public_key, signed_bytes, message_size, signature, SIGN_SIGNATURE_BYTES);
+        verified_signature(public_key, bytes_of(signed_bytes, message_size), signature);
     if (err != TALLY_OK) return err;
     if (ret_time_s != NULL) *ret_time_s = time_s;
     return TALLY_OK;

@@ -4,6 +4,7 @@
 #include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/lines.h"
+#include "crypto/verified.h"
 #include "formats/note/cosignature.h"
 #include <string.h>
 
@@ -123,8 +124,7 @@ enum tally_err note_verify(const struct note *note, const struct vkey *vkey)
         if (!note_line_by(&note->lines[i], vkey)) continue;
         if (!note_line_signature(&note->lines[i], signature, sizeof signature))
             return TALLY_E_SIGNATURE;
-        found = sign_verify(vkey->public_key, note->text.data, note->text.size, signature,
-                            sizeof signature);
+        found = verified_signature(vkey->public_key, note->text, signature);
         if (found != TALLY_OK) return found;
     }
     return found;

@@ -4,6 +4,7 @@
 
 #include "base/fail.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/authority/in_force.h"
 #include "governance/state/governance.h"
@@ -150,4 +151,31 @@ struct state_tree_leaf *status_leaves(const struct status_notes *notes, struct a
         shown_leaf(notes->items[i].key, notes->items[i].part, &leaves[i]);
     qsort(leaves, notes->count, sizeof *leaves, state_tree_compare);
     return leaves;
+}
+
+/* An absent value differs from an empty one. */
+static void hash_field(struct hash_state *state, struct bytes field)
+{
+    const uint32_t size = field.data == NULL ? UINT32_MAX : (uint32_t)field.size;
+
+    hash_update(state, &size, sizeof size);
+    if (field.size > 0) hash_update(state, field.data, field.size);
+}
+
+struct tally_hash status_cache_key(const struct status_notes *notes, struct bytes tree,
+                                   struct bytes proof)
+{
+    struct hash_state state;
+    struct tally_hash key;
+
+    hash_begin(&state);
+    hash_update(&state, "entries", sizeof "entries");
+    hash_field(&state, tree);
+    hash_field(&state, proof);
+    for (uint32_t i = 0; i < notes->count; i++) {
+        hash_field(&state, notes->items[i].key);
+        hash_field(&state, notes->items[i].part);
+    }
+    hash_finish(&state, &key);
+    return key;
 }

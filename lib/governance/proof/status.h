@@ -53,5 +53,9 @@ struct entries status_entries(struct status_notes *notes, struct arena *arena,
 /* Return the notes->count leaves of these entries in the state tree, in ascending order; NULL
  * if memory runs out. */
 struct state_tree_leaf *status_leaves(const struct status_notes *notes, struct arena *arena);
+/* Return a hash of the entries, of bytes that identify their tree, and of their proof if there
+ * is one. It is valid only within this process. */
+struct tally_hash status_cache_key(const struct status_notes *notes, struct bytes tree,
+                                   struct bytes proof);
 
 #endif

@@ -11,7 +11,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
-#include "crypto/hash.h"
+#include "crypto/verified.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "governance/eligibility/mismatch.h"
@@ -121,9 +121,16 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
                 (unsigned)i);
         notes->items[notes->count++] = *entry;
     }
+    const struct tally_hash key =
+        status_cache_key(notes, bytes_of(root, sizeof *root), extra->map_proof);
+
+    if (verified_has(&key)) return TALLY_OK;
     leaves = status_leaves(notes, checked->arena);
     if (leaves == NULL) return TALLY_E_NO_MEMORY;
-    if (state_tree_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
+    if (state_tree_verify(root, leaves, notes->count, extra->map_proof)) {
+        verified_add(&key);
+        return TALLY_OK;
+    }
     return fail(
         diag, TALLY_E_PROOF,
         "the entries in the status proof do not match the root of the ledger's state tree");

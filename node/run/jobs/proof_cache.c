@@ -5,7 +5,6 @@
 
 #include "base/alloc.h"
 #include "crypto/hash.h"
-#include "governance/proof/status.h"
 
 enum {
     ITEMS_MAX = 4096,
@@ -51,30 +50,6 @@ void proof_cache_close(struct proof_cache *cache)
     buffer_release(cache->shared);
     pthread_mutex_destroy(&cache->lock);
     free(cache);
-}
-
-/* An absent value differs from an empty one. */
-static void hash_field(struct hash_state *state, struct bytes field)
-{
-    const uint32_t size = field.data == NULL ? UINT32_MAX : (uint32_t)field.size;
-
-    hash_update(state, &size, sizeof size);
-    if (field.size > 0) hash_update(state, field.data, field.size);
-}
-
-struct tally_hash proof_cache_key(struct bytes checkpoint, const struct status_notes *notes)
-{
-    struct hash_state state;
-    struct tally_hash key;
-
-    hash_begin(&state);
-    hash_field(&state, checkpoint);
-    for (uint32_t i = 0; i < notes->count; i++) {
-        hash_field(&state, notes->items[i].key);
-        hash_field(&state, notes->items[i].part);
-    }
-    hash_finish(&state, &key);
-    return key;
 }
 
 /* Returns the key's slot, or the free one that it would take. */

@@ -14,12 +14,10 @@
 enum { PROOF_CACHE_SHARED_MS = 5000 };
 
 struct proof_cache;
-struct status_notes;
 
 struct proof_cache *proof_cache_open(void);
 void proof_cache_close(struct proof_cache *cache); /* NULL is accepted */
 
-struct tally_hash proof_cache_key(struct bytes checkpoint, const struct status_notes *notes);
 /* Returns the stored file, which the caller must release, or NULL. */
 struct buffer *proof_cache_get(struct proof_cache *cache, const struct tally_hash *key);
 /* Stores a copy of the file. */

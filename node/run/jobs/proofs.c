@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
+#include "governance/proof/status.h"
 #include "ledger/apply/drill.h"
 #include "ledger/read/history.h"
 #include "run/jobs/jobs.h"
@@ -123,7 +124,7 @@ enum tally_err job_prove_check(struct store *store, struct state_tree *state_tre
     if (err == TALLY_OK)
         err = ledger_note_check(store, arena, question, size, now_ms, ret_answer, &notes, diag);
     if (err != TALLY_OK) return err;
-    const struct tally_hash key = proof_cache_key(checkpoint, notes);
+    const struct tally_hash key = status_cache_key(notes, checkpoint, (struct bytes){0});
     struct buffer *cached = proof_cache_get(cache, &key);
 
     if (cached != NULL) {
