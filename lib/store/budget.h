@@ -2,7 +2,10 @@
  *
  * There is one budget per process, because it limits the process and not one of its stores. No
  * result depends on it. Set it before the first store is opened; after that, any thread may
- * read it. All sizes are in bytes. */
+ * read it. All sizes are in bytes.
+ *
+ * A command has no RocksDB. Its temporary replay uses `write_buffers` to cache its entries, and
+ * the tables of a report use `block_cache`. */
 #ifndef STORE_BUDGET_H
 #define STORE_BUDGET_H
 

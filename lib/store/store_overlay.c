@@ -12,7 +12,7 @@ enum { OLDER, NEWER, AGES };
 
 struct store_overlay {
     struct store store;
-    struct store *base;                                /* may be NULL */
+    struct store *base;
     struct mem_table tables[STORE_FAMILIES + 1][AGES]; /* the last family has the blocks */
 };
 
@@ -41,7 +41,6 @@ static enum tally_err get(struct store *store, enum store_family family, struct 
 
     if (item == NULL) item = mem_table_get(&self->tables[family][OLDER], key);
     if (item != NULL) return store_value_copy(mem_item_value(item), ret_value);
-    if (self->base == NULL) return TALLY_E_NOT_FOUND;
     return self->base->ops->get(self->base, family, key, ret_value, diag);
 }
 
@@ -105,15 +104,13 @@ static enum tally_err scan_merged(struct store *store, enum store_family family,
                                   struct tally_diag *diag)
 {
     struct store_overlay *self = (struct store_overlay *)store;
-    enum tally_err err = TALLY_OK;
 
     merge.tables = self->tables[family];
     seek(&merge, start, false);
-    if (self->base != NULL)
-        err =
-            merge.back
-                ? store_scan_back(self->base, family, merge.prefix, visit_base, &merge, diag)
-                : store_scan(self->base, family, merge.prefix, start, visit_base, &merge, diag);
+    const enum tally_err err =
+        merge.back
+            ? store_scan_back(self->base, family, merge.prefix, visit_base, &merge, diag)
+            : store_scan(self->base, family, merge.prefix, start, visit_base, &merge, diag);
     if (err == TALLY_OK) (void)visit_items(&merge, NULL);
     return err;
 }
@@ -162,11 +159,11 @@ enum tally_err store_overlay_open(struct store *base, struct store **ret_store)
 {
     struct store_overlay *self = calloc(1, sizeof *self);
 
-    ASSERT(base == NULL || base->ops->read == store_rows_read);
+    ASSERT(base->ops->read == store_rows_read);
     if (self == NULL) return TALLY_E_NO_MEMORY;
     store_begin(&self->store, &ops);
     self->base = base;
-    self->store.last = base == NULL ? 0 : store_last(base);
+    self->store.last = store_last(base);
     *ret_store = &self->store;
     return TALLY_OK;
 }

@@ -7,8 +7,8 @@
 
 #include "store/store.h"
 
-/* `base` is a store of store_sqlite.h, which the overlay owns on success, or NULL for a store
- * that begins empty. Errors: TALLY_E_NO_MEMORY. */
+/* `base` is a store of store_sqlite.h, which the overlay owns on success. Errors:
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err store_overlay_open(struct store *base, struct store **ret_store);
 /* Forget the values that were last written before the previous call. The base must have them by
  * now. */

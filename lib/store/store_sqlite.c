@@ -22,6 +22,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/os/scratch.h"
 #include "crypto/hash.h"
 #include "store/store_internal.h"
 
@@ -36,7 +37,7 @@ enum {
 static sqlite3_vfs *system_vfs;
 static sqlite3_vfs vfs;
 
-/* The system's file follows ours in the same allocation. */
+/* The system's file follows ours in the same allocation, and then a temporary file's name. */
 static sqlite3_file *inner(sqlite3_file *file)
 {
     return file + 1;
@@ -170,9 +171,19 @@ static int open_file(sqlite3_vfs *self, const char *name, sqlite3_file *file, in
                      int *ret_flags)
 {
     (void)self;
-    if ((flags & SQLITE_OPEN_MAIN_DB) == 0)
+    if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_TEMP_DB)) == 0)
         return system_vfs->xOpen(system_vfs, name, file, flags, ret_flags);
-    inner(file)->pMethods = NULL;
+    file->pMethods = inner(file)->pMethods = NULL;
+    /* SQLite would silently choose another directory. It unlinks the file as it opens it. */
+    if (name == NULL) {
+        char *path = memset((char *)inner(file) + system_vfs->szOsFile, 0, DISK_PATH_MAX);
+        const int fd = scratch_named_file(scratch_disk_directory(), path);
+
+        if (fd < 0) return SQLITE_CANTOPEN;
+        (void)close(fd);
+        name = path;
+        flags &= ~SQLITE_OPEN_EXCLUSIVE;
+    }
     const int code = system_vfs->xOpen(system_vfs, name, inner(file), flags, ret_flags);
 
     file->pMethods = inner(file)->pMethods == NULL ? NULL : &methods;
@@ -185,7 +196,7 @@ static void register_vfs(void)
     ASSERT(system_vfs != NULL);
     vfs = *system_vfs;
     vfs.zName = "tally-checksums";
-    vfs.szOsFile += (int)sizeof(sqlite3_file);
+    vfs.szOsFile += (int)sizeof(sqlite3_file) + DISK_PATH_MAX;
     vfs.xOpen = open_file;
     (void)sqlite3_vfs_register(&vfs, 0);
 }
@@ -223,11 +234,12 @@ struct store_dialect {
 struct store_sqlite {
     struct store store;
     const struct store_dialect *dialect;
-    char *path;
+    char *path; /* "" for a temporary store */
     sqlite3 *db;
     sqlite3_stmt *statements[ROW_STATEMENTS];
     uint64_t mark; /* store_sqlite_marked() */
     struct store_alarm alarm;
+    size_t uncommitted; /* puts to a temporary store */
     bool damaged;
     bool failed; /* SQLite may have rolled the transaction back, so nothing more is done */
 };
@@ -253,6 +265,13 @@ static enum tally_err unlock_with(struct store_sqlite *self, int code, struct ta
 
     if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE) {
         err = TALLY_OK;
+    } else if (self->path[0] == '\0' && kind != SQLITE_NOMEM) {
+        const int cause = sqlite3_system_errno(self->db);
+
+        err = scratch_failed(code == SQLITE_IOERR_DATA ? "it is damaged"
+                             : cause != 0              ? strerror(cause)
+                                                       : sqlite3_errstr(code),
+                             diag);
     } else if (self->damaged || code == SQLITE_IOERR_DATA || kind == SQLITE_CORRUPT ||
                kind == SQLITE_NOTADB || kind == SQLITE_ERROR) {
         tally_diag_set(diag, "%s is damaged", self->path);
@@ -309,6 +328,8 @@ static bool column(sqlite3_stmt *statement, int position, struct bytes *ret_byte
 
 /* ---- rows ------------------------------------------------------------------------------ */
 
+enum { COMMIT_PUTS = 32768 };
+
 /* A statement without that parameter ignores it. */
 static void bind_mark(const struct store_sqlite *self, sqlite3_stmt *statement)
 {
@@ -354,6 +375,13 @@ static enum tally_err put_rows(struct store *store, const struct store_put *puts
 
     for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++)
         code = put_row(self, (int)puts[i].family, &puts[i]);
+    /* SQLite evicts clean pages first. Without commits, changed pages would fill the cache and
+     * leave no space for the pages that are only read. */
+    if (self->path[0] == '\0') self->uncommitted += puts_count;
+    if (code == SQLITE_OK && self->uncommitted >= COMMIT_PUTS) {
+        self->uncommitted = 0;
+        code = execute(self, "COMMIT; BEGIN");
+    }
     return unlock_with(self, code, diag);
 }
 
@@ -457,6 +485,13 @@ static const struct store_dialect plain = {
     .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?2)",
             [ROW_ERASE] = ERASE},
 };
+static const struct store_dialect temporary = {
+    .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+    .setup = "PRAGMA journal_mode=OFF; PRAGMA secure_delete=ON; BEGIN;"
+             "CREATE TABLE entries(key BLOB PRIMARY KEY, value BLOB) WITHOUT ROWID",
+    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?2)",
+            [ROW_ERASE] = ERASE},
+};
 static const struct store_dialect with_history = {
     .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
     .setup = WRITER "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, since INTEGER, "
@@ -552,7 +587,7 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
     self->alarm = alarm;
     self->path = strdup(path);
     self->mark = dialect == &reader ? INT64_MAX : 0;
-    if (dialect != &reader) self->store.path = self->path;
+    if (dialect != &reader && dialect != &temporary) self->store.path = self->path;
     if (self->path != NULL) {
         const int code = sqlite3_open_v2(
             path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, checksums_vfs());
@@ -578,6 +613,24 @@ enum tally_err store_sqlite_open(const char *path, struct store **ret_store,
                                  struct tally_diag *diag)
 {
     return open_as(&plain, path, (struct store_alarm){0}, ret_store, diag);
+}
+
+enum tally_err store_sqlite_open_temporary(size_t cache_size, struct store **ret_store)
+{
+    struct store *store = NULL;
+    char sql[64];
+    enum tally_err err = open_as(&temporary, "", (struct store_alarm){0}, &store, NULL);
+
+    if (err != TALLY_OK) return err;
+    struct store_sqlite *self = lock_store(store);
+
+    (void)snprintf(sql, sizeof sql, "PRAGMA cache_size=-%zu", cache_size / 1024);
+    err = unlock_with(self, execute(self, sql), NULL);
+    if (err == TALLY_OK)
+        *ret_store = store;
+    else
+        store_close(store);
+    return err;
 }
 
 enum tally_err store_sqlite_open_history(const char *path, struct store **ret_store,

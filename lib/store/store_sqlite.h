@@ -1,4 +1,4 @@
-/* store_sqlite - A store in one SQLite file, for the saved state of a replay.
+/* store_sqlite - A store in one SQLite file, for the state of a replay.
  *
  * It differs from store.h in durability. All writes, including appends, belong to one open
  * transaction, which moves to disk as it outgrows the cache. Closing the store or a crash
@@ -23,6 +23,13 @@ TALLY_NODISCARD enum tally_err store_sqlite_commit(struct store *store,
                                                    struct tally_diag *diag);
 /* Delete the store's files when it is closed. */
 void store_sqlite_discard(struct store *store);
+
+/* Open an empty store that ends with store_close() or with the process. It stays in memory up
+ * to `cache_size` bytes, and then creates an unlinked file in scratch_disk_directory(). Every
+ * failure of that file, including damage, is TALLY_E_IO. It has no store_path(). Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err store_sqlite_open_temporary(size_t cache_size,
+                                                           struct store **ret_store);
 
 /* ---- history ---- */
 

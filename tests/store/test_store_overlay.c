@@ -61,10 +61,8 @@ START_TEST(scans_merge_the_base_and_both_ages)
     folder_make(folder, sizeof folder);
     (void)snprintf(path, sizeof path, "%s/base", folder);
     ck_assert_int_eq(store_mem_open(&stores[1]), TALLY_OK);
-    if (_i == 1) {
-        ck_assert_int_eq(store_sqlite_open(path, &base, NULL), TALLY_OK);
-        put_every(5, base, stores[1]);
-    }
+    ck_assert_int_eq(store_sqlite_open(path, &base, NULL), TALLY_OK);
+    if (_i == 1) put_every(5, base, stores[1]);
     ck_assert_int_eq(store_overlay_open(base, &stores[0]), TALLY_OK);
     put_every(2, stores[0], stores[1]);
     store_overlay_age(stores[0]);

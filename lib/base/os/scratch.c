@@ -17,19 +17,24 @@ const char *scratch_directory(void)
     return path == NULL || path[0] == '\0' ? "/tmp" : path;
 }
 
-static bool name_template(char path[DISK_PATH_MAX])
+static bool name_template(const char *directory, char path[DISK_PATH_MAX])
 {
-    const int size = snprintf(path, DISK_PATH_MAX, "%s/tally.XXXXXX", scratch_directory());
+    const int size = snprintf(path, DISK_PATH_MAX, "%s/tally.XXXXXX", directory);
 
     if (size >= 0 && size < DISK_PATH_MAX) return true;
     errno = ENAMETOOLONG;
     return false;
 }
 
-int scratch_file(void)
+int scratch_named_file(const char *directory, char ret_path[DISK_PATH_MAX])
+{
+    return name_template(directory, ret_path) ? mkostemp(ret_path, O_CLOEXEC) : -1;
+}
+
+int scratch_file(const char *directory)
 {
     char path[DISK_PATH_MAX];
-    const int fd = name_template(path) ? mkostemp(path, O_CLOEXEC) : -1;
+    const int fd = scratch_named_file(directory, path);
 
     if (fd < 0 || unlink(path) == 0) return fd;
     const int cause = errno;
@@ -40,7 +45,8 @@ int scratch_file(void)
 
 enum tally_err scratch_folder(char ret_path[DISK_PATH_MAX], struct tally_diag *diag)
 {
-    if (name_template(ret_path) && mkdtemp(ret_path) != NULL) return TALLY_OK;
+    if (name_template(scratch_directory(), ret_path) && mkdtemp(ret_path) != NULL)
+        return TALLY_OK;
     return fail(diag, TALLY_E_IO,
                 "cannot create a temporary folder in '%.80s': %s; set TMPDIR to a writable "
                 "directory",

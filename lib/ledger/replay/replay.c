@@ -26,7 +26,7 @@
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 #include "ledger/state_tree/update.h"
-#include "store/store_overlay.h"
+#include "store/budget.h"
 
 /* ---- Void records ---------------------------------------------------------------------- */
 
@@ -124,7 +124,7 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
 enum tally_err replay_open(const struct replay_sink *sink, struct ledger_replay **ret_replay)
 {
     struct store *store = NULL;
-    const enum tally_err err = store_overlay_open(NULL, &store);
+    const enum tally_err err = store_sqlite_open_temporary(budget_get().write_buffers, &store);
 
     return err == TALLY_OK ? replay_open_on(sink, store, ret_replay) : err;
 }
@@ -207,7 +207,7 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
     enum tally_err err = ledger_state_tree_follow(replay->ledger, diag);
 
     if (err == TALLY_OK)
-        err = replay->kind == REPLAY_IN_MEMORY ? state_flush(replay->ledger->state, diag)
+        err = replay->kind == REPLAY_TEMPORARY ? state_flush(replay->ledger->state, diag)
                                                : ledger_write_now(replay->ledger, diag);
     arena_reset(replay->ledger->results, 0);
     replay->flushed = replay->ledger->applied.size;
@@ -240,7 +240,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     if (err != TALLY_OK) return err;
     ASSERT(strlen(genesis->event.genesis.name) < sizeof replay->name);
     memcpy(replay->name, genesis->event.genesis.name, strlen(genesis->event.genesis.name));
-    if (replay->kind == REPLAY_WITH_HISTORY) replay->ledger->tree = LEDGER_TREE_CHOSEN;
+    if (replay->kind != REPLAY_SAVED) replay->ledger->tree = LEDGER_TREE_CHOSEN;
     state_decisions_only(replay->ledger->state);
     state_observe(replay->ledger->state, replay->observer.written, replay->observer.context);
     return replay_pass_mark(replay, diag);
@@ -430,10 +430,12 @@ static bool has_tree(const struct ledger_replay *replay)
                                           : replay->ledger->mapped;
 }
 
-static enum tally_err prove_notes(const struct ledger_replay *replay,
+static enum tally_err prove_notes(struct ledger_replay *replay,
                                   const struct status_notes *notes, struct arena *arena,
                                   struct proof_extra *ret_extra, struct tally_diag *diag)
 {
+    if (replay->kind == REPLAY_TEMPORARY && replay->last == RECORD_STATE)
+        replay_keep_tree(replay);
     const struct replay_origin *origin = &replay->origin;
     const struct ledger_replay *owner = replay->kind == REPLAY_PRIVATE
                                             ? origin->hold(origin->context, origin->alarm.value)

@@ -15,7 +15,7 @@
  * - retries and blocks.
  *
  * The replay uses no clock. It keeps only the state that decisions need and the tree's
- * frontier, in memory or in a folder (saved.h). Only one thread at a time may use it. */
+ * frontier, temporarily or in a folder (saved.h). Only one thread at a time may use it. */
 #ifndef REPLAY_REPLAY_H
 #define REPLAY_REPLAY_H
 
@@ -81,7 +81,9 @@ struct replay_sink {
     uint64_t asked;
 };
 
-/* An empty replay: genesis comes first. Errors: TALLY_E_NO_MEMORY. */
+/* An empty, temporary replay: genesis comes first. State beyond the memory budget
+ * (store/budget.h) moves to unlinked files. If they fail, any later call can return TALLY_E_IO
+ * or TALLY_E_BUSY, which say nothing about the log. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err replay_open(const struct replay_sink *sink,
                                            struct ledger_replay **ret_replay);
 void replay_close(struct ledger_replay *replay); /* NULL is accepted */

@@ -15,7 +15,7 @@ struct replay_void_run {
 };
 
 enum replay_kind {
-    REPLAY_IN_MEMORY,
+    REPLAY_TEMPORARY,
     REPLAY_SAVED,
     REPLAY_WITH_HISTORY, /* saved, too */
     REPLAY_PRIVATE,
@@ -38,7 +38,7 @@ struct ledger_replay {
     uint64_t term, fault;
     uint64_t flushed; /* records at the last flush */
     uint64_t saved;   /* records at the last save */
-    uint64_t kept;    /* records at the last version of the state tree, with history */
+    uint64_t kept;    /* records at the last version of the state tree that was chosen */
     enum replay_kind kind;
     struct replay_origin origin; /* of a private replay */
     struct store *past;          /* likewise: the store under its overlay */
@@ -55,7 +55,8 @@ TALLY_NODISCARD enum tally_err replay_open_on(const struct replay_sink *sink,
 TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
                                             struct tally_diag *diag);
 /* saved.c: call this between batches. A replay with history marks its state if that is due. A
- * private one discards the writes that its store has since marked. */
+ * private one discards the writes that its store has since marked. A temporary one moves a
+ * large state tree to disk. */
 TALLY_NODISCARD enum tally_err replay_pass_mark(struct ledger_replay *replay,
                                                 struct tally_diag *diag);
 /* event.c: add one event of a batch, and evaluate the batch after its last event.

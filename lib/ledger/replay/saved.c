@@ -219,6 +219,8 @@ static enum tally_err age_if_due(struct ledger_replay *replay, struct tally_diag
 
 enum tally_err replay_pass_mark(struct ledger_replay *replay, struct tally_diag *diag)
 {
+    if (replay->kind == REPLAY_TEMPORARY)
+        return keeper_spill(replay->ledger->keeper, replay->ledger->state_tree, diag);
     if (replay->kind == REPLAY_WITH_HISTORY) return mark_if_due(replay, diag);
     return replay->kind == REPLAY_PRIVATE ? age_if_due(replay, diag) : TALLY_OK;
 }

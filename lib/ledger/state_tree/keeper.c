@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/disk.h"
+#include "base/os/scratch.h"
 #include "crypto/hash.h"
 #include "store/budget.h"
 
@@ -44,6 +45,7 @@ struct state_tree_keeper {
     char part[PATH_MAX]; /* the temporary file of keeper_park() */
     bool parked;         /* the tree reads from that file */
     bool cannot_park;
+    bool spills; /* keeper_spill() was called */
     /* Bytes for each of the current tree, its retained versions and the job's copy. */
     size_t limit;
     bool filed; /* `mark` is valid; otherwise no notes are logged */
@@ -90,6 +92,10 @@ void keeper_close(struct state_tree_keeper *keeper)
 
 void keeper_give_up(struct state_tree_keeper *keeper, struct tally_diag *diag)
 {
+    if (keeper->spills) {
+        (void)scratch_failed("it is damaged", diag);
+        return;
+    }
     break_off(keeper);
     state_tree_remove(keeper->path);
     tally_diag_set(diag, "the state tree file %s is damaged and will be rebuilt", keeper->path);
@@ -233,7 +239,8 @@ bool keeper_may_write(const struct state_tree_keeper *keeper)
     uint64_t available = 0;
 
     return !atomic_load(&keeper->closing) &&
-           (disk_available(store_path(keeper->store), &available, NULL) != TALLY_OK ||
+           (keeper->spills ||
+            disk_available(store_path(keeper->store), &available, NULL) != TALLY_OK ||
             available >= KEEPER_SPACE_LEFT);
 }
 
@@ -278,8 +285,20 @@ static void evict(struct state_tree_keeper *keeper, struct state_tree *state_tre
         keeper->parked = false;
 }
 
+enum tally_err keeper_spill(struct state_tree_keeper *keeper, struct state_tree *state_tree,
+                            struct tally_diag *diag)
+{
+    ASSERT(keeper->path[0] == '\0');
+    keeper->spills = true;
+    return state_tree_memory(state_tree).current > budget_get().state_tree
+               ? state_tree_spill(state_tree, diag)
+               : TALLY_OK;
+}
+
 void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
+    if (keeper->spills && !keeper->cannot_park)
+        keeper->cannot_park = keeper_spill(keeper, state_tree, NULL) != TALLY_OK;
     if (keeper->path[0] == '\0' || keeper->cannot_park || !is_large(keeper, state_tree)) return;
     struct file_mark mark = new_mark(keeper, state_tree);
 
@@ -297,7 +316,8 @@ void keeper_end_parking(struct state_tree_keeper *keeper)
 
 int keeper_scratch_file(const struct state_tree_keeper *keeper)
 {
-    if (keeper->path[0] == '\0') return -1;
+    if (keeper->path[0] == '\0')
+        return keeper->spills ? scratch_file(scratch_disk_directory()) : -1;
     const int fd = open(keeper->part, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
     (void)unlink(keeper->part);

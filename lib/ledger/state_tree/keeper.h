@@ -34,6 +34,12 @@ struct state_tree_keeper *keeper_open(struct store *store);
 void keeper_stop(struct state_tree_keeper *keeper);  /* cancels saves; thread-safe */
 void keeper_close(struct state_tree_keeper *keeper); /* stops it; NULL is accepted */
 
+/* For a store without a path: hold the tree within its budget by means of unlinked files, from
+ * now on. Call it again as the tree grows. Errors: those of state_tree_spill(). */
+TALLY_NODISCARD enum tally_err keeper_spill(struct state_tree_keeper *keeper,
+                                            struct state_tree *state_tree,
+                                            struct tally_diag *diag);
+
 /* At startup, restore the state tree of the last flush, which must have this root.
  * *ret_state_tree is NULL if the file and the notes do not produce it. Errors, from the store:
  * TALLY_E_CORRUPT, TALLY_E_IO. */

@@ -74,6 +74,11 @@ TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, u
 TALLY_NODISCARD enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                                                bool (*goes_on)(void *context), void *context,
                                                uint64_t *ret_size, struct tally_diag *diag);
+/* Move all nodes of the current tree from memory to an unlinked file in
+ * scratch_disk_directory(), without syncing it. The tree must have no other kind of file.
+ * Errors, which leave the tree unchanged: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err state_tree_spill(struct state_tree *state_tree,
+                                                struct tally_diag *diag);
 /* Delete PATH.new, or both files, if they exist. No save may be in progress. */
 void state_tree_cancel_rewrite(const char *path);
 void state_tree_remove(const char *path);

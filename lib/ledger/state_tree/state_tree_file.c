@@ -21,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/os/file.h"
+#include "base/os/scratch.h"
 #include "crypto/hash.h"
 #include "ledger/state_tree/state_tree_internal.h"
 
@@ -179,7 +180,7 @@ struct saver {
     bool (*goes_on)(void *context);
     void *context;
     enum tally_err err;
-    const char *path;
+    const char *path; /* NULL for an unlinked file */
     int fd;
     bool copies;     /* the file is not the one that the tree reads */
     uint64_t at;     /* file offset of the next write */
@@ -197,7 +198,8 @@ static void flush(struct saver *saver)
         !file_write_on(saver->fd, bytes_of(saver->buffer, saver->used)))
         saver->err = TALLY_E_IO;
     /* Sync each chunk, because one large sync would delay syncs of other files. */
-    if (saver->err == TALLY_OK && fdatasync(saver->fd) != 0) saver->err = TALLY_E_IO;
+    if (saver->err == TALLY_OK && saver->path != NULL && fdatasync(saver->fd) != 0)
+        saver->err = TALLY_E_IO;
     saver->used = 0;
 }
 
@@ -385,6 +387,43 @@ enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
     }
     free(saver);
     return err == TALLY_OK && rewritten ? file_sync_directory(path, diag) : err;
+}
+
+/* The file needs no trailer. Once it has tripled, the tree is copied to a new one. */
+enum tally_err state_tree_spill(struct state_tree *state_tree, struct tally_diag *diag)
+{
+    const struct state_tree_file *file = &state_tree->file;
+    struct saver *saver = calloc(1, sizeof *saver);
+
+    if (saver == NULL) return TALLY_E_NO_MEMORY;
+    struct state_tree *spilled = state_tree_open();
+
+    saver->state_tree = state_tree;
+    saver->end = UINT64_MAX;
+    saver->copies = file->fd < 0 || file->size / 3 > file->whole;
+    saver->fd = saver->copies ? scratch_file(scratch_disk_directory())
+                              : fcntl(file->fd, F_DUPFD_CLOEXEC, 0);
+    if (saver->fd >= 0) {
+        saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
+        put(saver, bytes_of(head, HEAD)); /* no node may have position 0 */
+        spilled->root = save(saver, &state_tree->root, &(struct side){.node = NULL}, 0);
+        spilled->root.node = NULL;
+        flush(saver);
+    }
+    spilled->file = (struct state_tree_file){
+        .fd = saver->fd, .size = saver->at, .whole = saver->copies ? saver->at : file->whole};
+    const enum tally_err err =
+        saver->fd >= 0 && saver->err == TALLY_OK
+            ? TALLY_OK
+            : scratch_failed(saver->err == TALLY_E_CORRUPT ? "it is damaged" : strerror(errno),
+                             diag);
+
+    if (err == TALLY_OK)
+        state_tree_replace(state_tree, spilled);
+    else
+        state_tree_close(spilled);
+    free(saver);
+    return err;
 }
 
 void state_tree_cancel_rewrite(const char *path)

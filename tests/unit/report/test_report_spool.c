@@ -78,7 +78,7 @@ START_TEST(full_disk)
     status |= setrlimit(RLIMIT_FSIZE, &before);
     ck_assert_int_eq(status, 0);
     ck_assert_int_eq(err, TALLY_E_IO);
-    ck_assert_ptr_nonnull(strstr(diag.text, "cannot write the report's temporary file in '.'"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "cannot use a temporary file in '.'"));
     spool_close(&spool);
 }
 END_TEST

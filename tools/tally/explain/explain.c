@@ -612,7 +612,8 @@ static enum tally_err replay_and_print(struct explain *explain, struct source *s
                                    : saved_audit_run(&options, state, &result, &explain->diag);
 
     if (err != TALLY_OK && result.err == TALLY_OK)
-        return output_fail(explain->output, err, &explain->diag);
+        return output_fail(explain->output, err,
+                           explain->diag.text[0] != '\0' ? &explain->diag : &result.diag);
     if (result.unread) return output_fail(explain->output, err, &result.diag);
     if (err != TALLY_OK && result.has_index)
         return output_failf(explain->output, err,

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fail.h"
 #include "base/os/scratch.h"
 
 /* Precedes the bytes of each entry. */
@@ -13,25 +12,17 @@ struct head {
     uint64_t number, size;
 };
 
-static enum tally_err failed(const char *action, int cause, struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_IO,
-                "cannot %s the report's temporary file in '%.80s': %s; set TMPDIR to a "
-                "writable directory with more free space",
-                action, scratch_directory(), strerror(cause));
-}
-
 static enum tally_err open_file(struct spool *spool, struct tally_diag *diag)
 {
-    const int fd = scratch_file();
+    const int fd = scratch_file(scratch_disk_directory());
 
-    if (fd < 0) return failed("create", errno, diag);
+    if (fd < 0) return scratch_failed(strerror(errno), diag);
     spool->file = fdopen(fd, "w+b");
     /* cppcheck-suppress resourceLeak ; the stream owns the descriptor */
     if (spool->file != NULL) return TALLY_OK;
     const int cause = errno;
     (void)close(fd);
-    return failed("create", cause, diag);
+    return scratch_failed(strerror(cause), diag);
 }
 
 enum tally_err spool_add(struct spool *spool, uint64_t number, struct bytes entry,
@@ -52,7 +43,7 @@ enum tally_err spool_add(struct spool *spool, uint64_t number, struct bytes entr
         if (err != TALLY_OK) return err;
         if (fwrite(&head, sizeof head, 1, spool->file) != 1 ||
             fwrite(entry.data, 1, entry.size, spool->file) != entry.size)
-            return failed("write", errno, diag);
+            return scratch_failed(strerror(errno), diag);
         if (entry.size > spool->entry_size_max) spool->entry_size_max = entry.size;
     }
     spool->count++;
@@ -62,13 +53,13 @@ enum tally_err spool_add(struct spool *spool, uint64_t number, struct bytes entr
 enum tally_err spool_flush(struct spool *spool, struct tally_diag *diag)
 {
     if (spool->file == NULL || fflush(spool->file) == 0) return TALLY_OK;
-    return failed("write", errno, diag);
+    return scratch_failed(strerror(errno), diag);
 }
 
 static enum tally_err each_in_file(struct spool *spool, spool_visit_fn *visit, void *context,
                                    struct tally_diag *diag)
 {
-    if (fseek(spool->file, 0, SEEK_SET) != 0) return failed("write", errno, diag);
+    if (fseek(spool->file, 0, SEEK_SET) != 0) return scratch_failed(strerror(errno), diag);
     uint8_t *data = malloc(spool->entry_size_max + 1);
     enum tally_err err = data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
@@ -78,7 +69,7 @@ static enum tally_err each_in_file(struct spool *spool, spool_visit_fn *visit, v
         if (fread(&head, sizeof head, 1, spool->file) != 1 ||
             head.size > spool->entry_size_max ||
             fread(data, 1, head.size, spool->file) != head.size)
-            err = failed("read", EIO, diag);
+            err = scratch_failed(strerror(EIO), diag);
         else
             err = visit(context, head.number, bytes_of(data, head.size));
     }

@@ -1,7 +1,7 @@
 /* spool - An append-only list of byte strings that overflows from memory into a file.
  *
  * The first SPOOL_MEMORY bytes stay in memory, so a short list needs no writable directory. The
- * rest goes to an unlinked file in $TMPDIR (default: /tmp), which only its owner can read. A
+ * rest goes to an unlinked file in scratch_disk_directory(), which only its owner can read. A
  * zeroed struct is an empty list. One thread. */
 #ifndef REPORT_SPOOL_H
 #define REPORT_SPOOL_H

@@ -138,7 +138,8 @@ enum tally_err recovery_build_audit(struct recovery_build *build, struct output 
     if (err != TALLY_OK && result.has_index)
         return output_failf(output, err, "record %llu of the snapshot: %s",
                             (unsigned long long)result.index, result.diag.text);
-    if (result.err != TALLY_OK) return output_fail(output, err, &result.diag);
+    if (result.err != TALLY_OK || result.diag.text[0] != '\0')
+        return output_fail(output, err, &result.diag);
     build->size = result.size;
     build->root = result.root;
     if (err == TALLY_OK) err = complete_config(build, &build->diag);

@@ -215,9 +215,8 @@ static enum tally_err audit(struct cli *cli, struct source *source, struct seen 
     enum tally_err err = state == NULL ? audit_run(&options, &result)
                                        : audit_saved(&options, state, seen, &result);
 
-    if (err != TALLY_OK && result.err == TALLY_OK)
-        return cli_fail(cli, err, state == NULL ? NULL : &result.diag);
-    if (result.unread) return cli_fail(cli, err, &result.diag);
+    if (err != TALLY_OK && (result.err == TALLY_OK || result.unread))
+        return cli_fail(cli, err, &result.diag);
     if (err == TALLY_OK && seen->has_documents) {
         inventory_finish(&seen->inventory);
         err = reconcile_check(cli->output, &seen->inventory, &store, &seen->comparison);

@@ -243,8 +243,9 @@ static enum tally_err take_authorities(struct recover *recover)
 
 /* ---- the copies of the log ------------------------------------------------------------- */
 
-/* The signatures of events are left to the audit of the copy that is taken. */
-static void open_copy(struct cli *cli, bool replays, struct copy *copy)
+/* The signatures of events are left to the audit of the copy that is taken. A fault of the
+ * copy is stored in it. Only a failure of this machine, such as a full disk, is returned. */
+static enum tally_err open_copy(struct cli *cli, bool replays, struct copy *copy)
 {
     const struct audit_options audit = {.output = cli->output,
                                         .source = &copy->source,
@@ -255,12 +256,15 @@ static void open_copy(struct cli *cli, bool replays, struct copy *copy)
     copy->source = (struct source){.asked = SOURCE_EARLIER, .latest = true};
     copy->err = options_open_source(cli, source_open_directory, copy->directory, &copy->source);
     copy->size = copy->source.checkpoint.checkpoint.size;
-    if (copy->err == TALLY_OK && replays && audit_run(&audit, &result) != TALLY_OK)
-        copy->err = cli_fail(cli, result.err == TALLY_OK ? TALLY_E_NO_MEMORY : result.err,
-                             &result.diag);
+    const enum tally_err err =
+        copy->err == TALLY_OK && replays ? audit_run(&audit, &result) : TALLY_OK;
+
+    if (err != TALLY_OK) copy->err = cli_fail(cli, err, &result.diag);
+    if (err != TALLY_OK && result.err == TALLY_OK) return err;
     if (copy->err != TALLY_OK)
         cli_note(cli, "warning: the copy '%s' fails verification with the error above",
                  copy->directory);
+    return TALLY_OK;
 }
 
 /* Only a copy whose checkpoint matches a prefix of the taken log has no further records. */
@@ -313,7 +317,7 @@ static enum tally_err take_longest(struct recover *recover)
     for (struct copy *copy = copies; copy < copies + count; copy++) {
         if (count == 1 || !text_part(&list, copy->directory, DISK_PATH_MAX))
             (void)snprintf(copy->directory, DISK_PATH_MAX, "%s", list);
-        open_copy(cli, count > 1, copy);
+        if (open_copy(cli, count > 1, copy) != TALLY_OK) return copy->err;
         if (copy->err == TALLY_OK && (taken == NULL || copy->size > taken->size)) taken = copy;
     }
     if (taken == NULL) return copies[0].err;

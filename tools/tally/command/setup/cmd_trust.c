@@ -101,7 +101,6 @@ static enum tally_err replay(struct cli *cli, struct source *source, struct rene
     renewal->root = result.root;
     renewal->size = result.size;
     if (err == TALLY_OK) return TALLY_OK;
-    if (result.err == TALLY_OK) return cli_fail(cli, err, NULL);
     if (!result.has_index) return cli_fail(cli, err, &result.diag);
     return cli_failf(cli, err, "record %llu: %s", (unsigned long long)result.index,
                      result.diag.text);

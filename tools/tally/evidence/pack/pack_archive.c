@@ -150,7 +150,8 @@ static enum tally_err put_end(const struct archive *archive, struct bytes centra
 enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *ret_size,
                                   struct tally_diag *diag)
 {
-    struct archive archive = {.directory = directory, .fd = scratch_file(), .diag = diag};
+    struct archive archive = {
+        .directory = directory, .fd = scratch_file(scratch_directory()), .diag = diag};
     char *central = NULL, path[PATH_SIZE];
     size_t size = 0;
 

@@ -398,15 +398,14 @@ static enum tally_err fault_at(struct audit *audit, enum tally_err err, uint64_t
     return note_fault(audit, err, true, index, diag);
 }
 
-/* A failure of the state folder is not a fault of the log. */
+/* A failure of the state's files is not a fault of the log. */
 static enum tally_err replay_failure(struct audit *audit, enum tally_err err,
                                      const struct tally_diag *diag)
 {
     const bool local = err == TALLY_E_IO || err == TALLY_E_CORRUPT || err == TALLY_E_BUSY ||
                        err == TALLY_E_NO_MEMORY;
 
-    if (audit->options->state == NULL || !local)
-        return fault_at(audit, err, replay_fault_index(audit->replay), diag);
+    if (!local) return fault_at(audit, err, replay_fault_index(audit->replay), diag);
     if (audit->result->err == TALLY_OK) audit->result->diag = *diag;
     audit->damaged = err == TALLY_E_CORRUPT;
     return err;

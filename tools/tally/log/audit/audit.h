@@ -3,7 +3,7 @@
  * The log is read in windows of pages, which pass through a three-stage pipeline: decoding and
  * hashing (all cores), replay in order (lib/ledger/replay/replay.h, one thread), and signature
  * verification (all cores). One window is replayed while the next is decoded and the previous
- * one is verified, so memory use is three windows plus the ledger state.
+ * one is verified, so memory use is three windows plus the replay's caches.
  *
  * The audit reports the fault with the smallest record index. The records before it have been
  * checked; those after it have not. Each struct serves one audit at a time. */
@@ -43,7 +43,7 @@ struct audit_options {
     const struct audit_sink *sink; /* optional */
     uint64_t until;                /* stop after checking record until - 1; 0: check all */
     /* Optional. The folder from which audit_open() resumes and to which audit_save() saves. The
-     * source must be a directory, and open. Memory then does not grow with the log. */
+     * source must be a directory, and open. Without it, the state is temporary. */
     const char *state;
     bool history; /* that state has a history (replay_open_history()) */
     /* If not 0, audit_continue() returns at the first StateRoot after this many more records,
@@ -77,8 +77,9 @@ struct audit_result {
     struct tally_diag diag; /* the expected content, or the file concerned */
 };
 
-/* Runs the audit. TALLY_E_NO_MEMORY and errors from the sink are returned without a fault in
- * *ret_result. Otherwise the return value equals ret_result->err:
+/* Runs the audit. TALLY_E_NO_MEMORY, errors from the sink and failures of temporary files are
+ * returned without a fault in *ret_result, whose `diag` describes the last kind and is empty
+ * for the sink's. Otherwise the return value equals ret_result->err:
  *   TALLY_OK              the log is valid
  *   TALLY_E_MALFORMED     a record or event is not canonical, or a bundle or tile is incomplete
  *   TALLY_E_PROOF         the records, tiles and checkpoint are inconsistent

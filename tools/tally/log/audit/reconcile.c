@@ -2,13 +2,18 @@
 
 #include <jansson.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "client/build/erase.h"
 #include "client/documents/documents_client.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
+#include "store/budget.h"
+
+#define UNLIMITED ((size_t)1 << 40) /* bytes */
 
 static const char *const words[STORED_STATES] = {"intact",      "erased",      "withheld",
                                                  "missing",     "damaged",     "unreadable",
@@ -31,10 +36,16 @@ enum tally_err reconcile_read_log(struct output *output, struct source *source,
     const struct audit_options options = {
         .output = output, .source = source, .threads = threads, .sink = &sink};
     struct audit_result result;
+    const struct budget budget = budget_get();
+
+    /* A scheduled backup on a read-only root must not begin to fail as the log grows. */
+    if (access(scratch_disk_directory(), W_OK) != 0)
+        budget_set((struct budget){
+            .total = UNLIMITED, .write_buffers = UNLIMITED, .state_tree = UNLIMITED});
     const enum tally_err err = audit_run(&options, &result);
 
-    if (err != TALLY_OK)
-        return output_fail(output, err, result.err == TALLY_OK ? NULL : &result.diag);
+    budget_set(budget);
+    if (err != TALLY_OK) return output_fail(output, err, &result.diag);
     inventory_finish(inventory);
     inventory->current = source_is_current(source);
     *ret_ledger_id = result.ledger_id;

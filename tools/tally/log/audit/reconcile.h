@@ -10,7 +10,8 @@
 struct json_t;
 
 /* Audits the log and fills a zeroed inventory, which the caller closes even after an error.
- * Errors: those of audit_run(). */
+ * Without a writable temporary directory it lifts the memory budget meanwhile, so no other
+ * thread may use that. Errors: those of audit_run(). */
 TALLY_NODISCARD enum tally_err reconcile_read_log(struct output *output, struct source *source,
                                                   uint32_t threads, struct inventory *inventory,
                                                   struct tally_hash *ret_ledger_id);

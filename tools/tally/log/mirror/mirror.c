@@ -44,12 +44,15 @@ static enum tally_err make_directory(const struct mirror_options *options,
                    ? file_sync_directory(ret_path, diag)
                    : TALLY_OK;
     }
-    (void)snprintf(ret_path, DISK_PATH_MAX, "%s/" TEMPORARY "XXXXXX", scratch_directory());
+    mirror_sweep();
+    (void)snprintf(ret_path, DISK_PATH_MAX, "%s/" TEMPORARY "XXXXXX", scratch_disk_directory());
     if (mkdtemp(ret_path) != NULL) return TALLY_OK;
+    const int cause = errno;
+
     return fail(diag, TALLY_E_IO,
                 "cannot create a folder for a copy of the log in '%.80s': %s; set TMPDIR to "
                 "a writable directory",
-                scratch_directory(), strerror(errno));
+                scratch_disk_directory(), strerror(cause));
 }
 
 enum tally_err mirror_open(const struct mirror_options *options, struct mirror **ret_mirror,
@@ -108,7 +111,7 @@ struct tile_folder *mirror_folder(const struct mirror *mirror)
 /* A folder is empty until its process has locked it, so an empty one may be in use. */
 void mirror_sweep(void)
 {
-    DIR *open_folder = opendir(scratch_directory());
+    DIR *open_folder = opendir(scratch_disk_directory());
     const struct dirent *entry;
 
     while (open_folder != NULL && (entry = readdir(open_folder)) != NULL) {
@@ -116,7 +119,7 @@ void mirror_sweep(void)
         struct stat status;
 
         if (!text_begins(entry->d_name, TEMPORARY) ||
-            snprintf(path, sizeof path, "%s/%s", scratch_directory(), entry->d_name) >=
+            snprintf(path, sizeof path, "%s/%s", scratch_disk_directory(), entry->d_name) >=
                 (int)sizeof path)
             continue;
         const int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

@@ -104,7 +104,6 @@ static enum tally_err update_mirror(const struct api *api, struct report *report
     if (renew || mirror == NULL) {
         mirror_close(mirror);
         mirror = NULL;
-        mirror_sweep();
         err = mirror_open(&options, &mirror, &report->refusal);
     }
     (void)pthread_mutex_unlock(&packs_lock);
