@@ -3,12 +3,14 @@
  * The state has no index from an input to its users, because findings are never propagated. So
  * every version's provenance is read, and input_reach_find() decides whether it uses the input.
  * The registrations and contents are copied first, since two scans cost far less than several
- * lookups for each version. A path is rebuilt only for the users that are shown. */
+ * lookups for each version, unless they exceed the memory budget. A path is rebuilt only for
+ * the users that are shown. */
 #include "report/impact.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
@@ -18,6 +20,7 @@
 #include "ledger/views/place.h"
 #include "report/report.h"
 #include "status/serving_list.h"
+#include "store/budget.h"
 
 /* ---- where the users serve, and their answers -------------------------------------------- */
 
@@ -237,29 +240,31 @@ struct impact_entry {
 static bool copy_entry(void *context, struct bytes key, struct bytes value)
 {
     struct impact *impact = context;
-    const struct impact_entry entry = {arena_copy(impact->arena, key),
-                                       arena_copy(impact->arena, value)};
+    const struct impact_entry entry = {arena_copy(impact->copies, key),
+                                       arena_copy(impact->copies, value)};
 
     impact->copied =
         entry.key.data == NULL || entry.value.data == NULL
             ? NULL
-            : arena_grow(impact->arena, impact->copied, impact->copied_count, sizeof entry);
+            : arena_grow(impact->copies, impact->copied, impact->copied_count, sizeof entry);
     if (impact->copied != NULL) impact->copied[impact->copied_count] = entry;
     impact->copied_count++;
-    return impact->copied != NULL;
+    if (impact->copied != NULL && arena_used(impact->copies) <= budget_get().write_buffers)
+        return true;
+    arena_close(impact->copies);
+    impact->copies = NULL;
+    return false;
 }
 
 static const char copied_tags[] = {'O', 'W'}; /* ascending: registration.h, content.h */
 
 static enum tally_err copy_entries(struct impact *impact)
 {
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = arena_open(0, &impact->copies);
 
-    for (size_t i = 0; i < sizeof copied_tags && err == TALLY_OK; i++) {
+    for (size_t i = 0; i < sizeof copied_tags && err == TALLY_OK && impact->copies != NULL; i++)
         err = replay_scan(impact->query.replay, bytes_of(&copied_tags[i], 1), copy_entry,
                           impact, impact->query.diag);
-        if (impact->copied_count > 0 && impact->copied == NULL) err = TALLY_E_NO_MEMORY;
-    }
     return err;
 }
 
@@ -276,7 +281,7 @@ static enum tally_err get_entry(void *context, const struct entry_key *key, stru
     const struct impact *impact = context;
     const struct impact_entry wanted = {.key = bytes_of(key->data, key->size)}, *found = NULL;
 
-    if (key->family != ENTRY_STATE ||
+    if (impact->copies == NULL || key->family != ENTRY_STATE ||
         memchr(copied_tags, key->data[0], sizeof copied_tags) == NULL) {
         const struct entries *all = replay_entries(impact->query.replay, diag);
 
@@ -319,10 +324,31 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
-    if (ARENA_APPEND(impact->arena, impact->users, impact->count, user) != TALLY_OK)
-        return TALLY_E_NO_MEMORY;
+    impact->users[impact->count++] = user;
     impact->serving_count += user.serving;
     return TALLY_OK;
+}
+
+struct candidates {
+    struct impact *impact;
+    size_t count, capacity; /* of impact->users, which holds them until they are examined */
+    bool no_memory;
+};
+
+static bool add_candidate(void *context, struct bytes key, struct bytes value)
+{
+    struct candidates *list = context;
+    struct impact *impact = list->impact;
+    const char *subject =
+        (const char *)arena_copy(impact->arena, bytes_of(key.data + 1, key.size - 1)).data;
+
+    (void)value;
+    list->no_memory =
+        subject == NULL || !ARRAY_RESERVE(impact->users, list->capacity, list->count + 1);
+    if (!list->no_memory && event_subject_kind(subject, NULL) == SUBJECT_VERSION &&
+        strcmp(subject, impact->query.subject) != 0)
+        impact->users[list->count++].version = subject;
+    return !list->no_memory;
 }
 
 static int compare_users(const void *a, const void *b)
@@ -358,13 +384,14 @@ enum tally_err impact_open(const struct impact_query *query, struct impact *ret_
     impact->reach.ran_code = has_run_code;
     impact->reach.context = query->ran_code;
     if (err == TALLY_OK) err = read_places(impact);
-    for (uint32_t i = 0; i < impact->copied_count && err == TALLY_OK; i++) {
-        const char *key = (const char *)impact->copied[i].key.data; /* the copy has a NUL */
+    struct candidates list = {.impact = impact};
 
-        if (key[0] == 'O' && event_subject_kind(key + 1, NULL) == SUBJECT_VERSION &&
-            strcmp(key + 1, query->subject) != 0)
-            err = add_if_user(impact, key + 1);
-    }
+    if (err == TALLY_OK)
+        err = replay_scan(query->replay, text_bytes("Omodel/"), add_candidate, &list,
+                          query->diag);
+    if (list.no_memory) err = TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < list.count && err == TALLY_OK; i++)
+        err = add_if_user(impact, impact->users[i].version);
     if (err == TALLY_OK && impact->count > 1)
         qsort(impact->users, impact->count, sizeof *impact->users, compare_users);
     return err;
@@ -374,7 +401,9 @@ void impact_close(struct impact *impact)
 {
     json_decref(impact->places);
     arena_close(impact->entries.arena);
+    arena_close(impact->copies);
     arena_close(impact->arena);
+    free(impact->users);
     *impact = (struct impact){.count = 0};
 }
 

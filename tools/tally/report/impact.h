@@ -5,8 +5,8 @@
  * it reads each version's provenance, as an answer does, and looks there for the subject or its
  * content. Test data, and the newest base of a movable identifier, are not inputs.
  *
- * Time and memory grow with the number of registrations, not with the size of the log. Errors
- * are those of the replay's entries, with a text in `diag`. One thread. */
+ * Time grows with the number of registrations, and memory holds the name of every version.
+ * Errors are those of the replay's entries, with a text in `diag`. One thread. */
 #ifndef REPORT_IMPACT_H
 #define REPORT_IMPACT_H
 
@@ -37,6 +37,7 @@ struct impact {
     /* The rest belongs to impact.c. */
     struct arena *arena;    /* lives as long as the impact */
     struct entries entries; /* its arena is reset by impact_provenance() */
+    struct arena *copies;   /* of `copied`; NULL if the entries did not fit */
     struct impact_entry *copied;
     uint32_t copied_count;
     struct input_reach reach;

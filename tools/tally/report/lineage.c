@@ -1,14 +1,6 @@
 #include "report/lineage.h"
 
-#include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
-
-const char *lineage_subject_of(const lineage_subjects *subjects, const struct event_ref *ref)
-{
-    const char **subject = MAP_GET(subjects, OUT_HEX(ref->event_hash.bytes));
-
-    return subject == NULL ? NULL : *subject;
-}
 
 /* Returns whether a reference of this kind names an origin of a run or version. */
 static bool is_origin(enum event_rel rel)
@@ -25,7 +17,7 @@ void lineage_need_references(struct needs *needs, const struct event *event, nee
             needs_event(needs, &event->refs[i].event_hash, visit, context);
 }
 
-enum tally_err lineage_each_origin(struct report *report, const lineage_subjects *subjects,
+enum tally_err lineage_each_origin(struct report *report, lineage_resolve *resolve,
                                    const struct event *event,
                                    enum tally_err (*each)(struct report *report,
                                                           const char *origin))
@@ -34,9 +26,11 @@ enum tally_err lineage_each_origin(struct report *report, const lineage_subjects
     enum tally_err err = TALLY_OK;
 
     for (uint32_t r = 0; r < event->refs_count && err == TALLY_OK; r++) {
-        const char *subject = lineage_subject_of(subjects, &event->refs[r]);
+        const char *subject = NULL;
 
-        if (subject != NULL && is_origin(event->refs[r].rel)) err = each(report, subject);
+        if (resolve != NULL && is_origin(event->refs[r].rel))
+            err = resolve(report, &event->refs[r], &subject);
+        if (err == TALLY_OK && subject != NULL) err = each(report, subject);
     }
     if (event->type == EVENT_DATASET_REGISTERED)
         for (uint32_t i = 0; i < event->derived_from.count && err == TALLY_OK; i++)

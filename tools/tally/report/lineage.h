@@ -6,16 +6,15 @@
 #include "report/needs.h"
 #include "report/report.h"
 
-/* Event hash in hexadecimal -> the event's subject. */
-typedef MAP_OF(const char *) lineage_subjects;
-/* Returns the subject of the event that a reference names, or NULL if it is not known. */
-const char *lineage_subject_of(const lineage_subjects *subjects, const struct event_ref *ref);
+/* Finds the subject of the event that a reference names, or NULL if it is not known. */
+typedef enum tally_err lineage_resolve(struct report *report, const struct event_ref *ref,
+                                       const char **ret_subject);
 
-/* Calls `each` for every origin that a run, a data set or a version names. Errors: those of
- * `each`. */
-TALLY_NODISCARD enum tally_err lineage_each_origin(
-    struct report *report, const lineage_subjects *subjects, const struct event *event,
-    enum tally_err (*each)(struct report *report, const char *origin));
+/* Calls `each` for every origin that a run, a data set or a version names. Without `resolve`,
+ * it skips the references. Errors: those of both functions. */
+TALLY_NODISCARD enum tally_err
+lineage_each_origin(struct report *report, lineage_resolve *resolve, const struct event *event,
+                    enum tally_err (*each)(struct report *report, const char *origin));
 /* Selects the events that a run or version refers to as origins, as needs_event() does. */
 void lineage_need_references(struct needs *needs, const struct event *event, needs_visit *visit,
                              void *context);

@@ -110,6 +110,9 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     if (report->recoveries == NULL || report->keys == NULL ||
         arena_open(0, &report->arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    for (int i = 0; i < REPORT_SCOPES; i++)
+        report->scopes[i] =
+            (struct report_scope){.table = &report->table, .section = TABLE_SCOPES + i};
     report->incidents.arena = report->arena;
     if (kind == NULL || kind->state_size == 0) return TALLY_OK;
     report->state = arena_zalloc(report->arena, 1, kind->state_size);
@@ -126,6 +129,7 @@ void report_close(struct report *report)
     arena_close(report->documents.scratch);
     spool_close(&report->rows);
     spool_close(&report->kept);
+    table_close(&report->table);
     arena_close(report->arena);
 }
 

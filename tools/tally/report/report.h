@@ -22,6 +22,7 @@
 #include "ledger/views/naming.h"
 #include "output/output.h"
 #include "report/spool.h"
+#include "report/table.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
 
@@ -56,8 +57,9 @@ void report_documents_complete(struct report_documents *documents, struct json_t
 /* The filter of --model or --environment (report_scope.c). */
 struct report_scope {
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* model/m, environment/e; "": everything */
-    MAP_OF(bool)
-    known; /* its events and roots in hexadecimal, endpoints, requests, incidents */
+    struct table *table;                  /* the report's */
+    /* In it: its events and roots in hexadecimal, endpoints, requests and incidents. */
+    int section;
     /* The versions of a model, and the environments and endpoints in which it has appeared,
      * each with the first record that did so. */
     MAP_OF(uint64_t) uses;
@@ -109,6 +111,7 @@ struct report {
     uint64_t clock_ms;              /* wall time when the report was opened */
     void *state;                    /* in the arena; the kind's own */
     struct spool kept;              /* leaves, numbered by their index */
+    struct table table;             /* the passes and the printing check it */
     struct report_policy *policies; /* that were published, the newest first */
     struct json_t *keys;            /* key id -> owner */
     struct json_t *recoveries;      /* see log/recoveries.h */
@@ -226,6 +229,8 @@ TALLY_NODISCARD enum tally_err report_scope_add_incidents(struct report *report)
 bool report_filters_by_model(const struct report *report);
 /* Select the records that belong to the scopes, in a set that is still empty. */
 void report_scope_needs(struct report *report, struct needs *needs);
+/* Return whether a scope has learnt this subject, or this hash in hexadecimal. */
+bool report_scope_knows(const struct report_scope *scope, const char *text);
 bool report_has_scope(const struct report *report);
 /* Return whether a row is inside the scopes and the interval, after the last record. */
 bool report_scope_has(const struct report *report, const struct json_t *row);

@@ -41,10 +41,8 @@ struct members {
 /* report->state, also of a pack. */
 struct bundle {
     struct members members;
-    lineage_subjects subject_of; /* of the kept events */
-    text_set strings;            /* those subjects, each stored once */
-    struct tally_hash root;      /* of the version; zeros until it is registered */
-    report_item_fn *visit;       /* during report_bundle_each() */
+    struct tally_hash root; /* of the version; zeros until it is registered */
+    report_item_fn *visit;  /* during report_bundle_each() */
 };
 
 /* Returns NULL without memory. */
@@ -201,15 +199,24 @@ static bool is_input(const struct event *event)
            event->type == EVENT_VERSION_REGISTERED;
 }
 
-/* Does it name an event about the version? */
-static bool refers(const struct report *report, const struct event *event)
+/* Returns the subject of the kept event that a reference names, as table_get() does. */
+static const char *subject_of(struct report *report, const struct event_ref *ref)
 {
-    const struct bundle *bundle = report->state;
+    return table_get(&report->table, TABLE_SUBJECTS, OUT_HEX(ref->event_hash.bytes), 0);
+}
 
+static enum tally_err resolve(struct report *report, const struct event_ref *ref,
+                              const char **ret_subject)
+{
+    *ret_subject = subject_of(report, ref);
+    return TALLY_OK;
+}
+
+/* Does it name an event about the version? */
+static bool refers(struct report *report, const struct event *event)
+{
     for (uint32_t i = 0; i < event->refs_count; i++)
-        if (text_same(lineage_subject_of(&bundle->subject_of, &event->refs[i]),
-                      report->subject))
-            return true;
+        if (text_same(subject_of(report, &event->refs[i]), report->subject)) return true;
     return false;
 }
 
@@ -306,13 +313,9 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
     }
     if (err != TALLY_OK) return err;
     /* The model is always in the bundle, so a reference to one of its events adds nothing. */
-    if (strcmp(event->subject, model) == 0) return report_keep(report, item);
-    const bool *shared = MAP_PUT(report->arena, &bundle->strings, event->subject);
-    const char **subject =
-        MAP_PUT(report->arena, &bundle->subject_of, OUT_HEX(event->hash.bytes));
-
-    if (shared == NULL || subject == NULL) return TALLY_E_NO_MEMORY;
-    *subject = map_key(shared);
+    if (strcmp(event->subject, model) != 0)
+        table_put(&report->table, TABLE_SUBJECTS, OUT_HEX(event->hash.bytes), 0,
+                  event->subject);
     return report_keep(report, item);
 }
 
@@ -382,7 +385,7 @@ static enum tally_err find_origins(struct report *report, const struct replay_it
 
     /* An event that only refers to the version does not add its own origins. */
     return made && MAP_GET(&bundle->members.subjects, item->event.subject) != NULL
-               ? lineage_each_origin(report, &bundle->subject_of, &item->event, add_origin)
+               ? lineage_each_origin(report, resolve, &item->event, add_origin)
                : TALLY_OK;
 }
 
@@ -400,7 +403,7 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
     if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
         return TALLY_OK;
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
-        const char *subject = lineage_subject_of(&bundle->subject_of, &item->event.refs[i]);
+        const char *subject = subject_of(report, &item->event.refs[i]);
 
         if (item->event.refs[i].rel == REL_TESTED_ON && subject != NULL)
             err = add_subject(&bundle->members, subject);
@@ -587,12 +590,11 @@ static void follow_member(void *context, const struct replay_item *item)
 
 static void follow_origins(void *context, const struct replay_item *item)
 {
-    static const lineage_subjects none; /* the references are followed by their hashes */
     struct search *search = context;
 
     lineage_need_references(search->needs, &item->event, push_subject, search);
     (void)needs_ok(search->needs,
-                   lineage_each_origin(search->report, &none, &item->event, push_origin));
+                   lineage_each_origin(search->report, NULL, &item->event, push_origin));
 }
 
 /* Most records of a subject lead nowhere, and are not read here. */

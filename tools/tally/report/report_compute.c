@@ -9,43 +9,43 @@ enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */
 
 /* One row. */
 struct sum {
-    const char *base;
     uint64_t completed, failed, energy_wh, duration_ms;
     double flop;
     uint64_t ratio_ppm; /* of the newest assessment that states one; or 0 */
 };
 
+/* TABLE_BASES has the base of each base and version, by subject and by event hash. TABLE_RUNS
+ * has the distinct bases of each run, numbered from 0. */
 struct compute {
-    MAP_OF(const char *) bases; /* of each base and version, by subject and by event hash */
-    MAP_OF(struct names) runs;  /* the bases of each run */
-    MAP_OF(struct sum) sums;    /* by "model base" */
+    MAP_OF(struct sum) sums; /* by "model base" */
 };
 
 static enum tally_err note_base(struct report *report, const struct event *event,
                                 const char *base)
 {
-    struct compute *compute = report->state;
-    const char **by_hash = MAP_PUT(report->arena, &compute->bases, OUT_HEX(event->hash.bytes));
-    const char **by_subject = MAP_PUT(report->arena, &compute->bases, event->subject);
-
-    if (by_hash == NULL || by_subject == NULL) return TALLY_E_NO_MEMORY;
-    *by_hash = *by_subject = arena_strdup(report->arena, base);
-    return *by_hash == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    table_put(&report->table, TABLE_BASES, OUT_HEX(event->hash.bytes), 0, base);
+    table_put(&report->table, TABLE_BASES, event->subject, 0, base);
+    return TALLY_OK;
 }
 
 static enum tally_err run_started(struct report *report, const struct event *event)
 {
-    struct compute *compute = report->state;
-    struct names *bases = MAP_PUT(report->arena, &compute->runs, event->subject);
-    enum tally_err err = bases == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct table *table = &report->table;
 
-    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
-        const char **base = MAP_GET(&compute->bases, OUT_HEX(event->refs[i].event_hash.bytes));
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        const char *found =
+            table_get(table, TABLE_BASES, OUT_HEX(event->refs[i].event_hash.bytes), 0);
+        char base[LIMIT_SUBJECT_SIZE + 1];
+        uint64_t number = 0;
 
-        if (base != NULL && event->refs[i].rel == REL_BASE)
-            err = names_add(report->arena, bases, *base);
+        if (found == NULL || event->refs[i].rel != REL_BASE) continue;
+        (void)snprintf(base, sizeof base, "%s", found);
+        while ((found = table_get(table, TABLE_RUNS, event->subject, number)) != NULL &&
+               strcmp(found, base) != 0)
+            number++;
+        table_put(table, TABLE_RUNS, event->subject, number, base);
     }
-    return err;
+    return TALLY_OK;
 }
 
 /* Returns the sum for a base and the model of a run or a version; NULL without memory. */
@@ -55,10 +55,7 @@ static struct sum *sum_of(struct report *report, const char *subject, const char
     char model[LIMIT_SUBJECT_SIZE + 1], key[2 * sizeof model];
 
     (void)snprintf(key, sizeof key, "%s %s", report_model_of(subject, model), base);
-    struct sum *sum = MAP_PUT(report->arena, &compute->sums, key);
-
-    if (sum != NULL) sum->base = base;
-    return sum;
+    return MAP_PUT(report->arena, &compute->sums, key);
 }
 
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
@@ -75,11 +72,11 @@ static double decimal_of(const json_t *decimal)
 static enum tally_err run_ended(struct report *report, const struct event *event,
                                 const json_t *effort)
 {
-    const struct compute *compute = report->state;
-    const struct names *bases = MAP_GET(&compute->runs, event->subject);
+    const char *base;
 
-    for (uint32_t i = 0; bases != NULL && i < bases->count; i++) {
-        struct sum *sum = sum_of(report, event->subject, bases->items[i]);
+    for (uint64_t i = 0;
+         (base = table_get(&report->table, TABLE_RUNS, event->subject, i)) != NULL; i++) {
+        struct sum *sum = sum_of(report, event->subject, base);
 
         if (sum == NULL) return TALLY_E_NO_MEMORY;
         sum->completed += event->type == EVENT_RUN_COMPLETED;
@@ -94,12 +91,11 @@ static enum tally_err run_ended(struct report *report, const struct event *event
 static enum tally_err assessed(struct report *report, const char *version,
                                const json_t *payload)
 {
-    const struct compute *compute = report->state;
-    const char **base = MAP_GET(&compute->bases, version);
+    const char *base = table_get(&report->table, TABLE_BASES, version, 0);
     const uint64_t ratio_ppm = report_number(json_object_get(payload, "cumulative_ratio_ppm"));
 
     if (base == NULL || ratio_ppm == 0) return TALLY_OK;
-    struct sum *sum = sum_of(report, version, *base);
+    struct sum *sum = sum_of(report, version, base);
 
     if (sum == NULL) return TALLY_E_NO_MEMORY;
     sum->ratio_ppm = ratio_ppm;
@@ -139,7 +135,7 @@ static enum tally_err compute_end(struct report *report)
             report,
             json_pack(
                 "{s:s%, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "model", key, strcspn(key, " "),
-                "base", sum->base, "runs_completed", out_json_number(sum->completed),
+                "base", strchr(key, ' ') + 1, "runs_completed", out_json_number(sum->completed),
                 "runs_failed", out_json_number(sum->failed), "compute_flop",
                 json_sprintf("%.6g", sum->flop), "energy_wh", out_json_number(sum->energy_wh),
                 "duration_ms", out_json_number(sum->duration_ms), "stated_cumulative_ratio_ppm",

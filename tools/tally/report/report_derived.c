@@ -89,30 +89,25 @@ static enum tally_err note_origin(struct report *report, const char *origin)
                : err;
 }
 
+static enum tally_err resolve(struct report *report, const struct event_ref *ref,
+                              const char **ret_subject)
+{
+    return registered_path_get(report_entries(report), &ref->event_hash, ret_subject);
+}
+
 /* Lists the origins that the registration names and that lead to the subject. If there are
  * none, the first step of the path takes their place. */
 static enum tally_err add_origins(struct report *report, const struct replay_item *item,
                                   const json_t *path, json_t *origins)
 {
     struct derived *derived = report->state;
-    struct entries entries = *report_entries(report);
-    lineage_subjects subjects = {0};
-    enum tally_err err = TALLY_OK;
 
     arena_reset(derived->of_row, 0);
-    entries.arena = derived->of_row;
     derived->origins = (struct names){.count = 0};
-    for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
-        const struct tally_hash *hash = &item->event.refs[i].event_hash;
-        const char **subject = MAP_PUT(entries.arena, &subjects, OUT_HEX(hash->bytes));
+    enum tally_err err = lineage_each_origin(report, resolve, &item->event, note_origin);
 
-        err =
-            subject == NULL ? TALLY_E_NO_MEMORY : registered_path_get(&entries, hash, subject);
-    }
-    if (err == TALLY_OK)
-        err = lineage_each_origin(report, &subjects, &item->event, note_origin);
     if (err == TALLY_OK && derived->origins.count == 0)
-        err = names_add(entries.arena, &derived->origins,
+        err = names_add(derived->of_row, &derived->origins,
                         out_text_in(json_array_get(path, 0), "to"));
     for (uint32_t i = 0; i < derived->origins.count && err == TALLY_OK; i++)
         if (json_array_append_new(origins, json_string(derived->origins.items[i])) != 0)

@@ -23,9 +23,9 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     if (err == TALLY_OK) err = report_documents_learn(&report->documents, item);
     report->last_ms = item->record.time_ms;
     if (report_inside(report, item->record.time_ms)) report->inside++;
-    return err == TALLY_OK && is_for_kind(report->kind, item)
-               ? report->kind->record(report, item)
-               : err;
+    if (err == TALLY_OK && is_for_kind(report->kind, item))
+        err = report->kind->record(report, item);
+    return table_check(&report->table, err, &report->refusal);
 }
 
 static enum tally_err take_state(void *context, struct ledger_replay *replay)
@@ -33,9 +33,10 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     struct report *report = context;
 
     report->replay = replay;
-    const enum tally_err err = report_scope_add_incidents(report);
+    enum tally_err err = report_scope_add_incidents(report);
 
-    return err != TALLY_OK || report->kind->state == NULL ? err : report->kind->state(report);
+    if (err == TALLY_OK && report->kind->state != NULL) err = report->kind->state(report);
+    return table_check(&report->table, err, &report->refusal);
 }
 
 /* The time before which the kind wants the state, or 0 for the final state. */
@@ -55,8 +56,10 @@ enum tally_err report_pass_audit(struct report *report, uint32_t threads,
                                     .state_ms = state_ms(report)};
     const struct audit_options options = {
         .output = report->output, .source = report->source, .threads = threads, .sink = &sink};
+    const enum tally_err err = audit_run(&options, ret_result);
 
-    return audit_run(&options, ret_result);
+    if (ret_result->diag.text[0] != '\0') report->refusal = ret_result->diag;
+    return err;
 }
 
 /* ---- from a mirror ---- */

@@ -418,7 +418,7 @@ static enum tally_err print_entry(void *context, uint64_t number, struct bytes e
         report->printed++;
     }
     json_decref(row);
-    return err;
+    return table_check(&report->table, err, &report->refusal);
 }
 
 static enum tally_err print_json(struct report *report, const struct source *source,

@@ -18,9 +18,15 @@
 #include "report/needs.h"
 #include "report/report.h"
 
+bool report_scope_knows(const struct report_scope *scope, const char *text)
+{
+    return scope->subject[0] != '\0' && strlen(text) <= LIMIT_SUBJECT_SIZE &&
+           table_get(scope->table, scope->section, text, 0) != NULL;
+}
+
 static bool belongs(const struct report_scope *scope, const char *text)
 {
-    return text_is_below(text, scope->subject) || MAP_GET(&scope->known, text) != NULL;
+    return text_is_below(text, scope->subject) || report_scope_knows(scope, text);
 }
 
 /* Returns whether any string in the value belongs to the scope. */
@@ -58,13 +64,12 @@ static bool is_about(const struct report_scope *scope, const struct replay_item 
 }
 
 /* Adds a subject or a hash in hexadecimal. `needs`, unless it is NULL, gets the records that
- * are about it or name it. Returns false without memory. */
-static bool add_known(struct arena *arena, struct report_scope *scope, const char *text,
-                      struct needs *needs)
+ * are about it or name it. */
+static void add_known(struct report_scope *scope, const char *text, struct needs *needs)
 {
     struct tally_hash hash;
 
-    if (MAP_GET(&scope->known, text) != NULL) return true;
+    if (report_scope_knows(scope, text)) return;
     if (needs != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
         needs_query(needs, (struct mirror_query){MIRROR_INPUT_HASH, .hash = &hash});
         needs_query(needs, (struct mirror_query){MIRROR_DOCUMENT, .hash = &hash});
@@ -73,7 +78,7 @@ static bool add_known(struct arena *arena, struct report_scope *scope, const cha
         needs_query(needs, (struct mirror_query){MIRROR_SUBJECT, .text = text});
         needs_query(needs, (struct mirror_query){MIRROR_INPUT_SUBJECT, .text = text});
     }
-    return MAP_PUT(arena, &scope->known, text) != NULL;
+    table_put(scope->table, scope->section, text, 0, "");
 }
 
 /* Notes a version, an endpoint or the name of an environment. Returns false without memory. */
@@ -100,19 +105,15 @@ static enum tally_err learn_record(struct arena *arena, struct report_scope *sco
     const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
 
     if (!is_about(scope, item)) return TALLY_OK;
-    bool added = add_known(arena, scope, OUT_HEX(event->hash.bytes), needs);
-
-    if (report_allowed(item)) {
-        if (strcmp(event->subject, scope->subject) == 0) scope->found = true;
-        if (kind == SUBJECT_INCIDENT || kind == SUBJECT_REQUEST ||
-            event->type == EVENT_ENDPOINT_REGISTERED)
-            added &= add_known(arena, scope, event->subject, needs);
-        if (event->type == EVENT_VERSION_REGISTERED && event->artifacts_count > 0)
-            added &= add_known(arena, scope, OUT_HEX(event->artifacts[0].manifest_root.bytes),
-                               needs);
-        added &= add_use(arena, scope, item);
-    }
-    return added ? TALLY_OK : TALLY_E_NO_MEMORY;
+    add_known(scope, OUT_HEX(event->hash.bytes), needs);
+    if (!report_allowed(item)) return TALLY_OK;
+    if (strcmp(event->subject, scope->subject) == 0) scope->found = true;
+    if (kind == SUBJECT_INCIDENT || kind == SUBJECT_REQUEST ||
+        event->type == EVENT_ENDPOINT_REGISTERED)
+        add_known(scope, event->subject, needs);
+    if (event->type == EVENT_VERSION_REGISTERED && event->artifacts_count > 0)
+        add_known(scope, OUT_HEX(event->artifacts[0].manifest_root.bytes), needs);
+    return add_use(arena, scope, item) ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 static enum tally_err learn_all(struct report *report, const struct replay_item *item,
@@ -185,7 +186,7 @@ enum tally_err report_scope_add_incidents(struct report *report)
                   : incidents_find(&report->incidents, entries, &query, report->arena, &found);
     }
     for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++)
-        if (!add_known(report->arena, scope, found.items[i], NULL)) err = TALLY_E_NO_MEMORY;
+        add_known(scope, found.items[i], NULL);
     return err;
 }
 
@@ -222,8 +223,10 @@ void report_scope_needs(struct report *report, struct needs *needs)
         }
     }
     needs_walk(needs, 0, needs->size, explore, report);
-    for (size_t i = 0; i < REPORT_SCOPES; i++)
-        report->scopes[i].known.map = report->scopes[i].uses.map = (struct map){.count = 0};
+    for (size_t i = 0; i < REPORT_SCOPES; i++) {
+        report->scopes[i].section += REPORT_SCOPES;
+        report->scopes[i].uses.map = (struct map){.count = 0};
+    }
     if (report_filters_by_model(report))
         needs_query(needs,
                     (struct mirror_query){MIRROR_SUBJECT, .text = "incident/", .prefix = true});

@@ -18,11 +18,6 @@ struct rows {
     size_t count, capacity;
 };
 
-struct position {
-    uint64_t hash; /* prefix of the hash of an event or a subject */
-    uint64_t index;
-};
-
 struct known_key {
     struct tally_hash key_id;
     struct pubkey public_key;
@@ -31,15 +26,15 @@ struct known_key {
 
 struct prover {
     struct source *source;
-    struct mirror_reader *reader; /* replaces `source`, `hashes`, `positions` and `pages` */
+    struct mirror_reader *reader; /* replaces `source`, `hashes`, `table` and `pages` */
     const struct export_checkpoint *checkpoint;
     uint64_t size;       /* of the checkpoint */
     struct arena *found; /* the latest list of matches */
     /* Of the perfect subtrees of 256^level leaves. Level 0 has only the last, partial page. */
     struct rows hashes[TILES_LEVELS];
-    struct rows positions, keys;
-    uint64_t taken; /* the index of the last record */
-    bool sorted;
+    struct rows keys;
+    struct table *table; /* by subject and index; the value is empty unless describes() */
+    uint64_t taken;      /* the index of the last record */
     struct cached {
         struct source_page page;               /* count 0: the slot is empty */
         struct tally_hash hashes[TILES_WIDTH]; /* of its leaves */
@@ -52,18 +47,17 @@ struct prover {
     struct tally_hash batch[LIMIT_BLOCK_EVENTS], inner[LIMIT_BLOCK_EVENTS];
 };
 
-enum tally_err prover_open(struct source *source, struct mirror_reader *reader,
-                           const struct export_checkpoint *checkpoint,
-                           struct prover **ret_prover)
+enum tally_err prover_open(struct report *report, struct prover **ret_prover)
 {
     struct prover *prover = calloc(1, sizeof *prover);
 
     *ret_prover = prover;
     if (prover == NULL) return TALLY_E_NO_MEMORY;
-    prover->source = source;
-    prover->reader = reader;
-    prover->checkpoint = checkpoint;
-    prover->size = checkpoint->checkpoint.size;
+    prover->source = report->source;
+    prover->reader = report->reader;
+    prover->checkpoint = report->checkpoint;
+    prover->table = &report->table;
+    prover->size = report->checkpoint->checkpoint.size;
     return arena_open(0, &prover->found);
 }
 
@@ -71,7 +65,6 @@ void prover_close(struct prover *prover)
 {
     if (prover == NULL) return;
     for (uint32_t i = 0; i < TILES_LEVELS; i++) free(prover->hashes[i].items);
-    free(prover->positions.items);
     free(prover->keys.items);
     for (uint32_t i = 0; i < PAGES; i++) source_page_free(&prover->pages[i].page);
     arena_close(prover->found);
@@ -136,19 +129,6 @@ static enum tally_err add_key(void *context, const char *owner, struct bytes pub
                                                  : TALLY_OK;
 }
 
-static uint64_t begin_of(const struct tally_hash *hash)
-{
-    return bytes_little(hash->bytes, sizeof(uint64_t));
-}
-
-static enum tally_err add_position(struct prover *prover, const struct tally_hash *hash,
-                                   uint64_t index)
-{
-    const struct position position = {.hash = begin_of(hash), .index = index};
-
-    return append_row(&prover->positions, &position, sizeof position);
-}
-
 /* Returns whether an allowed event of this type describes its subject. */
 static bool describes(const char *subject, enum event_type type)
 {
@@ -167,29 +147,15 @@ static bool describes(const char *subject, enum event_type type)
     }
 }
 
-static void hash_subject(const char *subject, bool all, struct tally_hash *ret_hash)
-{
-    hash_tagged(all ? "all" : "what", subject, strlen(subject), ret_hash);
-}
-
 static enum tally_err index_record(struct prover *prover, const struct replay_item *item)
 {
-    const struct event *event = &item->event;
-    const uint64_t index = item->record.index;
-    struct tally_hash about;
-    enum tally_err err = add_hash(prover, item->hash);
+    const char *subject = item->record.kind == RECORD_EVENT ? item->event.subject : "";
+    const bool describing = report_allowed(item) && describes(subject, item->event.type);
 
-    if (err != TALLY_OK || item->record.kind != RECORD_EVENT) return err;
-    err = add_position(prover, &event->hash, index);
-    if (err == TALLY_OK && event_subject_kind(event->subject, NULL) == SUBJECT_VERSION) {
-        hash_subject(event->subject, true, &about);
-        err = add_position(prover, &about, index);
-    }
-    if (err != TALLY_OK || !item->record.event.decision.allowed ||
-        !describes(event->subject, event->type))
-        return err;
-    hash_subject(event->subject, false, &about);
-    return add_position(prover, &about, index);
+    if (describing || event_subject_kind(subject, NULL) == SUBJECT_VERSION)
+        table_put(prover->table, TABLE_RECORDS, subject, item->record.index,
+                  describing ? "d" : "");
+    return add_hash(prover, item->hash);
 }
 
 enum tally_err prover_take(struct prover *prover, const struct replay_item *item)
@@ -272,59 +238,19 @@ enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena
     return replay_decode(leaf, index, arena, ret_item, diag);
 }
 
-static int compare_positions(const void *a, const void *b)
+static enum tally_err find_in_table(struct prover *prover, const char *subject, bool all,
+                                    struct mirror_matches *matches)
 {
-    const struct position *one = a, *other = b;
-
-    if (one->hash != other->hash) return one->hash < other->hash ? -1 : 1;
-    return one->index < other->index ? -1 : one->index > other->index;
-}
-
-static enum tally_err add_match(struct prover *prover, uint64_t index,
-                                struct mirror_matches *matches)
-{
-    return ARENA_APPEND(prover->found, matches->items, matches->count,
-                        (struct mirror_match){.index = index});
-}
-
-static enum tally_err find_positions(struct prover *prover, const struct tally_hash *hash,
-                                     struct mirror_matches *matches)
-{
-    const uint64_t begin = begin_of(hash);
-    struct position *positions = prover->positions.items;
-    size_t from = 0, to = prover->positions.count;
     enum tally_err err = TALLY_OK;
 
-    if (!prover->sorted && to > 0) qsort(positions, to, sizeof *positions, compare_positions);
-    prover->sorted = true;
-    while (from < to) {
-        const size_t middle = from + (to - from) / 2;
+    for (uint64_t index = 0; err == TALLY_OK; index++) {
+        const char *value = table_next(prover->table, TABLE_RECORDS, subject, &index);
 
-        if (positions[middle].hash < begin)
-            from = middle + 1;
-        else
-            to = middle;
+        if (value == NULL) break;
+        if (all || value[0] != '\0')
+            err = ARENA_APPEND(prover->found, matches->items, matches->count,
+                               (struct mirror_match){.index = index});
     }
-    for (; err == TALLY_OK && from < prover->positions.count && positions[from].hash == begin;
-         from++)
-        err = add_match(prover, positions[from].index, matches);
-    return err;
-}
-
-enum tally_err prover_find_event(struct prover *prover, const struct tally_hash *hash,
-                                 struct mirror_matches *ret_matches, struct tally_diag *diag)
-{
-    struct tally_diag why = {""};
-    uint64_t index = 0;
-
-    arena_reset(prover->found, 0);
-    *ret_matches = (struct mirror_matches){.count = 0};
-    if (prover->reader == NULL) return find_positions(prover, hash, ret_matches);
-    const enum tally_err err = mirror_find_event(prover->reader, hash, &index, &why);
-
-    if (err == TALLY_E_NOT_FOUND || index >= prover->size) return TALLY_OK;
-    if (err == TALLY_OK) return add_match(prover, index, ret_matches);
-    *diag = why;
     return err;
 }
 
@@ -333,13 +259,11 @@ enum tally_err prover_find_subject(struct prover *prover, const char *subject, b
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = subject, .allowed = !all,
                                        .to = prover->size};
-    struct tally_hash about;
     size_t count = 0;
 
     arena_reset(prover->found, 0);
     *ret_matches = (struct mirror_matches){.count = 0};
-    hash_subject(subject, all, &about);
-    if (prover->reader == NULL) return find_positions(prover, &about, ret_matches);
+    if (prover->reader == NULL) return find_in_table(prover, subject, all, ret_matches);
     const enum tally_err err =
         mirror_find(prover->reader, &query, prover->found, ret_matches, diag);
 

@@ -1,8 +1,8 @@
 /* prover - Rereads records of an audited log and builds receipts for them, without asking a
  * node for proofs.
  *
- * The audit passes every record to the prover once. The prover keeps 16 to 48 bytes per record:
- * index entries for finding events. It also keeps the root of each page of records, which a
+ * The audit passes every record to the prover once. The prover lists the records of each
+ * subject in the report's table. It also keeps the root of each page of records, which a
  * page that is read again must match. With a mirror, which has all of that on disk, it keeps
  * only the keys. It is not thread-safe. */
 #ifndef WRITE_PROVER_H
@@ -19,13 +19,11 @@
 #include "log/mirror/mirror.h"
 
 struct prover;
+struct report;
 
-/* Give a reader whose tree includes the checkpoint or, if it is NULL, the source that is being
- * audited. The arguments must outlive the prover. Close it even after an error. Errors:
- * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err prover_open(struct source *source, struct mirror_reader *reader,
-                                           const struct export_checkpoint *checkpoint,
-                                           struct prover **ret_prover);
+/* It reads the report's reader or, without one, its source. The report must outlive the prover.
+ * Close it even after an error. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err prover_open(struct report *report, struct prover **ret_prover);
 void prover_close(struct prover *prover); /* NULL is accepted */
 /* Adds the next record. With a reader, only those that introduce keys are needed.
  * Errors: TALLY_E_NO_MEMORY. */
@@ -39,17 +37,9 @@ TALLY_NODISCARD enum tally_err prover_take(struct prover *prover,
 TALLY_NODISCARD enum tally_err prover_record(struct prover *prover, uint64_t index,
                                              struct arena *arena, struct replay_item *ret_item,
                                              struct tally_diag *diag);
-/* Each of these lists records by ascending index, until the next call of either. The list may
- * have further records, so the caller must check each one.
- *
- * Finds the event with this hash. */
-TALLY_NODISCARD enum tally_err prover_find_event(struct prover *prover,
-                                                 const struct tally_hash *hash,
-                                                 struct mirror_matches *ret_matches,
-                                                 struct tally_diag *diag);
-/* Finds the records that describe a subject: its registration and its end, or all allowed
- * events for inputs, recipes and principals. With `all`, it finds every record about a version,
- * including denied ones. */
+/* Lists by ascending index, until the next call, the records that describe a subject: its
+ * registration and its end, or all allowed events for inputs, recipes and principals. With
+ * `all`, it finds every record about a version, including denied ones. */
 TALLY_NODISCARD enum tally_err prover_find_subject(struct prover *prover, const char *subject,
                                                    bool all, struct mirror_matches *ret_matches,
                                                    struct tally_diag *diag);

@@ -135,7 +135,7 @@ static enum tally_err work_open(struct report *report)
     work->changes = json_array();
     work->recoveries = json_array();
     work->upgrades = json_pack("[i]", 0);
-    err = prover_open(report->source, report->reader, report->checkpoint, &work->prover);
+    err = prover_open(report, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
     return work->environments == NULL || work->upgrades == NULL || work->changes == NULL ||
@@ -350,7 +350,7 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return version_record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
-        MAP_GET(&scope->known, OUT_HEX(item->event.hash.bytes)) == NULL)
+        !report_scope_knows(scope, OUT_HEX(item->event.hash.bytes)))
         return TALLY_OK;
     return pack_offer(report->work, item);
 }
@@ -363,20 +363,30 @@ static enum tally_err choose_member(struct report *report, const struct replay_i
 
 /* ---- supporting records ------------------------------------------------------------------ */
 
-/* Selects the record of this event or, if `subject` is given, the records that describe the
- * subject. An environment's pack includes every record about its versions, because no other
- * record may refer to a failed test. */
-static enum tally_err choose_named(struct pack_work *work, const struct tally_hash *hash,
-                                   const char *subject)
+/* Selects the record of this event, if the log has it. */
+static enum tally_err choose_event(struct pack_work *work, const struct tally_hash *hash)
 {
-    const bool all = subject != NULL && work->report->subject == NULL &&
-                     event_subject_kind(subject, NULL) == SUBJECT_VERSION;
+    struct event_position position;
+    bool found = false;
+    const enum tally_err err = event_position_get(
+        replay_entries(work->report->replay, &work->diag), hash, &found, &position);
+
+    return err == TALLY_OK && found ? pack_choose(work, position.index) : err;
+}
+
+/* Adds the records that describe a subject. An environment's pack includes every record about
+ * its versions, because no other record may refer to a failed test. */
+static enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
+{
+    const bool all =
+        work->report->subject == NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
     struct replay_item item;
     struct mirror_matches matches;
-    enum tally_err err =
-        subject == NULL
-            ? prover_find_event(work->prover, hash, &matches, &work->diag)
-            : prover_find_subject(work->prover, subject, all, &matches, &work->diag);
+
+    if (MAP_GET(&work->expanded, subject) != NULL) return TALLY_OK;
+    if (MAP_PUT(work->report->arena, &work->expanded, subject) == NULL)
+        return TALLY_E_NO_MEMORY;
+    enum tally_err err = prover_find_subject(work->prover, subject, all, &matches, &work->diag);
 
     for (size_t i = 0; err == TALLY_OK && i < matches.count; i++) {
         const uint64_t index = matches.items[i].index;
@@ -384,22 +394,10 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
         if (pack_is_chosen(work, index)) continue;
         arena_reset(work->other, 0);
         err = prover_record(work->prover, index, work->other, &item, &work->diag);
-        if (err != TALLY_OK) break;
-        if (subject == NULL && hash_equal(&item.event.hash, hash))
-            err = pack_choose(work, index);
-        if (subject != NULL && strcmp(item.event.subject, subject) == 0)
+        if (err == TALLY_OK && strcmp(item.event.subject, subject) == 0)
             err = pack_offer(work, &item);
     }
     return err;
-}
-
-/* Adds the records that describe a subject. */
-static enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
-{
-    if (MAP_GET(&work->expanded, subject) != NULL) return TALLY_OK;
-    if (MAP_PUT(work->report->arena, &work->expanded, subject) == NULL)
-        return TALLY_E_NO_MEMORY;
-    return choose_named(work, NULL, subject);
 }
 
 /* Selects every event and subject that a payload names at any depth. */
@@ -411,7 +409,7 @@ static enum tally_err choose_all(struct pack_work *work, const json_t *value)
     json_t *member;
 
     if (text != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
-        return choose_named(work, &hash, NULL);
+        return choose_event(work, &hash);
     if (text != NULL && event_subject_kind(text, NULL) != SUBJECT_NONE)
         return pack_choose_subject(work, text);
     JSON_EACH (value, element)
@@ -487,7 +485,7 @@ static enum tally_err choose_supporting(struct pack_work *work, uint64_t index)
     if (count == NULL) return TALLY_E_NO_MEMORY;
     (*count)++;
     for (uint32_t i = 0; i < item.event.refs_count && err == TALLY_OK; i++)
-        err = choose_named(work, &item.event.refs[i].event_hash, NULL);
+        err = choose_event(work, &item.event.refs[i].event_hash);
     json_t *payload = report_payload(&item);
     if (payload == NULL) return TALLY_E_NO_MEMORY;
     if (err == TALLY_OK) err = choose_all(work, payload);

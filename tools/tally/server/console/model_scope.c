@@ -166,6 +166,8 @@ enum tally_err model_scope_complete(struct model_scope *scope, struct output *ou
 {
     static const enum event_type no_types[] = {0};
     static const struct report_kind without_rows = {.types = no_types};
+    const char *incident;
+    json_t *model;
     struct report report;
     struct report_scope *found = &report.scopes[REPORT_MODEL];
     enum tally_err err = report_open(output, &without_rows, &report);
@@ -175,12 +177,12 @@ enum tally_err model_scope_complete(struct model_scope *scope, struct output *ou
     (void)snprintf(found->subject, sizeof found->subject, "%s", scope->subject);
     if (err == TALLY_OK) err = report_pass_mirror(&report);
     if (err != TALLY_OK) *diag = report.refusal;
-    MAP_EACH (&found->known, known) {
-        const char *model = out_text_or_null(scope->undecided, map_key(known));
-
-        if (err == TALLY_OK && model != NULL)
-            err = set_text(scope->incidents, map_key(known), model);
+    json_object_foreach(scope->undecided, incident, model)
+    {
+        if (err == TALLY_OK && json_is_string(model) && report_scope_knows(found, incident))
+            err = set_text(scope->incidents, incident, json_string_value(model));
     }
+    err = table_check(&report.table, err, diag);
     report_close(&report);
     return err;
 }
