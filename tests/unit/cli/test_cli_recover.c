@@ -1,6 +1,7 @@
 /* `tally cluster recover`, and a node's import of the file that it writes: the new store must
  * equal the lost one up to the snapshot, and only the root keys can authorise the recovery. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 #include "ledger/storage/entries.h"
 #include "run/data/recovered.h"
 #include "run/jobs/jobs.h"
+#include "store/budget.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_history.h"
@@ -266,6 +268,27 @@ START_TEST(unsuitable_input)
 }
 END_TEST
 
+START_TEST(local_failure_blames_no_copy)
+{
+    struct budget budget = budget_get();
+
+    open_level(LEVEL_NEWEST);
+    save(&run.fixture, run.store);
+    budget.state_tree = 1;
+    budget_set(budget);
+    ck_assert_int_eq(setenv("TMPDIR", "missing", 1), 0);
+    ck_assert_int_eq(
+        cli_run("cluster recover --snapshot=%s --trust=trust --jobs=1 --key=root %s",
+                _i == 0 ? "log" : "log,log", line_of(7)),
+        TALLY_E_IO);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "temporary file in 'missing'"));
+    ck_assert_ptr_null(strstr(cli_run_err, "fails verification"));
+    (void)unsetenv("TMPDIR");
+    budget_set(budget_divide(BUDGET_MIB_DEFAULT));
+    ledger_run_close(&run);
+}
+END_TEST
+
 /* Sign the recovery at record `size` again, with one fault. */
 static void forge(struct log_dir *log, uint64_t size, int fault)
 {
@@ -492,6 +515,7 @@ int main(void)
     tcase_add_loop_test(all, every_level, 1, LEVEL_NEWEST + 1);
     tcase_add_test(all, current_root_keys_sign_in_turn);
     tcase_add_test(all, unsuitable_input);
+    tcase_add_loop_test(all, local_failure_blames_no_copy, 0, 2);
     tcase_add_test(all, audit_refuses_a_forged_recovery);
     tcase_add_test(all, a_running_ledger_never_records_it);
     tcase_add_loop_test(all, every_yes_warns_until_the_acknowledgement, 1, LEVEL_NEWEST + 1);
