@@ -614,6 +614,8 @@ enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 {
     enum tally_err err = subject_cache_put(&state->subjects, state);
 
+    /* Reads alone fill the cache too. */
+    if (err == TALLY_OK && state->puts_count == 0) subject_cache_flushed(&state->subjects);
     if (err != TALLY_OK || state->puts_count == 0) return err;
     qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
     answer_reads_mark(state->answer_reads, state->puts, state->puts_count);

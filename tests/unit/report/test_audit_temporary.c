@@ -11,9 +11,11 @@
 
 #include "base/count.h"
 #include "base/os/disk.h"
+#include "ledger/storage/state.h"
 #include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
 #include "store/budget.h"
+#include "store/store_sqlite.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/command/report_parity.h"
@@ -208,6 +210,31 @@ START_TEST(inventory_removes_the_copy_of_a_killed_one)
 }
 END_TEST
 
+/* `report derived` reads the subject of every version, and writes nothing. The invalid value
+ * shows that the first subject is read from the store again. */
+START_TEST(subjects_that_were_only_read_leave_memory)
+{
+    const uint32_t first = 0;
+    const struct store_put put = {STORE_STATE, bytes_of(&first, sizeof first), text_bytes("x"),
+                                  false};
+    struct store *store = NULL;
+    struct ledger_state *state = NULL;
+    struct state_subject *subject = NULL;
+
+    ck_assert_int_eq(store_sqlite_open_temporary(1 << 20, &store), TALLY_OK);
+    enum tally_err err = state_open(store, &state);
+
+    for (uint32_t i = first; i < 10000 && err == TALLY_OK; i++)
+        err = state_subject(state, bytes_of(&i, sizeof i), &subject, NULL);
+    ck_assert_int_eq(err, TALLY_OK);
+    ck_assert_int_eq(store_put(store, &put, 1, NULL), TALLY_OK);
+    ck_assert_int_eq(state_flush(state, NULL), TALLY_OK);
+    ck_assert_int_eq(state_subject(state, put.key, &subject, NULL), TALLY_E_CORRUPT);
+    state_close(state);
+    store_close(store);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("audit_temporary");
@@ -221,6 +248,7 @@ int main(void)
     tcase_add_test(tc, audit_names_the_directory_and_no_record);
     tcase_add_test(tc, backup_needs_no_directory);
     tcase_add_test(tc, inventory_removes_the_copy_of_a_killed_one);
+    tcase_add_test(tc, subjects_that_were_only_read_leave_memory);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
