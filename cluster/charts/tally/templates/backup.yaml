@@ -38,9 +38,11 @@ spec:
               securityContext: {{ include "tally.rights" . }}
               volumeMounts:
                 - {name: snapshot, mountPath: /snapshot}
+                - {name: tmp, mountPath: /tmp}
                 - {name: config, mountPath: /etc/tally-server}
                 - {name: state, mountPath: /var/lib/tally-server, readOnly: true}
           volumes:
             - {name: snapshot, persistentVolumeClaim: {claimName: snapshot}}
+            - {name: tmp, emptyDir: {}}
             - {name: config, secret: {secretName: server, defaultMode: 0440}}
             - {name: state, persistentVolumeClaim: {claimName: server}}
