@@ -1,5 +1,5 @@
-/* recipe_config - Parses the YAML file of a recipe (config.h). docs/reference/recipes.md
- * describes its keys.
+/* recipe_config - Parses the YAML file of a recipe (config.h).
+ * docs/reference/policy-language.md describes its keys.
  *
  * Names stay as they were written, because only a ledger can resolve them. The result borrows
  * from the config and the arena. One thread per config. */

@@ -1,4 +1,4 @@
-"""The reference model: "What a hosted version owns" and "Questions" in docs/reference/hosted-models.md."""
+"""The reference model: "What a hosted version owns" and "Questions" in docs/reference/model-folders.md."""
 
 from __future__ import annotations
 

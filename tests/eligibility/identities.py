@@ -1,5 +1,5 @@
 """The artifacts of applications and hosted models: "Prompts" in docs/reference/model-folders.md, and
-"Registrations" in docs/reference/hosted-models.md.
+"Registrations" in docs/reference/model-folders.md.
 
 A name stands for a hash. FOLDER@WEIGHTS is the manifest root of prompts for the weights with that root, and
 FOLDER@PROVIDER:ID that of a hosted model. CONTENTS&WEIGHTS is the primary digest of prompts. The folder p1+2 has the

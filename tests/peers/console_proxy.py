@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: the console works behind ssh -L, nginx and oauth2-proxy as docs/operations/console.md says, and nobody
+"""Goal: the console works behind ssh -L, nginx and oauth2-proxy as docs/operations/server.md says, and nobody
 bypasses the sign-in, and a link keeps its page across it.
 Method: the page's own commands and configurations run with the real programs, a mock OpenID
 Connect provider and Chromium, in a network namespace that has only a loopback interface.
@@ -53,7 +53,7 @@ def install():
 def examples(language, folder):
     """The page's code blocks about proxies, with the test's folder and provider."""
     text = (
-        pathlib.Path(SOURCE, "docs/operations/console.md")
+        pathlib.Path(SOURCE, "docs/operations/server.md")
         .read_text()
         .partition("## Serve the console behind a reverse proxy")[2]
     )

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Train a LoRA adapter with PEFT, and follow docs/guides/first-model.md with it and the real harness.
+"""Train a LoRA adapter with PEFT, and follow docs/operations/setup.md with it and the real harness.
 
 The first run installs PyTorch and downloads the base model that the page names. FIRST_MODEL_VENV
 names an environment that already has the packages. Every command of the page must succeed at once.
@@ -18,7 +18,7 @@ from peer_cache import python_packages
 
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parent.parent
-PAGE = SOURCE / "docs/guides/first-model.md"
+PAGE = SOURCE / "docs/operations/setup.md"
 PACKAGES = ("accelerate==1.16.0", "lm-eval==0.4.13", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
 
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Goal: the commands of docs/guides/first-model.md print what the page shows, reach a yes in seven commands, and leave no
+# Goal: the commands of docs/operations/setup.md print what the page shows, reach a yes in seven commands, and leave no
 # receipt in the working folder. Method: that of the story, once with the page's samples, and once with its Hub base in
 # a made-up Hugging Face cache. tests/peers/first_model.py uses the real base, a real adapter and the real harness.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
-page=$here/../../docs/guides/first-model.md
+page=$here/../../docs/operations/setup.md
 top=$(mktemp -d)
 trap 'rm -rf "$top"' EXIT
 

@@ -60,7 +60,7 @@ def check_warning(machines: Machines, expected: bool) -> None:
 
 
 def lose_everything(machines: Machines) -> None:
-    type_all(machines, "Create a ledger on three machines", "setup-by-hand.md")
+    type_all(machines, "Create a ledger on three machines", "setup.md")
     machines.type("n1", "cp ledger.trust first.trust")
     approve(machines)
     type_all(machines, "Save snapshots")

@@ -134,7 +134,7 @@ def configure(host):
 
 
 def sign(ledger_id, event):
-    """The author's signature of a batch of one event, as docs/reference/http-writes.md specifies it."""
+    """The author's signature of a batch of one event, as docs/reference/http-api.md specifies it."""
     seed = bytes.fromhex(pathlib.Path("keys/author").read_text().split()[-1])
     message = b"tally/sign/v1\n" + ledger_id + bytes([AUTHORSHIP]) + (1).to_bytes(8, "big")
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):

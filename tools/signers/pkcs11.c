@@ -1,7 +1,7 @@
 /* tally-signer-pkcs11 - The external signer for Ed25519 and P-256 keys in PKCS#11 tokens.
  *
  * The key is named by an RFC 7512 URI. Only modules that are registered with p11-kit are
- * loaded. One run tries at most one PIN on exactly one token. docs/reference/keys.md describes
+ * loaded. One run tries at most one PIN on exactly one token. docs/reference/files.md describes
  * its use, and docs/reference/formats.md the protocol. */
 #include <p11-kit/p11-kit.h>
 #include <p11-kit/uri.h>

@@ -1,7 +1,7 @@
 /* leak - Finds credentials in a text by their content, so that none is stored or signed.
  *
  * It recognises the formats of well-known tokens, private keys, passwords in URLs, and the
- * values of settings such as api_key (docs/reference/credentials.md). It guards against
+ * values of settings such as api_key (docs/reference/documents.md). It guards against
  * accidents, not against an author who hides a credential. The time is linear in the size of
  * the text. Thread-safe: no shared state. */
 #ifndef TEXT_LEAK_H

@@ -1,5 +1,5 @@
 /* hosted - The identifier of a model that runs at a provider, and the hashes that follow from
- * it (docs/reference/hosted-models.md).
+ * it (docs/reference/model-folders.md).
  *
  * Nodes accept only a canonical identifier, so these and their hashes are part of the event
  * format: a change to them needs a feature level, as does a change to which identifiers are

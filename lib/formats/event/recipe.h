@@ -1,5 +1,5 @@
 /* recipe - Defines a recipe, the terms on which versions are approved automatically, as
- * decoded from a recipe.proposed event. docs/reference/recipes.md describes recipes.
+ * decoded from a recipe.proposed event. docs/reference/policy-language.md describes recipes.
  *
  * A recipe borrows from the arena of its event. Thread-safe: no shared state. */
 #ifndef EVENT_RECIPE_H

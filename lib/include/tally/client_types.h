@@ -377,7 +377,7 @@ struct tally_ask_result {
     const char *why;
     const struct tally_effects *effects; /* See tally_client_effects(); NULL if unknown. */
     /* Sentences that tell how an allowed event misses its purpose, or which of its names are
-     * not registered (docs/reference/remarks.md). An older node sends none. */
+     * not registered (docs/reference/effects.md). An older node sends none. */
     const char *const *remarks;
     size_t remarks_count;
 };

@@ -178,8 +178,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_batch_prepare(
 TALLY_API void tally_batch_free(struct tally_batch *batch);
 
 /* Returns whether an encoded event is a stop: it takes a permission away, as a revocation does
- * (docs/reference/stops.md). Send a stop even if its dry run has failed. The result is false if
- * the event cannot be decoded. The function is thread-safe. */
+ * (docs/reference/effects.md). Send a stop even if its dry run has failed. The result is false
+ * if the event cannot be decoded. The function is thread-safe. */
 TALLY_API bool tally_event_is_stop(const uint8_t *event, size_t event_size);
 
 #ifdef __cplusplus

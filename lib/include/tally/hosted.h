@@ -1,7 +1,7 @@
 /* tally/hosted.h - Asks about a model that runs at a provider, whose weights nobody can hash.
  *
  * The identifier of such a model takes the place of its weights, so its identity rests on the
- * provider's word. No function contacts a provider. docs/reference/hosted-models.md lists the
+ * provider's word. No function contacts a provider. docs/reference/model-folders.md lists the
  * accepted spellings. To register one, give the option "hosted" to tally_workflow_make().
  *
  * The functions are thread-safe. */

@@ -30,7 +30,7 @@ struct tally_option {
 };
 
 /* A callback that receives the notes that the command would print, such as an ignored file or a
- * suspicious value, and the remarks of a dry run (docs/reference/remarks.md). It also receives
+ * suspicious value, and the remarks of a dry run (docs/reference/effects.md). It also receives
  * the full text of an error that is too long for a struct tally_diag. */
 typedef void tally_note(void *context, const char *text);
 

@@ -3,7 +3,7 @@
  *
  * A remark is one sentence for the person who is about to sign. Remarks apply at every feature
  * level and never change a decision. They ask the functions that decide, about the state before
- * and after the event. docs/reference/remarks.md lists them. Errors: those of the entries and
+ * and after the event. docs/reference/effects.md lists them. Errors: those of the entries and
  * of the store. Thread-safe, with an arena of one's own. */
 #ifndef REMARKS_REMARKS_H
 #define REMARKS_REMARKS_H

@@ -1,5 +1,5 @@
 /* Goal: an application owns only the pair of its files and what it runs on, and nobody escapes
- * a finding through that (docs/reference/hosted-models.md).
+ * a finding through that (docs/reference/model-folders.md).
  * Method: commands on an in-memory ledger (cli_team.h). */
 #include <stdio.h>
 #include <string.h>

@@ -292,7 +292,7 @@ const struct cli_command command_exec = {
         "A server must run in the foreground. If it ends by itself, its exit status is passed "
         "on. With --endpoint and --key, the start and the stop are recorded; $TALLY_KEY is "
         "ignored. To clear a server that was killed, run 'tally observe --replica=NAME "
-        "--stopped'. docs/reference/exec.md describes signals and these records.",
+        "--stopped'. docs/reference/check.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",

@@ -77,7 +77,7 @@ const struct cli_command command_tiles = {
         "The server discloses every record, so it listens on a loopback address by default. "
         "While the nodes are down, it serves what it has. If their log does not extend the "
         "copy, it reports a conflict and stops advancing. docs/operations/open-log.md "
-        "describes the operation, and docs/reference/tiles.md the paths.",
+        "describes the operation, and docs/reference/witness.md the paths.",
     .examples = "tally tiles log\n"
                 "tally tiles --listen=0.0.0.0:7900 --tls-cert=log.crt "
                 "--tls-key=log.key --token-file=log.token log",

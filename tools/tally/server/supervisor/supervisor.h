@@ -3,7 +3,7 @@
  * The caller forks a small process, the keeper (keeper.h), which starts the command and adopts
  * its orphans. If the caller or the keeper is killed, the other one kills all that remain. The
  * module needs no privileges, and also works as PID 1 and without /proc.
- * docs/reference/exec.md specifies the behaviour.
+ * docs/reference/check.md specifies the behaviour.
  *
  * It changes the signal handlers of the process and reaps the children of the main thread, so a
  * process has one supervisor, which only its main thread uses. Times are in milliseconds. */

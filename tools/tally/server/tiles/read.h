@@ -1,4 +1,4 @@
-/* read - The HTTP handler of the C2SP tlog-tiles read API (docs/reference/tiles.md).
+/* read - The HTTP handler of the C2SP tlog-tiles read API (docs/reference/witness.md).
  *
  * It serves `checkpoint`, `latest`, `tile/...` and `chain/N.tlog-proof` from a tile folder.
  * Thread-safe. */
