@@ -103,7 +103,7 @@ def replace_readers_authority(system: Installation) -> None:
 
 
 def rotate_keys_of_people(system: Installation, officer: Officer) -> None:
-    """people-and-keys.md, "Rotate, add or revoke a key", and console.md, "Restrict access"."""
+    """people-and-keys.md, "Rotate, add or revoke a key", and operations/server.md, "Restrict access"."""
     link = tally(f"console link --key=alice --for=carol --until=1d {system.url}").out.strip()
     cookie = system.visitor().get(link.removeprefix(system.url)).headers["Set-Cookie"].split(";")[0]
     check(system.visitor().get("api/ledger", Cookie=cookie).status == 200, "the link does not admit Carol")
@@ -167,7 +167,7 @@ def issue_node_certificate(name: str) -> None:
 
 
 def use_own_node_certificates(system: Installation) -> None:
-    """tls.md, "Use your own certificates"."""
+    """read-access.md, "Use your own certificates"."""
     certificate("members", "DNS:members")
     own = "cert: tls.crt, key: tls.key"
     for name in system.nodes:
@@ -184,7 +184,7 @@ def use_own_node_certificates(system: Installation) -> None:
 
 
 def renew_node_certificates(system: Installation) -> None:
-    """tls.md, "Renew a certificate"."""
+    """read-access.md, "Renew a certificate"."""
     for name in system.nodes:
         issue_node_certificate(name)
     until(lambda: all(presents(host, 7500, f"{name}/tls.crt") for name, host in system.nodes.items()),
