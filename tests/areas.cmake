@@ -62,7 +62,7 @@ tally_area(node
 tally_area(cluster
   TESTS "unit/test_(cli_members|cli_recover|cli_setup|health)"
     "process/test_(five_voters|fork|gates|health|local_cluster|log_key_change|lost|members|missing_links|sites)"
-    "process/test_(bootstrap|move|new_member|partitioned|recover_copies|setup|snapshot|trust|trust_require|unit)"
+    "process/test_(move|new_member|partitioned|recover_copies|setup|snapshot|trust|trust_require|unit)"
   PROGRAMS parity member signed_logs steady tally_killed)
 tally_area(operations
   TESTS process/test_routine_operations)
@@ -116,7 +116,7 @@ tally_area(witness
   PROGRAMS signed_logs steady tally_killed)
 
 tally_area(docs
-  TESTS "unit/(tables|test_docs)" "process/test_(.*_guide|guides|readme|story)")
+  TESTS "unit/(tables|test_docs)" "process/test_(.*_guide|demo|guides|path|story)")
 tally_area(released
   TESTS "released/.*" process/test_build_id
   PROGRAMS parity tally_shared)

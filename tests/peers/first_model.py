@@ -1,46 +1,67 @@
 #!/usr/bin/env python3
-"""Train a LoRA adapter with PEFT, and follow docs/operations/setup.md with it and the real harness.
+"""Train a LoRA adapter with PEFT, and take it through the manual with a Hub base and the real harness.
 
-The first run installs PyTorch and downloads the base model that the page names. FIRST_MODEL_VENV
-names an environment that already has the packages. Every command of the page must succeed at once.
+The test types "Approve your first model" of docs/operations/setup.md, and then docs/guides/evaluate.md, on a sandbox.
+The first run installs PyTorch and downloads the base model. FIRST_MODEL_VENV
+names an environment that already has the packages. Every command of the pages must succeed at once.
 
     TALLY_BIN_DIR=build/release/bin tests/peers/first_model.py
 """
 
 import os
-import re
-import subprocess
+import shlex
 import sys
-import tempfile
 from pathlib import Path
 
 from peer_cache import python_packages
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
+from runner.pages import local_shell, steps_of
+
 HERE = Path(__file__).resolve().parent
-SOURCE = HERE.parent.parent
-PAGE = SOURCE / "docs/operations/setup.md"
+DOCS = HERE.parents[1] / "docs"
+BASE = "HuggingFaceTB/SmolLM2-135M-Instruct"
+HARNESS = (
+    f"lm-eval run --model hf --model_args pretrained={BASE},peft=adapter "
+    "--include_path tasks --tasks holdout --log_samples --output_path results"
+)
+# The pages' names and files, and those of the real model. The sandbox already has the former.
+REAL = {
+    "./base": BASE,
+    "tiny-llama": "smollm2",
+    "assistant": "helpdesk",
+    "live-adapter": "adapter",
+    "results.json": "results",
+}
 PACKAGES = ("accelerate==1.16.0", "lm-eval==0.4.13", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
+
+
+def real(text: str) -> str:
+    for sample, name in REAL.items():
+        text = text.replace(sample, name)
+    return text
 
 
 def main() -> None:
     venv = os.environ.get("FIRST_MODEL_VENV")
     programs = Path(venv, "bin") if venv else python_packages(*PACKAGES)
-    page = PAGE.read_text(encoding="utf-8")
-    [base] = re.findall(r"^\$ base=(\S+)$", page, re.MULTILINE)
-    [rule] = re.findall(r"^```yaml\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     os.environ.update(
         PATH=f"{programs}{os.pathsep}{os.environ['PATH']}",
         HF_HUB_DISABLE_TELEMETRY="1",
         HF_UPDATE_DOWNLOAD_COUNTS="0",
         HF_DATASETS_OFFLINE="1",
     )
-    with tempfile.TemporaryDirectory() as folder:
-        for name in ("cluster", "tools"):
-            Path(folder, name).symlink_to(SOURCE / name)
-        Path(folder, "threshold.yaml").write_text(rule, encoding="utf-8")
-        subprocess.run([programs / "python", HERE / "first_model_train.py", base], cwd=folder, check=True)
-        story = [sys.executable, SOURCE / "tests/process/test_story.py", "--without=cluster/sample-adapter"]
-        subprocess.run([*story, PAGE, folder], check=True)
+    first = [step for step in steps_of(DOCS / "operations/setup.md") if step.heading == "Approve your first model"]
+    with local_shell() as shell:
+        shell.type('eval "$(tally sandbox start)"; rm -r adapter')
+        shell.type(shlex.join([str(programs / "python"), str(HERE / "first_model_train.py"), BASE]))
+        # The last four commands of the first model renew its approval under the threshold.
+        for step in [*first, *steps_of(DOCS / "guides/evaluate.md"), *first[-4:]]:
+            if step.program != "scp":
+                step.command = HARNESS if step.program == "echo" else real(step.command)
+                step.shown = [real(line) for line in step.shown]
+                shell.type(f"TALLY_KEY={step.prompt}")
+                shell.follow(step)
 
 
 main()

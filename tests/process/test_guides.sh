@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Goal: the commands of the listed guides work when they are pasted in order, and print what the page shows.
-# Method: that of the story. In the guides of the second list, each `sh` block is a further step, which must succeed.
+# Method: that of the story. In the guides of the final loop, each `sh` block is a further step, which must succeed.
 # List a guide there only if none of its `sh` blocks reaches beyond its sandbox.
 set -eu
 if ! command -v jq >/dev/null; then
@@ -45,10 +45,8 @@ as_story() {
         { print }' "$1"
 }
 
-for name in check serving exec audit hosted; do
-    "$here/test_story.py" "$guides/$name.md"
-done
-for name in approve-and-deploy evaluate incidents pipelines policy; do
+"$here/test_story.py" "$guides/audit.md"
+for name in pipelines policy; do
     as_story "$guides/$name.md" >"$folder/$name.md"
     "$here/test_story.py" "$folder/$name.md"
 done

@@ -1,6 +1,6 @@
 """Runs the shell and Python examples of the README and the tutorial, in order, on a sandbox.
 
-This test's environment replaces the `pip install` of each page. tests/process/test_readme.sh runs
+This test's environment replaces the `pip install` of each page. tests/process/test_demo.sh runs
 the README's `cluster/demo`, which is slow.
 """
 

@@ -21,6 +21,7 @@ STAND_INS = {
         exec nsenter --target "$(cat "/mnt/hosts/$1")" --net --mount env -i HOME=/home \\
             PATH=/usr/local/bin:/mnt/bin:/usr/bin:/bin bash -c "cd; $2" """,
     "scp": """for target; do :; done
+        [ "$1" != -r ] || shift
         for file; do
             [ "$file" = "$target" ] || tar -cC "$(dirname "$file")" "${file##*/}" | ssh "${target%:}" 'tar -x'
         done""",

@@ -226,7 +226,7 @@ class Installation:
     # ---- setting up
 
     def set_up(self) -> None:
-        """Follow setup-by-hand.md, read-access.md and open-log.md."""
+        """Follow setup.md, read-access.md and open-log.md."""
         for folder in "logs", "gate", "backup", "auditor", "follower", "retired":
             Path(folder).mkdir()
         certificate("web-ca", "DNS:web-ca")

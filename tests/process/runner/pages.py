@@ -1,0 +1,130 @@
+"""A parser for the commands of the manual's pages, and a shell that compares their results with what a page shows.
+
+In a `console` block, "$ " or "NAME$ " begins a command, two spaces continue it, and "[16]" is its exit status. Other
+lines are its output. A `python` block begins with "# NAME.py", and is saved as that file. A `yaml` block that begins
+with "# Append to FILE" is appended to that file, at the prompt of the preceding command.
+"""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from support import check
+
+END = "the end of a command"
+# A step fails when anything in it does, such as one round of a loop.
+BEGIN = "set -Eo pipefail; trap 'status=$?' ERR\n"
+STEP = "status=0\n{ %s\n} </dev/null\nprintf '\\n%s: %%d\\n' $status\n"
+APPEND = "# Append to "
+
+
+@dataclass
+class Step:
+    """A command, with the output and the exit status that the page shows."""
+
+    command: str
+    where: str = "the test"
+    heading: str = ""
+    prompt: str = ""
+    shown: list[str] = field(default_factory=list)
+    status: int = 0
+
+    @property
+    def program(self) -> str:
+        return self.command.split()[0]
+
+
+def writing(redirection: str, lines: list[str]) -> str:
+    """Return the command that writes the lines up to the end of their block."""
+    return "\n".join([f"cat {redirection} <<'END'", *lines[: lines.index("```")], "END"])
+
+
+def steps_of(path: str | Path) -> list[Step]:
+    """Return the steps of a page."""
+    lines = Path(path).read_text(encoding="utf-8").splitlines()
+    steps: list[Step] = []
+    inside, heading = False, ""
+    for number, line in enumerate(lines, 1):
+        where, rest = f"{path}:{number}", lines[number:]
+        if line == "```python":
+            name = rest[0].removeprefix("# ")
+            check(any(later.split()[:3] == ["$", "python3", name] for later in rest), f"{where}: no command runs this")
+            steps.append(Step(writing(f">{name}", rest), where, heading))
+        elif line == "```yaml" and rest[0].startswith(APPEND):
+            steps.append(Step(writing(">>" + rest[0].removeprefix(APPEND), rest), where, heading, steps[-1].prompt))
+        elif line.startswith("```"):
+            inside = line == "```console"
+        elif not inside:
+            heading = line[3:] if line.startswith("## ") else heading
+        elif typed := re.fullmatch(r"(\w*)\$ (.*)", line):
+            steps.append(Step(typed[2], where, heading, typed[1]))
+        elif line.startswith("  ") and not steps[-1].shown:
+            steps[-1].command += "\n" + line[2:]
+        elif status := re.fullmatch(r"\[(\d+)\]", line):
+            steps[-1].status = int(status[1])
+        else:
+            steps[-1].shown.append(line)
+    return steps
+
+
+def fits(shown: list[str], printed: str) -> bool:
+    """Compare output. "..." stands for some text, and on a line of its own for any number of lines."""
+    lines = [r"(.*\n)*" if line == "..." else re.escape(line).replace(r"\.\.\.", ".+") + r"\n" for line in shown]
+    return re.fullmatch("".join(lines), printed) is not None
+
+
+class Shell:
+    """A bash that keeps its variables and its background jobs from one step to the next."""
+
+    def __init__(self, *words: str) -> None:
+        self.process = subprocess.Popen(
+            words,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
+        self.process.stdin.write(BEGIN)
+
+    def follow(self, step: Step) -> str:
+        """Run a step, which must do what the page shows, and return its output."""
+        print(f"{step.prompt}$ {step.command}", flush=True)
+        begun, printed, status = time.monotonic(), "", None
+        self.process.stdin.write(STEP % (step.command, END))
+        self.process.stdin.flush()
+        for line in self.process.stdout:
+            if ended := re.fullmatch(END + r": (\d+)\n", line):
+                printed, status = printed.removesuffix("\n"), int(ended[1])
+                break
+            printed += line
+        print(f"{printed}({time.monotonic() - begun:.1f} s)", flush=True)
+        check(status == step.status, f"{step.where}: exit status {status} instead of {step.status}")
+        check(not step.shown or fits(step.shown, printed), "\n".join([f"{step.where}: the page shows", *step.shown]))
+        return printed
+
+    def type(self, command: str, status: int = 0) -> str:
+        """Run a command that is on no page, and return its output."""
+        return self.follow(Step(command, status=status))
+
+
+@contextlib.contextmanager
+def local_shell(folder: str | None = None) -> Iterator[Shell]:
+    """Yield a shell in a folder, by default an empty one. Its jobs and its sandboxes end with it."""
+    with tempfile.TemporaryDirectory(prefix="tally-story-", ignore_cleanup_errors=True) as temporary:
+        shell = Shell("env", f"--chdir={folder or temporary}", f"TMPDIR={temporary}", "bash")
+        try:
+            yield shell
+        finally:
+            os.killpg(shell.process.pid, signal.SIGKILL)
+            shell.process.wait()
+            # A sandbox's node has its own session, so it survives the shell.
+            for sandbox in Path(temporary).glob("tally-sandbox.*"):
+                subprocess.run(["tally", "sandbox", "stop", f"--dir={sandbox}"], check=False)
