@@ -183,7 +183,7 @@ def damaged_copy(ledger):
         until(lambda: log.metric("tally_tiles_failed_rounds_total") > 0, "a round fails")
         ledger.start()
         for number, damage in enumerate(
-            (lambda: None, lambda: flip("copy/tile/entries/000", 999), lambda: shutil.rmtree("copy/tile/1")), 1
+            (lambda: None, lambda: flip("copy/tile/entries/000", 999), lambda: Path("copy/tile/1").rename("gone")), 1
         ):
             damage()
             until(lambda number=number: log.said().count("repaired damaged files") >= number, "a repair")
