@@ -113,7 +113,7 @@ static bool is_early_release(const struct event *event, const struct facts *fact
            (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
 }
 
-enum tally_err authorisation_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err authorisation_gather(struct govern *govern, const struct batch *batch,
                                     const struct event *event, struct facts *facts)
 {
     const struct decide_trust trust = facts->facts.trust;

@@ -7,17 +7,26 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
 #include "governance/state/auth_chain.h"
+
+struct batch;
+struct event;
+struct facts;
+struct govern;
 
 /* Set facts->auth_chain, which is NULL if the chain will not be needed. Errors: those of the
  * entries. */
-TALLY_NODISCARD rule_batch_step authorisation_gather;
+TALLY_NODISCARD enum tally_err authorisation_gather(struct govern *govern,
+                                                    const struct batch *batch,
+                                                    const struct event *event,
+                                                    struct facts *facts);
 /* Make the gathered chain depend on one more signature, or on the chain of record `index`. */
 void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature);
 TALLY_NODISCARD enum tally_err authorisation_add_record(const struct entries *entries,
                                                         struct facts *facts, uint64_t index);
 /* Store the authorisation chain of an allowed event. */
-TALLY_NODISCARD rule_change authorisation_change;
+TALLY_NODISCARD enum tally_err authorisation_change(const struct govern *govern,
+                                                    const struct event *event,
+                                                    const struct facts *facts);
 
 #endif

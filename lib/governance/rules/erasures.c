@@ -112,7 +112,7 @@ static enum tally_err gather_executed(const struct entries *entries, const struc
     return err == TALLY_OK ? gather_duties(entries, event, facts) : err;
 }
 
-enum tally_err erasures_gather(const struct govern *govern, const struct event *event,
+enum tally_err erasures_gather(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -240,7 +240,7 @@ static enum tally_err release_hold(const struct entries *entries, const struct e
     return err == TALLY_OK ? holds_put(entries, scope, holds) : err;
 }
 
-enum tally_err erasures_change(const struct govern *govern, const struct event *event,
+enum tally_err erasures_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;

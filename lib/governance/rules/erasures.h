@@ -10,7 +10,11 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
+struct entries;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 struct decide_erasure {
     /* erasure.requested: an event about this subject has all the commitments; erasure.executed:
@@ -30,9 +34,11 @@ TALLY_NODISCARD enum tally_err erasures_duties(const struct entries *entries,
                                                const char *subject, uint64_t now_ms,
                                                bool with_retention,
                                                struct decide_erasure *erasure);
-TALLY_NODISCARD rule_step erasures_gather;
+TALLY_NODISCARD enum tally_err erasures_gather(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
 void erasures_decide(const struct decide_erasure *erasure, const struct event *event,
                      struct failures *failures);
-TALLY_NODISCARD rule_step erasures_change;
+TALLY_NODISCARD enum tally_err erasures_change(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
 
 #endif

@@ -6,8 +6,11 @@
 #include <stdbool.h>
 
 #include "formats/event/event.h"
-#include "governance/rules/step.h"
 #include "governance/state/entry.h"
+
+struct decide_facts;
+struct facts;
+struct failures;
 
 enum decide_ref_state { DECIDE_REF_ALLOWED, DECIDE_REF_DENIED, DECIDE_REF_UNKNOWN };
 
@@ -19,7 +22,9 @@ struct decide_ref {
     enum event_type type;
 };
 
-TALLY_NODISCARD rule_lookup references_gather;
+TALLY_NODISCARD enum tally_err references_gather(const struct entries *entries,
+                                                 const struct event *event,
+                                                 struct facts *facts);
 void references_decide(const struct decide_facts *facts, const struct event *event,
                        struct failures *failures);
 

@@ -324,7 +324,7 @@ static void add_authors(struct about *about, const struct bytes *authors, uint32
 }
 
 /* A version's authors are those who registered it, and those of its run. */
-static enum tally_err describe_version(const struct govern *govern, const struct event *event,
+static enum tally_err describe_version(struct govern *govern, const struct event *event,
                                        struct about *about)
 {
     char path[LIMIT_SUBJECT_SIZE + 1];
@@ -339,7 +339,7 @@ static enum tally_err describe_version(const struct govern *govern, const struct
     return err;
 }
 
-static enum tally_err describe(const struct govern *govern, const struct event *event,
+static enum tally_err describe(struct govern *govern, const struct event *event,
                                const struct facts *facts, struct about *about)
 {
     switch (event->type) {
@@ -368,7 +368,7 @@ static enum tally_err describe(const struct govern *govern, const struct event *
 
 /* Update the number of open incidents of each severity when one is opened, updated or
  * closed. */
-static enum tally_err count_incidents(const struct govern *govern, const struct event *event,
+static enum tally_err count_incidents(struct govern *govern, const struct event *event,
                                       struct facts *facts, struct about *about)
 {
     uint32_t *open = facts->governance.incidents;
@@ -380,7 +380,7 @@ static enum tally_err count_incidents(const struct govern *govern, const struct 
     return governance_put(&govern->entries, &facts->governance);
 }
 
-enum tally_err subjects_change(const struct govern *govern, const struct event *event,
+enum tally_err subjects_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;

@@ -5,9 +5,13 @@
 
 #include <stdbool.h>
 
-#include "governance/rules/step.h"
 #include "governance/state/entry.h"
 
+struct decide_facts;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 struct subject_state;
 
 /* The facts about a subject that decisions need. */
@@ -37,13 +41,15 @@ TALLY_NODISCARD enum tally_err subject_environment(const struct entries *entries
                                                    const char *name, bool *ret_known);
 
 /* Look up the event's subject and the other subjects that it names. */
-TALLY_NODISCARD rule_lookup subjects_gather;
+TALLY_NODISCARD enum tally_err subjects_gather(const struct entries *entries,
+                                               const struct event *event, struct facts *facts);
 void subjects_decide(const struct decide_facts *facts, const struct event *event,
                      struct failures *failures);
 /* Apply an allowed event to its subject's struct subject_state. */
 void subjects_change_state(const struct event *event, uint64_t index,
                            struct subject_state *subject);
 /* Store the other facts that an allowed event establishes about its subject. */
-TALLY_NODISCARD rule_step subjects_change;
+TALLY_NODISCARD enum tally_err subjects_change(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
 
 #endif

@@ -197,7 +197,7 @@ static enum tally_err gather_named(const struct entries *entries, const struct e
     return err;
 }
 
-enum tally_err artifacts_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch,
                                 const struct event *event, struct facts *facts)
 {
     enum tally_err err = TALLY_OK;
@@ -321,7 +321,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
 
 /* ---- state changes --------------------------------------------------------------------- */
 
-static enum tally_err change_legacy(const struct govern *govern, const struct event *event,
+static enum tally_err change_legacy(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
     enum tally_err err = assertions_change(govern, event, facts);
@@ -330,7 +330,7 @@ static enum tally_err change_legacy(const struct govern *govern, const struct ev
     return err == TALLY_OK ? weights_change(govern, event) : err;
 }
 
-enum tally_err artifacts_change(const struct govern *govern, const struct event *event,
+enum tally_err artifacts_change(struct govern *govern, const struct event *event,
                                 struct facts *facts)
 {
     enum tally_err err = facts->governance.level >= LEVEL_ELIGIBILITY

@@ -11,7 +11,11 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
-#include "governance/rules/step.h"
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 enum { PERSONS_TO_REVOKE = 2 };
 
@@ -48,10 +52,13 @@ TALLY_NODISCARD enum tally_err artifacts_count_signers(const struct govern *gove
                                                        struct facts *facts,
                                                        uint32_t *ret_count);
 
-TALLY_NODISCARD rule_batch_step artifacts_gather;
+TALLY_NODISCARD enum tally_err artifacts_gather(struct govern *govern,
+                                                const struct batch *batch,
+                                                const struct event *event, struct facts *facts);
 void artifacts_decide(const struct decide_assertion *assertion, const struct event *event,
                       struct failures *failures);
 /* Call it after subjects_change(), which stores the authors. */
-TALLY_NODISCARD rule_step artifacts_change;
+TALLY_NODISCARD enum tally_err artifacts_change(struct govern *govern,
+                                                const struct event *event, struct facts *facts);
 
 #endif

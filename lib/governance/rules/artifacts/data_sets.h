@@ -15,7 +15,8 @@
 #include "governance/rules/govern.h"
 
 /* Complete facts->registration, which has its keys, and check the names in the event. */
-TALLY_NODISCARD rule_lookup data_sets_gather;
+TALLY_NODISCARD enum tally_err data_sets_gather(const struct entries *entries,
+                                                const struct event *event, struct facts *facts);
 /* Call it after the registration and its licence are stored, and before its contents are. */
 TALLY_NODISCARD enum tally_err data_sets_change(const struct entries *entries,
                                                 const struct event *event,

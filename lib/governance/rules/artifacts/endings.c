@@ -194,7 +194,7 @@ static bool is_override(const struct event *event)
             strcmp(event->correction_recorded.field, EVENT_OVERRIDE_FOR_VERSION) == 0);
 }
 
-enum tally_err endings_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
                               const struct event *event, struct facts *facts)
 {
     const bool retracts = event_type_info(event->type)->effect == EFFECT_RETRACTS;

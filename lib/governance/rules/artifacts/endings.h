@@ -10,7 +10,11 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 struct decide_objection {
     bool answered;    /* the event is an override */
@@ -22,9 +26,12 @@ struct decide_objection {
 
 /* Feature level 4: set facts->facts.objection and facts->override. For an event that asserts a
  * status, also look up its subject's findings. */
-TALLY_NODISCARD rule_batch_step endings_gather;
+TALLY_NODISCARD enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
+                                              const struct event *event, struct facts *facts);
 void endings_decide(const struct decide_objection *objection, struct failures *failures);
 /* Feature level 4: an override hides a failed result from the policy, too. */
-TALLY_NODISCARD rule_change endings_change;
+TALLY_NODISCARD enum tally_err endings_change(const struct govern *govern,
+                                              const struct event *event,
+                                              const struct facts *facts);
 
 #endif

@@ -422,7 +422,7 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
 
 /* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
  * lack of space there. From level 4 on findings.h stores what follows the weights. */
-enum tally_err evidence_change(const struct govern *govern, const struct event *event,
+enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;

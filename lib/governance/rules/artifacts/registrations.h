@@ -11,9 +11,13 @@
 /* Does the event register a base, a data set or a version, or start a run? */
 bool registrations_about(enum event_type type);
 /* Set facts->registration for such an event. Invalid references are left out. */
-TALLY_NODISCARD rule_step registrations_gather;
+TALLY_NODISCARD enum tally_err registrations_gather(const struct govern *govern,
+                                                    const struct event *event,
+                                                    struct facts *facts);
 /* For any allowed event. */
-TALLY_NODISCARD rule_change registrations_change;
+TALLY_NODISCARD enum tally_err registrations_change(const struct govern *govern,
+                                                    const struct event *event,
+                                                    const struct facts *facts);
 
 /* The content keys to which a fact about the artifact with this root attaches. */
 TALLY_NODISCARD enum tally_err registrations_keys_of(const struct entries *entries,

@@ -280,8 +280,8 @@ static enum assertion_reach assertions_reach(const struct facts *facts,
 }
 
 /* Compare the event's status assertion with the earlier assertions of its subject. */
-static enum tally_err gather_own_assertions(const struct govern *govern,
-                                            const struct event *event, struct facts *facts)
+static enum tally_err gather_own_assertions(struct govern *govern, const struct event *event,
+                                            struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = artifacts_asserted(event);
@@ -361,7 +361,7 @@ static enum tally_err gather_used(const struct entries *entries, const struct ev
     return legacy_failed(entries, root, &assertion->failed);
 }
 
-enum tally_err assertions_gather(const struct govern *govern, const struct event *event,
+enum tally_err assertions_gather(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -463,8 +463,7 @@ static enum tally_err change_weights(const struct govern *govern, const struct e
 }
 
 /* Apply a subject's status assertion about its artifact. */
-static enum tally_err change_own_assertions(const struct govern *govern,
-                                            const struct event *event,
+static enum tally_err change_own_assertions(struct govern *govern, const struct event *event,
                                             const struct tally_hash *root,
                                             const struct facts *facts)
 {
@@ -522,7 +521,7 @@ static enum tally_err flag_overridden(const struct entries *entries,
  *
  * The first override removes the assertion from the stored status. It can be repeated if the
  * earlier override depends on a compromised key. */
-static enum tally_err take_back(const struct govern *govern, const struct event *event,
+static enum tally_err take_back(struct govern *govern, const struct event *event,
                                 const struct tally_hash *overridden, struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -556,7 +555,7 @@ static enum tally_err take_back(const struct govern *govern, const struct event 
     return err == TALLY_OK ? flag_overridden(entries, &weights, override->owning_subject) : err;
 }
 
-enum tally_err assertions_change(const struct govern *govern, const struct event *event,
+enum tally_err assertions_change(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
     const struct tally_hash *says = artifacts_asserted(event);
@@ -613,7 +612,7 @@ static enum tally_err still_applies(const struct entries *entries,
     }
 }
 
-enum tally_err objections_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err objections_gather(struct govern *govern, const struct batch *batch,
                                  const struct event *event, struct facts *facts)
 {
     struct decide_objection *objection = &facts->facts.objection;
@@ -647,7 +646,7 @@ enum tally_err objections_gather(const struct govern *govern, const struct batch
 
 /* An overridden result only needs to be retracted. Other assertions are also removed from the
  * stored status. */
-enum tally_err objections_change(const struct govern *govern, const struct event *event,
+enum tally_err objections_change(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
     const struct tally_hash *overridden;

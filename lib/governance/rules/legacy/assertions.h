@@ -12,12 +12,20 @@
 
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
 #include "governance/rules/view.h"
 
+struct batch;
+struct event;
+struct facts;
+struct govern;
+
 /* Gather struct decide_assertion, and apply an allowed event. Errors: those of the entries. */
-TALLY_NODISCARD rule_step assertions_gather;
-TALLY_NODISCARD rule_step assertions_change;
+TALLY_NODISCARD enum tally_err assertions_gather(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
+TALLY_NODISCARD enum tally_err assertions_change(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
 
 /* ---- objections ------------------------------------------------------------------------ */
 
@@ -28,8 +36,13 @@ TALLY_NODISCARD rule_step assertions_change;
  * could block a public base permanently by registering it under another name and revoking
  * it. */
 
-TALLY_NODISCARD rule_batch_step objections_gather;
-TALLY_NODISCARD rule_step objections_change;
+TALLY_NODISCARD enum tally_err objections_gather(struct govern *govern,
+                                                 const struct batch *batch,
+                                                 const struct event *event,
+                                                 struct facts *facts);
+TALLY_NODISCARD enum tally_err objections_change(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
 
 /* ---- view ------------------------------------------------------------------------------ */
 

@@ -5,7 +5,7 @@
 /* May this artifact run in the environment at this time? A rollback has few requirements, so
  * that one person can do it at night: the artifact was approved there once, and has not been
  * blocked since. The same holds for an alias that points to it. */
-enum tally_err deployed_gather(const struct govern *govern, const struct event *event,
+enum tally_err deployed_gather(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;

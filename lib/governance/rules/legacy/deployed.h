@@ -7,6 +7,7 @@
 
 /* Set facts->facts.deploy.reasons and, for a rollback, the version that it returns to. Errors
  * are those of the entries. */
-TALLY_NODISCARD rule_step deployed_gather;
+TALLY_NODISCARD enum tally_err deployed_gather(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
 
 #endif

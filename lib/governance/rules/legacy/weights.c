@@ -87,7 +87,7 @@ static enum tally_err keep_registered(const struct entries *entries, const struc
     return weights_put(entries, &name, &weights);
 }
 
-enum tally_err weights_change(const struct govern *govern, const struct event *event)
+enum tally_err weights_change(struct govern *govern, const struct event *event)
 {
     const struct event_artifact *artifact = NULL;
 

@@ -9,7 +9,6 @@ struct event;
 struct govern;
 
 /* Call it after subjects_change(), which stores the authors. Errors: those of the entries. */
-TALLY_NODISCARD enum tally_err weights_change(const struct govern *govern,
-                                              const struct event *event);
+TALLY_NODISCARD enum tally_err weights_change(struct govern *govern, const struct event *event);
 
 #endif

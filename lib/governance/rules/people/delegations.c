@@ -90,7 +90,7 @@ static enum tally_err find_covering(const struct lapse_question *question,
     return err;
 }
 
-static enum tally_err gather_used(const struct govern *govern, const struct batch *batch,
+static enum tally_err gather_used(struct govern *govern, const struct batch *batch,
                                   const struct event *event, struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -183,7 +183,7 @@ static bool is_about_delegation(const struct event *event)
     return event->type == EVENT_DELEGATION_GRANTED || event->type == EVENT_DELEGATION_REVOKED;
 }
 
-enum tally_err delegations_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err delegations_gather(struct govern *govern, const struct batch *batch,
                                   const struct event *event, struct facts *facts)
 {
     struct decide_delegation *delegation = &facts->facts.delegation;
@@ -215,7 +215,7 @@ void delegations_decide(const struct decide_delegation *delegation, struct failu
 /* ---- state changes ---- */
 
 /* A change of the responsible person ends all delegations, even if it is undone later. */
-static enum tally_err end_all(const struct govern *govern, const struct event *event)
+static enum tally_err end_all(struct govern *govern, const struct event *event)
 {
     struct delegations all;
     const enum tally_err err = delegations_get(&govern->entries, event->subject, &all);
@@ -244,7 +244,7 @@ static enum tally_err note_enrolment(const struct govern *govern, const struct e
 
 /* Note that a service depends on the giver of the delegation that the event grants or uses. A
  * use reveals a delegation that was granted before the ledger kept this note. */
-static enum tally_err note_giver(const struct govern *govern, const struct event *event,
+static enum tally_err note_giver(struct govern *govern, const struct event *event,
                                  const struct facts *facts)
 {
     const bool grants = event->type == EVENT_DELEGATION_GRANTED;
@@ -266,7 +266,7 @@ static enum tally_err note_giver(const struct govern *govern, const struct event
     return giver_until_put(&govern->entries, giver, until_ms);
 }
 
-enum tally_err delegations_change(const struct govern *govern, const struct event *event,
+enum tally_err delegations_change(struct govern *govern, const struct event *event,
                                   const struct facts *facts)
 {
     struct delegations current;

@@ -11,7 +11,11 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 struct decide_delegation {
     /* Any event: the record of the delegation that covers it; 0 if none does, or if a person
@@ -25,9 +29,14 @@ struct decide_delegation {
 };
 
 /* Call it after the parties were gathered, and before any module that reads them. */
-TALLY_NODISCARD rule_batch_step delegations_gather;
+TALLY_NODISCARD enum tally_err delegations_gather(struct govern *govern,
+                                                  const struct batch *batch,
+                                                  const struct event *event,
+                                                  struct facts *facts);
 void delegations_decide(const struct decide_delegation *delegation, struct failures *failures);
 /* Call it before people_change(), which replaces the responsible person. */
-TALLY_NODISCARD rule_change delegations_change;
+TALLY_NODISCARD enum tally_err delegations_change(struct govern *govern,
+                                                  const struct event *event,
+                                                  const struct facts *facts);
 
 #endif

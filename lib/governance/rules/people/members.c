@@ -15,7 +15,7 @@
 #include "governance/state/member.h"
 
 /* Does the publication policy name only existing voters, and can it be satisfied? */
-static enum tally_err check_policy(const struct govern *govern, struct bytes name,
+static enum tally_err check_policy(struct govern *govern, struct bytes name,
                                    const struct ledger_config *config, bool *ret_valid)
 {
     struct trust *trust = malloc(sizeof *trust);
@@ -73,7 +73,7 @@ enum tally_err members_next(const struct entries *entries, uint32_t *ret_id)
     return err == TALLY_OK ? find_next(entries, config, ret_id) : err;
 }
 
-enum tally_err members_gather(const struct govern *govern, const struct event *event,
+enum tally_err members_gather(struct govern *govern, const struct event *event,
                               struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -111,7 +111,7 @@ void members_decide(const struct decide_change *change, struct failures *failure
     fail_if(failures, change->valid && !change->policy_valid, RULE_POLICY_INVALID);
 }
 
-enum tally_err members_change(const struct govern *govern, const struct event *event,
+enum tally_err members_change(struct govern *govern, const struct event *event,
                               const struct facts *facts)
 {
     const bool added = event->member_changed->action == MEMBER_ADD;
@@ -206,7 +206,7 @@ static const char *recovery_fault(const struct ledger_config *now, struct bytes 
     return NULL;
 }
 
-enum tally_err members_recover(const struct govern *govern, const struct event *event)
+enum tally_err members_recover(struct govern *govern, const struct event *event)
 {
     const struct entries *entries = &govern->entries;
     const struct bytes encoded = event->recovered.config;
@@ -252,7 +252,7 @@ static bool supports(const struct govern *govern, const struct event_upgrade *up
     return false;
 }
 
-enum tally_err members_gather_support(const struct govern *govern, const struct event *event,
+enum tally_err members_gather_support(struct govern *govern, const struct event *event,
                                       bool *ret_supported)
 {
     const struct entries *entries = &govern->entries;

@@ -9,8 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "governance/rules/step.h"
 #include "governance/state/entry.h"
+
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 /* The facts about a ledger.member_changed. */
 struct decide_change {
@@ -20,10 +24,12 @@ struct decide_change {
     bool policy_valid; /* the publication policy is valid for these members */
 };
 
-TALLY_NODISCARD rule_step members_gather;
+TALLY_NODISCARD enum tally_err members_gather(struct govern *govern, const struct event *event,
+                                              struct facts *facts);
 void members_decide(const struct decide_change *change, struct failures *failures);
 /* Store the new Config as pending, until the leader proposes it. */
-TALLY_NODISCARD rule_change members_change;
+TALLY_NODISCARD enum tally_err members_change(struct govern *govern, const struct event *event,
+                                              const struct facts *facts);
 /* Put this Config in force if it equals the pending one byte for byte. */
 TALLY_NODISCARD enum tally_err members_carry_out(const struct entries *entries,
                                                  struct bytes config, bool *ret_done);
@@ -32,11 +38,11 @@ TALLY_NODISCARD enum tally_err members_next(const struct entries *entries, uint3
 
 /* ledger.recovered: check that the event's Config succeeds the one in force with new members
  * only, and make it the pending one. Error: TALLY_E_MISMATCH. */
-TALLY_NODISCARD enum tally_err members_recover(const struct govern *govern,
+TALLY_NODISCARD enum tally_err members_recover(struct govern *govern,
                                                const struct event *event);
 
 /* ledger.upgraded: has every voter signed that its tallyd supports the level? */
-TALLY_NODISCARD enum tally_err members_gather_support(const struct govern *govern,
+TALLY_NODISCARD enum tally_err members_gather_support(struct govern *govern,
                                                       const struct event *event,
                                                       bool *ret_supported);
 

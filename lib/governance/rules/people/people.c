@@ -181,7 +181,7 @@ static struct compromises compromises_after(const struct event *event,
 }
 
 /* Could a policy be published after the event, if this version or its fallback is in force? */
-static enum tally_err is_left(const struct govern *govern, const struct event *event,
+static enum tally_err is_left(struct govern *govern, const struct event *event,
                               const struct compromises *compromises, uint64_t version,
                               bool *ret_left)
 {
@@ -203,7 +203,7 @@ static enum tally_err is_left(const struct govern *govern, const struct event *e
     return policy_admins_could_publish(entries, compromises, policy, &change, ret_left);
 }
 
-enum tally_err people_gather_left(const struct govern *govern, const struct event *event,
+enum tally_err people_gather_left(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     const uint64_t now = govern->policy.version, newest = facts->governance.newest;
@@ -340,7 +340,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
 
 /* ---- state changes ---- */
 
-static enum tally_err put_new_key(const struct govern *govern, const struct event *event,
+static enum tally_err put_new_key(struct govern *govern, const struct event *event,
                                   uint32_t line)
 {
     struct ledger_key key = {.line = line, .enrolled_index = govern->index};
@@ -354,7 +354,7 @@ static enum tally_err put_new_key(const struct govern *govern, const struct even
     return err == TALLY_OK ? key_put(&govern->entries, key_id.bytes, &key) : err;
 }
 
-static enum tally_err revoke_key(const struct govern *govern, bool rotated, struct facts *facts)
+static enum tally_err revoke_key(struct govern *govern, bool rotated, struct facts *facts)
 {
     if (facts->key.revoked) return TALLY_OK; /* only a compromise is newly reported */
     facts->key.revoked = true;
@@ -364,8 +364,8 @@ static enum tally_err revoke_key(const struct govern *govern, bool rotated, stru
 }
 
 /* Mark the signatures of these keys as compromised from record `since` on. */
-static enum tally_err mark_compromised(const struct govern *govern, uint32_t line,
-                                       uint64_t since, struct governance *governance)
+static enum tally_err mark_compromised(struct govern *govern, uint32_t line, uint64_t since,
+                                       struct governance *governance)
 {
     enum tally_err err;
 
@@ -377,7 +377,7 @@ static enum tally_err mark_compromised(const struct govern *govern, uint32_t lin
     return err == TALLY_OK ? governance_put(&govern->entries, governance) : err;
 }
 
-static enum tally_err change_key(const struct govern *govern, const struct event *event,
+static enum tally_err change_key(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
     struct governance *governance = &facts->governance;
@@ -396,7 +396,7 @@ static enum tally_err change_key(const struct govern *govern, const struct event
 }
 
 /* A role that is renewed before it expires keeps its original start. */
-static enum tally_err keep_beginning(const struct govern *govern, const struct event *event,
+static enum tally_err keep_beginning(struct govern *govern, const struct event *event,
                                      const struct principal *principal)
 {
     const struct held_role *held = role_find(principal->roles, principal->roles_count,
@@ -409,7 +409,7 @@ static enum tally_err keep_beginning(const struct govern *govern, const struct e
     return role_since_put(&govern->entries, text_bytes(event->subject), &role, govern->index);
 }
 
-enum tally_err people_change(const struct govern *govern, const struct event *event,
+enum tally_err people_change(struct govern *govern, const struct event *event,
                              struct facts *facts)
 {
     enum tally_err err = TALLY_OK;

@@ -47,7 +47,7 @@ static bool only_fields(const struct policy *policy, const struct policy_decisio
 }
 
 /* Could this event's signers publish another policy under `policy`? */
-static enum tally_err could_publish(const struct govern *govern, const struct batch *batch,
+static enum tally_err could_publish(struct govern *govern, const struct batch *batch,
                                     const struct event *event, struct facts *facts,
                                     const struct policy *policy, bool *ret_could)
 {
@@ -100,7 +100,7 @@ static uint32_t admins_of(const struct facts_view *facts, const bool *is_admin)
     return count;
 }
 
-static enum tally_err gather_publish(const struct govern *govern, const struct batch *batch,
+static enum tally_err gather_publish(struct govern *govern, const struct batch *batch,
                                      const struct event *event, struct facts *facts)
 {
     const struct governance *governance = &facts->governance;
@@ -202,7 +202,7 @@ static bool is_delegated(const struct decide_facts *facts)
     return facts->delegation.used_index != 0 && !facts->emergency.used;
 }
 
-enum tally_err policies_gather(const struct govern *govern, const struct batch *batch,
+enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
                                const struct event *event, struct facts *facts)
 {
     const struct in_force *policy = &govern->policy;
@@ -263,7 +263,7 @@ void policies_decide(const struct decide_governed *governed, struct failures *fa
 
 /* ---- state changes ---- */
 
-enum tally_err policies_change(const struct govern *govern, const struct event *event,
+enum tally_err policies_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     struct governance *governance = &facts->governance;

@@ -7,8 +7,11 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/step.h"
-
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
 struct policy;
 struct policy_view;
 
@@ -37,11 +40,13 @@ struct decide_governed {
     bool role_known;     /* role.granted: the policy names the role */
 };
 
-TALLY_NODISCARD rule_batch_step policies_gather;
+TALLY_NODISCARD enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
+                                               const struct event *event, struct facts *facts);
 /* policy.published */
 void policies_decide_publish(const struct decide_publish *publish, struct failures *failures);
 /* Check the built-in rules that apply to every event while a policy is in force. */
 void policies_decide(const struct decide_governed *governed, struct failures *failures);
-TALLY_NODISCARD rule_step policies_change;
+TALLY_NODISCARD enum tally_err policies_change(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
 
 #endif

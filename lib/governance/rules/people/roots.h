@@ -56,7 +56,6 @@ void roots_decide_may(const struct event *event, struct failures *failures);
 /* The rules of root.rotated, ledger.upgraded and recovery.acknowledged. */
 void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures);
-TALLY_NODISCARD enum tally_err roots_change(const struct govern *govern,
-                                            const struct event *event);
+TALLY_NODISCARD enum tally_err roots_change(struct govern *govern, const struct event *event);
 
 #endif

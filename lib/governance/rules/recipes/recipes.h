@@ -13,8 +13,11 @@
 #include <tally/err.h>
 
 #include "governance/rule_table/rules.h"
-#include "governance/rules/step.h"
 
+struct event;
+struct facts;
+struct failures;
+struct govern;
 struct terms;
 struct view_maker;
 
@@ -35,12 +38,15 @@ static inline const char *recipes_fault(const struct decide_recipe *recipe, uint
 
 /* Load the recipe that the event is about or names. Call it before the policy's view is built.
  */
-TALLY_NODISCARD rule_step recipes_gather;
+TALLY_NODISCARD enum tally_err recipes_gather(const struct govern *govern,
+                                              const struct event *event, struct facts *facts);
 /* Add the approvals and the proposers of the recipe that a transition names to the view. */
 TALLY_NODISCARD enum tally_err recipes_view(struct view_maker *maker);
 /* Compare the version of a transition with its recipe, and extend the authorisation chain. Call
  * it after the view is built. */
-TALLY_NODISCARD rule_step recipes_gather_match;
+TALLY_NODISCARD enum tally_err recipes_gather_match(const struct govern *govern,
+                                                    const struct event *event,
+                                                    struct facts *facts);
 /* Did the event fail none of the rules for recipes? */
 bool recipes_matched(const struct decide_recipe *recipe);
 void recipes_decide(const struct decide_recipe *recipe, struct failures *failures);
@@ -49,6 +55,7 @@ void recipes_decide(const struct decide_recipe *recipe, struct failures *failure
  * transition. It does nothing if the transition names no recipe. */
 TALLY_NODISCARD enum tally_err recipes_terms(const struct govern *govern,
                                              const struct facts *facts, struct terms *terms);
-TALLY_NODISCARD rule_step recipes_change;
+TALLY_NODISCARD enum tally_err recipes_change(const struct govern *govern,
+                                              const struct event *event, struct facts *facts);
 
 #endif

@@ -9,7 +9,9 @@
 
 /* Add a correction to the authorisation chain of a promotion if the policy would deny that with
  * one of the statements that the correction replaced. Other events are ignored. */
-TALLY_NODISCARD rule_step approval_premises_gather;
+TALLY_NODISCARD enum tally_err approval_premises_gather(const struct govern *govern,
+                                                        const struct event *event,
+                                                        struct facts *facts);
 /* Fill in everything but tier_max, for an allowed promotion. */
 TALLY_NODISCARD enum tally_err approval_premises_make(const struct govern *govern,
                                                       const struct facts *facts,

@@ -14,10 +14,14 @@ TALLY_NODISCARD enum tally_err approval_terms_make(const struct govern *govern,
                                                    const struct facts *facts,
                                                    struct terms *ret_terms);
 /* For an allowed transition. Errors are those of the entries. */
-TALLY_NODISCARD rule_change approval_terms_put;
+TALLY_NODISCARD enum tally_err approval_terms_put(const struct govern *govern,
+                                                  const struct event *event,
+                                                  const struct facts *facts);
 /* A pass clears a failure for a promotion only if the clauses of the promotion count it. Fail
  * the rule if they do not. Call it for any event, once the policy's view is complete. */
-TALLY_NODISCARD rule_step approval_terms_gather;
+TALLY_NODISCARD enum tally_err approval_terms_gather(const struct govern *govern,
+                                                     const struct event *event,
+                                                     struct facts *facts);
 
 /* ---- counted results ------------------------------------------------------------------- */
 

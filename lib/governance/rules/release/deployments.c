@@ -213,7 +213,7 @@ static bool builds_on_deprecated(const struct event *event, const struct verdict
     return false;
 }
 
-static enum tally_err gather_verdict(const struct govern *govern, const struct event *event,
+static enum tally_err gather_verdict(struct govern *govern, const struct event *event,
                                      struct facts *facts)
 {
     struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
@@ -262,7 +262,7 @@ static enum tally_err gather_monitored(const struct entries *entries, const stru
     return err;
 }
 
-enum tally_err deployments_gather(const struct govern *govern, const struct event *event,
+enum tally_err deployments_gather(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     const struct entries *entries = &govern->entries;

@@ -7,7 +7,10 @@
 #include <tally/err.h>
 
 #include "formats/event/event.h"
-#include "governance/rules/step.h"
+
+struct facts;
+struct failures;
+struct govern;
 
 /* The facts about an alias or a deployment event. */
 struct decide_deploy {
@@ -34,7 +37,9 @@ static inline bool deployments_judged(enum event_type type)
            type == EVENT_DEPLOYMENT_ROLLED_BACK;
 }
 
-TALLY_NODISCARD rule_step deployments_gather;
+TALLY_NODISCARD enum tally_err deployments_gather(struct govern *govern,
+                                                  const struct event *event,
+                                                  struct facts *facts);
 void deployments_decide(const struct decide_deploy *deploy, const struct event *event,
                         struct failures *failures);
 

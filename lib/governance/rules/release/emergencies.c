@@ -173,7 +173,7 @@ static enum tally_err gather_use(const struct govern *govern, const struct event
     return err;
 }
 
-enum tally_err emergencies_gather(const struct govern *govern, const struct event *event,
+enum tally_err emergencies_gather(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     switch (event->type) {
@@ -215,7 +215,7 @@ void emergencies_decide(const struct decide_emergency *emergency, const struct e
 
 /* ---- state changes ---- */
 
-static enum tally_err open_emergency(const struct govern *govern, const struct event *event,
+static enum tally_err open_emergency(struct govern *govern, const struct event *event,
                                      struct facts *facts)
 {
     const struct event_breakglass *payload = &event->breakglass;
@@ -237,7 +237,7 @@ static enum tally_err open_emergency(const struct govern *govern, const struct e
     return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
 }
 
-static enum tally_err review_emergency(const struct govern *govern, const struct event *event,
+static enum tally_err review_emergency(struct govern *govern, const struct event *event,
                                        struct facts *facts)
 {
     const struct tally_hash *opening = &event->breakglass.opening;
@@ -261,7 +261,7 @@ static enum tally_err review_emergency(const struct govern *govern, const struct
     return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
 }
 
-enum tally_err emergencies_change(const struct govern *govern, const struct event *event,
+enum tally_err emergencies_change(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     switch (event->type) {

@@ -11,7 +11,11 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-#include "governance/rules/step.h"
+
+struct event;
+struct facts;
+struct failures;
+struct govern;
 
 enum { EMERGENCY_USES_MAX = 16 };
 #define EMERGENCY_MS_MAX        (UINT64_C(24) * 60 * 60 * 1000) /* from opening to expiry */
@@ -35,9 +39,13 @@ struct decide_emergency {
     bool participant; /* the actor took part in it */
 };
 
-TALLY_NODISCARD rule_step emergencies_gather;
+TALLY_NODISCARD enum tally_err emergencies_gather(struct govern *govern,
+                                                  const struct event *event,
+                                                  struct facts *facts);
 void emergencies_decide(const struct decide_emergency *emergency, const struct event *event,
                         struct failures *failures);
-TALLY_NODISCARD rule_step emergencies_change;
+TALLY_NODISCARD enum tally_err emergencies_change(struct govern *govern,
+                                                  const struct event *event,
+                                                  struct facts *facts);
 
 #endif

@@ -7,7 +7,8 @@
 #include "governance/rules/govern.h"
 
 /* For any allowed event. Errors are those of the entries. */
-TALLY_NODISCARD rule_step endpoints_change;
+TALLY_NODISCARD enum tally_err endpoints_change(const struct govern *govern,
+                                                const struct event *event, struct facts *facts);
 /* Write the index and the versions in use of an endpoint from below LEVEL_EVIDENCE. Repeating
  * the call changes nothing. */
 TALLY_NODISCARD enum tally_err endpoints_build(const struct entries *entries, const char *path);

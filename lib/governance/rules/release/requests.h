@@ -59,7 +59,9 @@ TALLY_NODISCARD enum tally_err twins_approved(const struct entries *entries,
 
 /* approval.granted: set facts->facts.stage.vote_void if the vote would not count. Uses
  * facts->view as scratch space. */
-TALLY_NODISCARD rule_batch_step votes_gather;
+TALLY_NODISCARD enum tally_err votes_gather(const struct govern *govern,
+                                            const struct batch *batch,
+                                            const struct event *event, struct facts *facts);
 /* The bits of the roles over the event's subject that the person at this index of the view has
  * held ever since the vote; none if the person was suspended in between. */
 TALLY_NODISCARD enum tally_err votes_roles_kept(struct view_maker *maker,
@@ -81,9 +83,12 @@ TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
  * so that it works under policies that are older than the type. Errors and threads are as in
  * govern.h. */
 
-TALLY_NODISCARD rule_step comments_gather;
+TALLY_NODISCARD enum tally_err comments_gather(const struct govern *govern,
+                                               const struct event *event, struct facts *facts);
 void comments_decide(const struct decide_stage *stage, const struct event *event,
                      struct failures *failures);
-TALLY_NODISCARD rule_change comments_change;
+TALLY_NODISCARD enum tally_err comments_change(const struct govern *govern,
+                                               const struct event *event,
+                                               const struct facts *facts);
 
 #endif

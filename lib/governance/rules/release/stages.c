@@ -262,7 +262,7 @@ static enum tally_err gather_repetition(const struct govern *govern, const struc
     return err;
 }
 
-enum tally_err stages_gather(const struct govern *govern, const struct event *event,
+enum tally_err stages_gather(struct govern *govern, const struct event *event,
                              struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -320,7 +320,7 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
 
 /* ---- state changes ---- */
 
-static enum tally_err begin_request(const struct govern *govern, const struct event *event,
+static enum tally_err begin_request(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
     const struct event_transition *payload = &event->transition;
@@ -343,7 +343,7 @@ static enum tally_err begin_request(const struct govern *govern, const struct ev
                : err;
 }
 
-static enum tally_err add_approval(const struct govern *govern, const struct event *event,
+static enum tally_err add_approval(struct govern *govern, const struct event *event,
                                    struct facts *facts)
 {
     const struct approval approval = {.event = event->hash,
@@ -361,7 +361,7 @@ static enum tally_err add_approval(const struct govern *govern, const struct eve
     return request_put(&govern->entries, &facts->request);
 }
 
-static enum tally_err end_request(const struct govern *govern, const struct event *event,
+static enum tally_err end_request(struct govern *govern, const struct event *event,
                                   struct facts *facts, enum request_state state)
 {
     if (hash_is_zero(&event->transition.request)) return TALLY_OK;
@@ -392,7 +392,7 @@ static enum tally_err keep_consent(const struct entries *entries, const struct e
                : err;
 }
 
-static enum tally_err approve(const struct govern *govern, const struct event *event,
+static enum tally_err approve(struct govern *govern, const struct event *event,
                               struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
@@ -445,7 +445,7 @@ static enum tally_err withdraw_approval(const struct govern *govern, const struc
     return err;
 }
 
-enum tally_err stages_change(const struct govern *govern, const struct event *event,
+enum tally_err stages_change(struct govern *govern, const struct event *event,
                              struct facts *facts)
 {
     switch (event->type) {

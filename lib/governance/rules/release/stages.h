@@ -12,7 +12,10 @@
 #include <tally/err.h>
 
 #include "formats/event/event.h"
-#include "governance/rules/step.h"
+
+struct facts;
+struct failures;
+struct govern;
 
 #define STAGE_REGISTERED "registered"
 #define STAGE_APPROVED   "approved"
@@ -49,11 +52,13 @@ static inline bool stages_about(enum event_type type)
     return type >= EVENT_APPROVAL_REQUESTED && type <= EVENT_STAGE_TRANSITIONED;
 }
 
-TALLY_NODISCARD rule_step stages_gather;
+TALLY_NODISCARD enum tally_err stages_gather(struct govern *govern, const struct event *event,
+                                             struct facts *facts);
 /* Fail the rule for a request that is not open. */
 void stages_decide_request(enum decide_request request, struct failures *failures);
 void stages_decide(const struct decide_stage *stage, const struct event *event,
                    struct failures *failures);
-TALLY_NODISCARD rule_step stages_change;
+TALLY_NODISCARD enum tally_err stages_change(struct govern *govern, const struct event *event,
+                                             struct facts *facts);
 
 #endif
