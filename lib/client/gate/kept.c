@@ -67,12 +67,13 @@ static DIR *open_folder(const char *directory, uint64_t size)
     static const char *const places[][2] = {{"TALLY_DIGESTS", ""},
                                             {"XDG_DATA_HOME", "/tally/digests"},
                                             {"HOME", "/.local/share/tally/digests"}};
-    const char *top = NULL;
     char path[PATH_MAX];
     struct stat status;
     size_t at = 0;
 
-    while ((top = text_or_null(getenv(places[at][0]))) == NULL && at < 2) at++;
+    while (at + 1 < COUNT(places) && text_or_null(getenv(places[at][0])) == NULL) at++;
+    const char *top = getenv(places[at][0]);
+
     if (size < MODEL_SIZE_MIN || top == NULL || top[0] != '/' ||
         snprintf(path, sizeof path, "%s%s/", top, places[at][1]) >= (int)sizeof path ||
         !make_folders(path, directory))
