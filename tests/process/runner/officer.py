@@ -59,7 +59,7 @@ class BrowsingOfficer(Officer):
         super().__init__()
 
     def enrol(self) -> None:
-        """Follow passkeys.md."""
+        """Follow "Enrol passkeys" in guides/keys.md."""
         passkeys.enrol(self.browser, URL, "officer", ["alice", "bob"], "officer.pub")
 
     def follow_link(self) -> None:
@@ -75,7 +75,7 @@ class BrowsingOfficer(Officer):
         self.browser.shows("Using the trust file", within="#trust-box")
 
     def approve(self, version: str, reason: str) -> None:
-        """Follow decide.md."""
+        """Follow "Vote on a request" in guides/console.md."""
         person, prompts = self.person, self.device.prompts()
         person.load(f"{URL}#/review/scorer/{version}/production", "[data-action=approve]")
         person.sees("main", "review", reason)
@@ -88,7 +88,7 @@ class BrowsingOfficer(Officer):
         check(not failure, f"the console reports a failure: {failure}")
 
     def replace_passkey(self) -> None:
-        """Add a second passkey and revoke the first, as in passkeys.md."""
+        """Add a second passkey and revoke the first, as in guides/keys.md."""
         old, new = self.device, passkeys.Authenticator(self.browser, "usb")
         old.call("setAutomaticPresenceSimulation", enabled=False)
         passkeys.create(self.browser, URL, "officer", "spare.pub")
