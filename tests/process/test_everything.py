@@ -72,7 +72,8 @@ def the_tables_are_complete():
     for source in Path(SOURCE, "tools/tally").rglob("*.c"):
         routes |= set(re.findall(r'"(/api/[a-z/-]+)",', source.read_text(encoding="utf-8")))
     check("/api/status" in routes, "the console's table of routes was not found")
-    require("routes", routes - {"/api/", "/v1/", "/v1/documents"}, {read.name for read in reads.ROUTES})
+    prefixes = {"/api/", "/v1/", "/v1/documents", "/v1/purges/"}
+    require("routes", routes - prefixes, {read.name for read in reads.ROUTES})
 
 
 def all_answers():
