@@ -137,6 +137,13 @@ def test_authority(sidecar: Client) -> None:
     expect(0, "check --strict c")
 
 
+def save_yes(status: int, name: str, warning: str = "") -> None:
+    """Copy the ledger's yes for refused files from a cache. The largest proof has their digests."""
+    expect(status, f"check --strict --cache={name}.cache --max-age=1h {name}", warning)
+    proofs = Path(f"{name}.cache").rglob("yes-*.status")
+    shutil.copy(max(proofs, key=lambda path: path.stat().st_size), f"{name}.status")
+
+
 def test_wrong_digests(sidecar: Client) -> None:
     """Only a strict check reads the weights of a registration that has digests."""
     false = {"primary": [digest("false")]}
@@ -146,7 +153,7 @@ def test_wrong_digests(sidecar: Client) -> None:
     expect(REVOKED, "check --strict false-a")
     folder("false", "e")
     approve(sidecar, "false", weights=false)
-    expect(WARNING, "check --strict false --out=false.status", "wrong_weight_digests")
+    save_yes(WARNING, "false", "wrong_weight_digests")
     expect(WARNING, "verify --strict false.status false", "wrong_weight_digests")
 
     folder("f", "f")
@@ -192,6 +199,15 @@ def test_indexed(sidecar: Client, listed: bool) -> None:
     expect(0, "check --cache=mixed --max-age=1h index-old")
 
 
+def leaves_no_yes(status: int, words: str, earlier: str) -> None:
+    """A check that refuses the files empties --out, with and without a trust file."""
+    for trust in [], ["-u", "TALLY_TRUST"]:
+        shutil.copy(earlier, "refused.status")
+        result = run("env", *trust, *f"tally check --environment=production --out=refused.status {words}".split())
+        check(result.status == status, f"{words}: {result.text}")
+        check(not Path("refused.status").read_bytes(), f"{words}: the proof of a yes remains")
+
+
 def test_wrong_behaviour(sidecar: Client) -> None:
     """Every check of files refuses a registration that states another artifact's behaviour."""
     for name, seed in ("honest", "j"), ("prompt", "j"), ("weights", "k"):
@@ -202,7 +218,8 @@ def test_wrong_behaviour(sidecar: Client) -> None:
         approve(sidecar, name, **stated)
     for name in "prompt", "weights":
         expect(0, f"check --root={described(name)['manifest_root']}")
-        expect(NOT_APPROVED, f"check --out={name}.status {name}")
+        save_yes(NOT_APPROVED, name)
+        leaves_no_yes(NOT_APPROVED, name, f"{name}.status")
         for words in "check --strict", "check --watch", f"check {CACHE}", "check --copy=never":
             check(expect(NOT_APPROVED, f"{words} {name}")["reason"] == "wrong_behaviour", words)
         expect(NOT_APPROVED, f"verify {name}.status {name}")
@@ -262,6 +279,8 @@ def test_ignored_files() -> None:
         expect(0, "check --base=tiny f")
         expect(WARNING, "check --strict --base=tiny f", "unchecked_file")
         expect(WARNING, "verify --strict --base=tiny f.status f", "unchecked_file")
+        for option in "--strict", "--save-roots=roots":
+            leaves_no_yes(WARNING, f"{option} --base=tiny f", "f.status")
         expect(0, "check --strict --base=tiny --copy=copy --copy-base=copy-base f")
         shutil.rmtree(path.parent) if path.suffix == ".pyc" else path.unlink()
 

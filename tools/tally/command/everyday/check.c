@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "artifact/location.h"
 #include "base/limits.h"
@@ -18,6 +19,7 @@
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/gate.h"
+#include "client/gate/result.h"
 #include "command/everyday/question.h"
 #include "log/cluster.h"
 #include "status/answer.h"
@@ -183,10 +185,19 @@ static enum tally_err ask_with_retries(struct check *check)
 
 /* ---- the answer ---- */
 
-enum tally_err check_write_proof(struct cli *cli, const struct tally_gate_result *result)
+/* Did the gate turn the ledger's yes into a no? The result then has the proof of that yes. */
+static bool is_overruled(const struct tally_gate_result *result)
+{
+    const enum tally_err defect = ((const struct gate_result *)result)->defect;
+
+    return defect == TALLY_E_NOT_APPROVED || defect == TALLY_E_WARNING;
+}
+
+static enum tally_err write_proof(struct cli *cli, const struct tally_gate_result *result)
 {
     const char *path = cli_text(cli, "out");
-    const struct tally_bytes proof = result->proof;
+    const struct tally_bytes proof =
+        is_overruled(result) ? (struct tally_bytes){0} : result->proof;
     struct tally_diag diag = {""};
 
     if (path == NULL) return TALLY_OK;
@@ -202,6 +213,20 @@ enum tally_err check_write_proof(struct cli *cli, const struct tally_gate_result
         path, proof.size > 0 ? bytes_of(proof.data, proof.size) : bytes_of("", 0), &diag);
 
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
+/* An empty or missing file proves nothing, which is better than the proof of an earlier yes. */
+void check_replace_proof(struct cli *cli, const struct tally_gate_result *result)
+{
+    const char *path = cli_text(cli, "out");
+
+    if (path == NULL) return;
+    const enum tally_err err = result != NULL
+                                   ? write_proof(cli, result)
+                                   : receipt_file_refresh(path, bytes_of("", 0), NULL);
+    if (err != TALLY_OK && err != TALLY_E_CONFLICT && unlink(path) != 0 &&
+        truncate(path, 0) != 0)
+        cli_note(cli, "warning: '%s' may still contain the proof of an earlier yes", path);
 }
 
 /* Compares a refused folder with the approved base, the version of --version, or a version with
@@ -324,7 +349,7 @@ static enum tally_err ask_after_copy(struct check *check)
     }
     tally_gate_result_free(check->result);
     check->result = result;
-    return check_write_proof(check->cli, result);
+    return write_proof(check->cli, result);
 }
 
 /* Saved roots stand for the files in later checks, so they must cover what a loader uses. */
@@ -365,7 +390,7 @@ static enum tally_err deliver_answer(struct check *check, struct question_stages
     const struct tally_answer *answer = check->result->answer;
     const struct question_artifact *artifact = &check->question.artifact,
                                    *base = &check->question.base;
-    enum tally_err err = check_write_proof(check->cli, check->result);
+    enum tally_err err = write_proof(check->cli, check->result);
 
     if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
         err = confirm_base_name(check, answer);
@@ -380,6 +405,7 @@ static enum tally_err deliver_answer(struct check *check, struct question_stages
             err = ask_after_copy(check);
         if (err == TALLY_OK && check->result->answer->check.answer == TALLY_OK)
             err = save_roots(check);
+        if (err != TALLY_OK) check_replace_proof(check->cli, NULL);
     }
     return err == TALLY_OK ? print_answer(check) : err;
 }

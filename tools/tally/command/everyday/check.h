@@ -24,9 +24,8 @@ struct check {
 TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
                                          struct check *ret_check);
 /* Writes the result's proof to the file of --out, if that option was given. A no without a
- * proof empties the file. Errors: those of receipt_file_refresh(). */
-TALLY_NODISCARD enum tally_err check_write_proof(struct cli *cli,
-                                                 const struct tally_gate_result *result);
+ * proof of its own empties the file, and so does NULL. A failure is only printed. */
+void check_replace_proof(struct cli *cli, const struct tally_gate_result *result);
 void check_close(struct check *check);
 
 #define CHECK_OPTIONS                                                                          \

@@ -21,7 +21,6 @@
 #include "server/supervisor/supervisor.h"
 #include "status/answer.h"
 #include "submit/observer.h"
-#include "submit/submit_receipt.h"
 
 /* ---- following an answer ----------------------------------------------------------------- */
 
@@ -97,20 +96,6 @@ static void print_answer(const struct follow *follow, const struct tally_gate_re
         cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));
 }
 
-/* An empty or missing file proves nothing, which is better than the proof of an earlier yes. */
-static void replace_proof(struct cli *cli, const struct tally_gate_result *result)
-{
-    const char *path = cli_text(cli, "out");
-
-    if (path == NULL) return;
-    const enum tally_err err = result != NULL
-                                   ? check_write_proof(cli, result)
-                                   : receipt_file_refresh(path, bytes_of("", 0), NULL);
-    if (err != TALLY_OK && err != TALLY_E_CONFLICT && unlink(path) != 0 &&
-        truncate(path, 0) != 0)
-        cli_note(cli, "warning: '%s' may still contain the proof of an earlier yes", path);
-}
-
 /* Waits at most `wait_ms`, and prints a note or a changed yes. Returns false if the watch has
  * ended. It leaves that to follow_report(), so that the caller can act first. */
 static bool follow_next(struct follow *follow, uint32_t wait_ms)
@@ -128,7 +113,7 @@ static bool follow_next(struct follow *follow, uint32_t wait_ms)
     if (follow->diag.text[0] != '\0') cli_note(follow->check.cli, "%s", follow->diag.text);
     cli_expiry_warn(follow->check.cli);
     if (result == NULL) return true;
-    replace_proof(follow->check.cli, result);
+    check_replace_proof(follow->check.cli, result);
     print_answer(follow, result);
     tally_gate_result_free(result);
     return true;
@@ -139,7 +124,7 @@ static bool follow_next(struct follow *follow, uint32_t wait_ms)
 static enum tally_err follow_report(struct follow *follow)
 {
     ASSERT(follow->end != TALLY_OK);
-    replace_proof(follow->check.cli, follow->no);
+    check_replace_proof(follow->check.cli, follow->no);
     if (follow->no == NULL) return cli_fail(follow->check.cli, follow->end, &follow->diag);
     print_answer(follow, follow->no);
     return follow->end;
