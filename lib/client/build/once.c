@@ -100,12 +100,46 @@ static enum tally_err check_approval(struct workflow_run *run)
     return err;
 }
 
-/* A test can fail in the same way again after its failure was cleared or overridden. */
+/* A retracted failure is recorded again, but a retracted pass must not be restored. Only a dry
+ * run tells whether metrics are a failure. */
+static enum tally_err check_retracted(struct workflow_run *run)
+{
+    struct event stated = run->repeated->event;
+    const struct tally_ask_result *result = NULL;
+    struct bytes event = {0};
+
+    if (!event_is_stop(&stated)) return TALLY_OK;
+    stated.metrics.count = 0;
+    if (event_is_stop(&stated)) {
+        run->repeated = NULL;
+        return TALLY_OK;
+    }
+    enum tally_err err = workflow_encode(run, 1, &stated.ledger_id, &event, &run->diag);
+
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
+    if (err == TALLY_OK)
+        err = run->cluster.calls->ask(run->cluster.client, event.data, event.size, &result,
+                                      &run->diag);
+    if (err != TALLY_OK) return find_checked(run, err);
+    if (!result->outcome.allowed)
+        err = context_failf(run->context, TALLY_E_INVALID,
+                            "record %llu has the same result, but it no longer counts; if you "
+                            "ran the test again, omit --once",
+                            (unsigned long long)run->repeated->index);
+    else if (result->why[0] != '\0')
+        run->repeated = NULL;
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+/* A test can fail in the same way again after its failure was cleared or overridden. The node
+ * does not list a retracted result. */
 static enum tally_err check_failure(struct workflow_run *run)
 {
     const struct tally_approvals_query query = {.version = run->subject};
     const uint64_t index = run->repeated->index;
     const struct tally_approvals_result *version = NULL;
+    bool listed = false;
     const enum tally_err err =
         run->cluster.calls->approvals(run->cluster.client, &query, &version, &run->diag);
 
@@ -113,17 +147,19 @@ static enum tally_err check_failure(struct workflow_run *run)
     for (size_t i = 0; i < version->judged_count; i++) {
         const struct tally_version_result *result = &version->judged[i];
 
+        listed |= result->index == index;
         if (result->index == index && strcmp(result->outcome, "failed") == 0 && !result->blocks)
             run->repeated = NULL;
     }
     run->cluster.calls->free_result(version);
-    return TALLY_OK;
+    return listed ? TALLY_OK : check_retracted(run);
 }
 
 /* Below feature level 5, a node does not tell which results are failures. */
 static enum tally_err check_newest(struct workflow_run *run, const struct history *history)
 {
     const struct history_event *same = run->repeated;
+    struct history retractions;
 
     for (const struct history_event *newer = same + 1; newer < history->events + history->count;
          newer++)
@@ -134,7 +170,12 @@ static enum tally_err check_newest(struct workflow_run *run, const struct histor
                                  "result of the suite; if you ran the test again, omit --once",
                                  (unsigned long long)same->index,
                                  (unsigned long long)newer->index);
-    return TALLY_OK;
+    const enum tally_err err =
+        find_history(run, run->subject, EVENT_EVALUATION_RETRACTED, &retractions);
+
+    return err == TALLY_OK && history_is_retracted(&retractions, &same->event.hash)
+               ? check_retracted(run)
+               : err;
 }
 
 /* Clears run->repeated if the ledger must decide about the event again. */

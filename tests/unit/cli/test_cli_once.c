@@ -6,6 +6,7 @@
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 
 #define ONCE         EVALUATE "--once --version=m/1 "
 #define PROMOTE_ONCE PROMOTE "m/1 --once"
@@ -71,12 +72,41 @@ START_TEST(the_ledger_decides_after_an_approval_has_expired)
 }
 END_TEST
 
+START_TEST(a_retracted_failure_is_recorded_again)
+{
+    approve_at(LEVEL_ELIGIBILITY + (uint32_t)_i / 2, AUC);
+    for (int round = 0; round < 2; round++) {
+        const unsigned long long index = ledger_size(ledger_cluster.run.ledger);
+
+        team_do("eve", "%s", failures[_i % 2]);
+        team_answer("a", "evaluation_failed");
+        team_do("eve", "%s", failures[_i % 2]);
+        cli_must_print("unchanged");
+        team_do("eve", RETRACT "m/1 --event=%llu", index);
+        team_answer("a", "yes");
+    }
+    team_close();
+}
+END_TEST
+
+START_TEST(a_retracted_pass_is_not_restored)
+{
+    approve_at(LEVEL_ELIGIBILITY + (uint32_t)_i, AUC);
+    team_do("eve", RETRACT "m/1");
+    team_do("eve", ONCE "--metrics=auc=0.9");
+    cli_must_print("unchanged");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli once");
     TCase *all = tcase_create("all");
 
     tcase_add_loop_test(all, a_failure_that_was_cleared_is_recorded_again, 0, 2);
+    tcase_add_loop_test(all, a_retracted_failure_is_recorded_again, 0, 6);
+    tcase_add_loop_test(all, a_retracted_pass_is_not_restored, 0, 3);
     tcase_add_test(all, level_4_refuses_a_result_that_another_has_followed);
     tcase_add_loop_test(all, the_promotion_of_a_failed_version_is_denied, 0, 2);
     tcase_add_test(all, the_ledger_decides_after_an_approval_has_expired);
