@@ -158,6 +158,18 @@ def a_named_copy_stays(client: Client) -> None:
     check(sha256(card) in stored(), "a document that an event names")
 
 
+def a_request_names_the_registration_that_it_omits(client: Client) -> None:
+    subject = "model/scorer/version/both"
+    register(client, "both", {"README.md": b"Another card.", "withheld.txt": b"neither"})
+    tally(f"annotate --subject={subject} --kind=minutes --file=card --commit=card")
+    line = f"erase request --subject={subject} {GROUND} --draft"
+    default = tally(line, says="not the documents of the registration")
+    [option] = [word for word in default.err.split() if word.startswith("--target=")]
+    chosen = tally(f"{line} {option}")
+    check(option[-64:] in chosen.out and option[-64:] not in default.out, "the target is the same")
+    check("registration" not in chosen.err + tally(f"{line} --commitments=card").err, "a needless warning")
+
+
 def a_waiting_registration_keeps_its_documents(client: Client, url: str) -> None:
     """Its card and its texts equal the erased ones, but it has other weights. A partial erasure still finds copies."""
     for name, store in (("here", "documents"), ("there", url)):
@@ -240,6 +252,7 @@ def main() -> None:
             a_named_copy_stays(client)
             a_waiting_registration_keeps_its_documents(client, url)
             a_note_goes_with_its_upload(address, url)
+            a_request_names_the_registration_that_it_omits(client)
         a_signature_request_loses_its_comment(bearer)
 
 

@@ -49,6 +49,7 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
 static enum tally_err find_target(struct workflow_run *run, bool with_plain,
                                   const struct history_event **ret_found)
 {
+    const struct event *registration = NULL; /* if it has documents, but none of --commit */
     struct find_choice choice = {0};
     enum rank best = RANK_DOCUMENT;
     struct history history;
@@ -65,11 +66,19 @@ static enum tally_err find_target(struct workflow_run *run, bool with_plain,
         if (event_documents(event, run->arena, &named) != TALLY_OK)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
         const enum rank rank = rank_of(run, &named, with_plain);
+        if (rank == RANK_DOCUMENT && event_type_info(event->type)->artifact != NULL)
+            registration = event;
         if (rank < best) continue;
         if (rank > best) choice = (struct find_choice){0};
         best = rank;
         find_add(&choice, &history.events[i]);
     }
+    if (registration != NULL && best == RANK_COMMITTED)
+        context_note(
+            run->context,
+            "warning: by default, the request covers the files that another event committed, "
+            "and not the documents of the registration; --target=%s selects those",
+            OUT_HEX(registration->hash.bytes));
     return find_choose(run, &choice, "target",
                        with_plain
                            ? "no matching event has commitments (which --commit records) or "
