@@ -404,6 +404,23 @@ static bool word_is(struct bytes name, const char *text)
     return bytes_equal(name, text_bytes(text));
 }
 
+/* Users write the two restrictions themselves, so those count with any spacing. */
+bool trust_generated_line(struct bytes line)
+{
+    line = trust_unindent(line);
+    const bool exact = line_begins(line, "# tally ");
+
+    if (line_begins(line, "# tally-tls ")) return true;
+    if (!bytes_skip(&line, text_bytes("#")) || !word_is(trust_take_word(&line), "tally"))
+        return false;
+    const struct bytes word = trust_take_word(&line), value = trust_take_word(&line);
+
+    if (word_is(word, "expires") || word_is(word, "checkpoint"))
+        return value.size > 0 && value.data[0] >= '0' && value.data[0] <= '9';
+    return exact &&
+           (word_is(word, "ledger") || word_is(word, "config") || word_is(word, "root"));
+}
+
 uint8_t trust_find_name(const struct trust *trust, struct bytes name)
 {
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
@@ -522,6 +539,8 @@ static void copy_word(struct bytes word, char *to, size_t capacity)
 static bool split_words(struct parser *parser, struct bytes line)
 {
     parser->words_count = 0;
+    if (trust_generated_line(line) && bytes_skip(&line, text_bytes("#"))) /* as in `#tally` */
+        parser->words[parser->words_count++] = text_bytes("#");
     for (struct bytes word; (word = trust_take_word(&line)).size > 0;) {
         if (parser->words_count >= 2 && word.data[0] == '#' &&
             trust_find_name(parser->trust, word) == TRUST_NOBODY)
@@ -646,9 +665,12 @@ static void parse_comment(struct parser *parser, struct bytes line)
 {
     struct trust *trust = parser->trust;
 
-    if (line_begins(line, "# tally-tls ")) parse_tls(parser, line);
+    if (line_begins(line, "# tally-tls ")) {
+        parse_tls(parser, line);
+        return;
+    }
     parse_requirement(parser, line);
-    if (!line_begins(line, "# tally ")) return;
+    if (!line_begins(line, "# tally ") && !trust_generated_line(line)) return;
     if (!split_words(parser, line) || parser->words_count < 3) return;
     const struct bytes word = parser->words[2];
     if (word_is(word, "ledger")) {

@@ -282,18 +282,6 @@ static enum tally_err put_group(const struct updating *updating,
     return err;
 }
 
-bool trust_generated_line(struct bytes line)
-{
-    static const char *const words[] = {" ledger ",     " config ",  " root ",
-                                        " checkpoint ", " expires ", "-tls "};
-
-    line = trust_unindent(line);
-    if (!bytes_skip(&line, text_bytes("# tally"))) return false;
-    for (size_t i = 0; i < COUNT(words); i++)
-        if (bytes_skip(&line, text_bytes(words[i]))) return line.size > 0;
-    return false;
-}
-
 /* The lines after which new ones are inserted. */
 struct last_lines {
     uint32_t log, voter;

@@ -117,6 +117,24 @@ START_TEST(publication_policy_needs_its_newline)
 }
 END_TEST
 
+/* Spacing neither hides a restriction nor makes an update repeat it. Prose stays a comment. */
+START_TEST(restrictions_have_any_spacing)
+{
+    static const char *const gaps[] = {" ", "  ", "\t", ""};
+    char start[32], text[512];
+
+    snprintf(start, sizeof start, "#%stally%s", gaps[_i / 3], gaps[_i % 3]);
+    snprintf(text, sizeof text,
+             "%sexpires 19\n%scheckpoint\t17 " ROOT "\n#  tally expires soon\n"
+             "#  tally root rotate\n#  tally show 7\nlog $L1\nquorum none\n",
+             start, start);
+    trust_text_parse(text, &trust);
+    ck_assert_uint_eq(trust.expires_s, 19);
+    ck_assert_uint_eq(trust.checkpoint_size, 17);
+    ck_assert(trust_generated_line(bytes_of(text, strcspn(text, "\n"))));
+}
+END_TEST
+
 START_TEST(fields)
 {
     trust_text_parse(FULL, &trust);
@@ -404,6 +422,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tc, only_the_last_newline_may_be_lost, 0, 2);
     tcase_add_test(tc, publication_policy_needs_its_newline);
     tcase_add_test(tc, fields);
+    tcase_add_loop_test(tc, restrictions_have_any_spacing, 0, 12);
     tcase_add_loop_test(tc, texts, 0, sizeof cases / sizeof cases[0]);
     tcase_add_test(tc, every_fault_is_named);
     tcase_add_test(tc, limits);
