@@ -126,8 +126,9 @@ def test_a_worker_loads_only_what_the_engine_checked(vllm, adapter, tmp_path):
     for other in (lora, SimpleNamespace(**vars(checked))):
         with pytest.raises(errors.InvalidError):
             worker._load_adapter(other)
-    with pytest.raises(errors.InvalidError):
-        core.collective_rpc("reload_weights")
+    for method in ("reload_weights", "load_model", "apply_model", "reset_weights"):
+        with pytest.raises(errors.InvalidError, match="replace the checked weights"):
+            core.collective_rpc(method)
 
 
 @pytest.mark.parametrize("step", ["step", "step_with_batch_queue"])

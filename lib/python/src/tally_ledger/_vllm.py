@@ -39,7 +39,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("tally_ledger")
 TESTED = "0.35"
-REPLACE_WEIGHTS = ("reload_weights", "start_weight_update", "update_weights", "update_config")
+REPLACE_WEIGHTS = (
+    "add_lora",
+    "apply_model",
+    "load_model",
+    "reload_weights",
+    "reset_weights",
+    "start_weight_update",
+    "update_config",
+    "update_weights",
+)
 installed: Settings | None = None
 
 
@@ -275,7 +284,7 @@ def _step(original: Any, core: Any) -> Any:
 
 
 def _collective_rpc(original: Any, core: Any, method: Any, *args: Any, **kwargs: Any) -> Any:
-    if method in REPLACE_WEIGHTS or method == "add_lora":
+    if method in REPLACE_WEIGHTS:
         raise InvalidError(
             f"the worker call {method} could replace the checked weights",
             "load adapters through the engine, and restart the server to change the model",
