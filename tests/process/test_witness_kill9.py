@@ -71,6 +71,9 @@ class Trial:
             else:
                 check(answer.status == 503 and cosigned == self.logs.size("1"), f"{at}: a false log was cosigned")
             until(lambda: self.has_alerts(witness), f"{at}: no alert is lost")
+            lines = witness.get("metrics").body.decode().splitlines()
+            lag = [number for number, line in enumerate(lines) if "tally_witness_lag_seconds" in line]
+            check(lag == list(range(lag[0], lag[0] + 4)), "the lag is not one metric with two series")
         return killed
 
 

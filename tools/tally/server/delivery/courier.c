@@ -396,24 +396,24 @@ void courier_close(struct courier *courier)
 }
 
 void courier_metrics(FILE *out, const char *prefix, struct courier *const *couriers,
-                     size_t count)
+                     size_t count, bool continues_lag)
 {
     static const struct metrics_family rows[] = {
+        {"lag_seconds", "Time for which the oldest undelivered message has waited."},
         {"waiting_messages", "Messages that have not been delivered."},
-        {"lag_seconds", "Time for which the oldest of those messages has waited."},
         {"delivered_total", "Messages that have been delivered."},
         {"failures_total", "Attempts that have failed."},
     };
     const uint64_t now_ms = clock_wall_ms();
 
     for (size_t row = 0; row < COUNT(rows); row++) {
-        metrics_begin(out, prefix, &rows[row]);
+        if (row > 0 || !continues_lag) metrics_begin(out, prefix, &rows[row]);
         for (size_t i = 0; i < count; i++) {
             const struct delivery_counts counts = delivery_queue_counts(couriers[i]->queue);
             const uint64_t queued_ms = couriers[i]->queued_ms;
             const uint64_t lag_ms =
                 queued_ms == 0 || queued_ms > now_ms ? 0 : now_ms - queued_ms;
-            const uint64_t values[] = {counts.waiting, lag_ms / 1000, counts.delivered,
+            const uint64_t values[] = {lag_ms / 1000, counts.waiting, counts.delivered,
                                        couriers[i]->failures};
             const char *labels[] = {"target", couriers[i]->target->name.text, NULL};
 

@@ -88,8 +88,9 @@ void courier_close(struct courier *courier);
 /* Returns the pause after this many consecutive failures, which is at least 1, if the
  * receiver asked for `retry_after_s`. */
 uint64_t courier_pause_ms(uint64_t failures, uint32_t retry_after_s);
-/* Writes the couriers' metrics in Prometheus's text format. Their names start with `prefix`. */
+/* Writes the couriers' metrics in Prometheus's text format. Their names start with `prefix`.
+ * With `continues_lag`, the caller has just written its own series of PREFIX_lag_seconds. */
 void courier_metrics(FILE *out, const char *prefix, struct courier *const *couriers,
-                     size_t count);
+                     size_t count, bool continues_lag);
 
 #endif

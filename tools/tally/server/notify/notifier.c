@@ -350,6 +350,6 @@ void notifier_metrics(struct notifier *notifier, FILE *out)
     metrics_put(out, "tally_notify_sending",
                 "1 if this process holds the lock of the state folder, and sends the messages.",
                 notifier->couriers_count > 0);
-    courier_metrics(out, "tally_notify", notifier->couriers, notifier->couriers_count);
+    courier_metrics(out, "tally_notify", notifier->couriers, notifier->couriers_count, false);
     (void)pthread_mutex_unlock(&notifier->mutex);
 }

@@ -323,9 +323,10 @@ void witness_alerts_metrics(struct witness_alerts *alerts, FILE *out)
 {
     const struct delivery_counts counts = delivery_queue_counts(alerts->outlets[0].queue);
 
+    if (alerts->courier != NULL)
+        courier_metrics(out, "tally_witness", &alerts->courier, 1, true);
     metrics_put(out, "tally_witness_alerts_total", "Alerts since the witness was created.",
                 (double)(counts.waiting + counts.delivered));
-    if (alerts->courier != NULL) courier_metrics(out, "tally_witness", &alerts->courier, 1);
 }
 
 /* ---- records ---- */

@@ -263,14 +263,15 @@ static void put_metrics(void *context, FILE *out)
                 "Records that the members signed but that are not audited.",
                 (double)(latest > audited ? latest - audited : 0));
     metrics_put(out, "tally_witness_lag_seconds",
-                "Time since the audited tree was the log's newest.",
+                "Time since the audited tree was the log's newest; with a target, the age of "
+                "the oldest undelivered alert.",
                 (double)(clock_monotonic_ms() - current_ms) / SECOND_MS);
+    witness_alerts_metrics(service->follower.alerts, out); /* continues that metric */
     metrics_put(out, "tally_witness_cosignatures_total",
                 "Cosignatures since the process started.", (double)witness->cosignatures);
     metrics_put(out, "tally_witness_stopped", "1 if the witness has stopped signing.",
                 unready(context) != NULL);
     metrics_put_free_space(out, witness->folder);
-    witness_alerts_metrics(service->follower.alerts, out);
 }
 
 static bool is_submission(const struct http_request *request)
