@@ -27,7 +27,7 @@ from runner.mock_node import CODE, EFFECTS, Silence, forward, mock_node
 from runner.serving_story import record, serve_version
 from support import check, good, run
 
-IO, CONFLICT, REVOKED, SIGNERS, ACCESS = 11, 13, 21, 25, 32
+IO, CONFLICT, DENIED, REVOKED, SIGNERS, ACCESS = 11, 13, 16, 21, 25, 32
 ADMINS, APPROVERS = "--key=alice --with=bob", "--key=bob --with=carol"
 RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d,
   bases: [tiny-llama], code: [c#], data: [d#],
@@ -232,6 +232,22 @@ def an_abandoned_stop_blocks_no_other():
     check(answer(6) == REVOKED and Path(abandoned).exists(), "the third revocation")
 
 
+def a_pending_vote_outlives_its_request():
+    """A rejection goes to the new request. An approval does so only after its file is deleted."""
+    serve_version(8)
+    request = "request --key=alice --version=scorer/8 --environment=production"
+    approve, reject = (f"{vote} --version=scorer/8 --json {APPROVERS}" for vote in ("approve", "reject --cause=safety"))
+    record(request)
+    files = [tally(f"{line}.pub", SIGNERS).json()["pending"] for line in (approve, reject)]
+    record("withdraw --key=alice --version=scorer/8")
+    record(request)
+    advice = tally(approve, DENIED).err
+    check(f"{files[0]} is out of date" in advice and "make a new request" not in advice, advice)
+    Path(files[0]).unlink()
+    for line in approve, reject:
+        check(tally(line).json()["verdict"] == "allow", line)
+
+
 def a_rejection_does_not_wait_for_its_warnings():
     """After the dry run, the node ignores questions about requests. The command's time-out exceeds the test's."""
     approvals, tried = 12, threading.Event()  # the field of a Request
@@ -326,6 +342,7 @@ def main():
         a_pending_stop_is_resumed(refusing)
         an_abandoned_stop_blocks_no_other()
         a_rejection_does_not_wait_for_its_warnings()
+        a_pending_vote_outlives_its_request()
         sidecars()
 
 

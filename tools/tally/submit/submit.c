@@ -21,6 +21,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/event_leaks.h"
 #include "formats/note/trust.h"
+#include "governance/rule_table/rules.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/concerns.h"
@@ -115,6 +116,15 @@ enum tally_err preview_status(struct output *output, const struct preview *previ
 
 /* ---- the dry run before signing ---- */
 
+/* A resumed event keeps the request and the head that its first attempt looked up. */
+static bool resumed_fails(const struct submit *submit, const struct tally_outcome *outcome,
+                          uint16_t rule)
+{
+    for (size_t i = 0; submit->resumed && i < outcome->failed_rules_count; i++)
+        if (outcome->failed_rules[i] == rule) return true;
+    return false;
+}
+
 static enum tally_err refuse_precondition(struct submit *submit,
                                           const struct tally_outcome *outcome)
 {
@@ -132,6 +142,14 @@ static enum tally_err refuse_precondition(struct submit *submit,
     output_note(output, "the event was not recorded, because it would be %s",
                 denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                                 decision, sizeof decision));
+    if (resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
+        resumed_fails(submit, outcome, RULE_HEAD_MISMATCH)) {
+        output_note(output,
+                    "the event in %s is out of date; delete that file, review what has "
+                    "changed, and create the event again",
+                    submit->pending_path);
+        return TALLY_E_DENIED;
+    }
     denial_tell(output, submit->client, submit->arena, &submit->pending.event, outcome);
     if (submit->has_pending)
         output_note(output, "the event is kept in %s; delete that file to abandon the event",
@@ -275,6 +293,10 @@ static enum tally_err check_repeat(struct submit *submit, uint64_t index)
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
+    if (submit->may_pass_over && !submit->options.record_denial &&
+        event_is_stop(&submit->pending.event) &&
+        resumed_fails(submit, &result->outcome, RULE_REQUEST_OVER))
+        return pass_over(submit, "a stop for a request that has ended", "delete the file");
     const enum tally_err err =
         result->outcome.repeated ? check_repeat(submit, result->outcome.index) : TALLY_OK;
 
