@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text/out_values.h"
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_archive.h"
 #include "formats/event/level.h"
@@ -374,6 +375,59 @@ START_TEST(too_many_notes)
 }
 END_TEST
 
+static bool has_record(uint64_t index)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "pack/receipts/%llu.tlog-proof", (unsigned long long)index);
+    return cli_run_exists(path);
+}
+
+/* Returns the index of the last report. */
+static uint64_t monitor(uint8_t artifact, const char *outcome, uint32_t count)
+{
+    const struct tally_hash root = fixture_hash(artifact);
+    char payload[512];
+    const struct fixture_spec spec = {.type = EVENT_MONITORING_REPORTED,
+                                      .who = FIXTURE_EVERYONE,
+                                      .subject = "endpoint/e",
+                                      .payload = payload};
+    struct bytes events[PACK_RECORDS_MAX / 5];
+
+    snprintf(payload, sizeof payload,
+             "{\"monitoring_reported\": {\"manifest_root\": \"%s\", \"report_digest\": \"%s\", "
+             "\"kind\": \"MONITORING_KIND_DRIFT\", \"outcome\": \"MONITORING_OUTCOME_%s\", "
+             "\"from_ms\": 1, \"to_ms\": 2}}",
+             OUT_HEX(root.bytes), OUT_HEX(root.bytes), outcome);
+    for (uint32_t i = 0; i < count; i++) events[i] = fixture_event(&run.run.fixture, &spec);
+    const struct bytes batch = fixture_batch(&run.run.fixture, FIXTURE_EVERYONE, events, count);
+
+    ledger_run_batches(&run.run, &batch, 1, false);
+    return run.run.result.first_record + count - 1;
+}
+
+/* From a log and a mirror. Too many reports neither prevent a pack nor displace a breach. */
+START_TEST(monitoring_reports)
+{
+    const bool many = _i == 2;
+
+    setup_level(LEVEL_STATUS_PROOFS);
+    const uint64_t breach = monitor(1, "BREACH", 1), oldest = monitor(1, "WITHIN", 1);
+
+    for (int i = 0; many && i < 5; i++) (void)monitor(1, "WITHIN", PACK_RECORDS_MAX / 5);
+    const uint64_t newest = monitor(1, "WITHIN", 1), other = monitor(2, "WITHIN", 1);
+
+    export_log();
+    make(_i == 1 ? VERSION " --state=mirror" : VERSION);
+    ck_assert(has_record(breach) && has_record(newest) && !has_record(other));
+    ck_assert(has_record(oldest) != many);
+    ck_assert((strstr(cli_run_err, "the pack omits") != NULL) == many);
+    ck_assert_ptr_nonnull(strstr(page(), "monitoring results for"));
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
+    teardown();
+}
+END_TEST
+
 /* Receipts of events that were signed as one batch, of a ledger with every kind of record. */
 START_TEST(signed_together)
 {
@@ -454,6 +508,7 @@ static Suite *make_suite(void)
     tcase_add_test(own, old_level);
     tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
+    tcase_add_loop_test(own, monitoring_reports, 0, 3);
     tcase_add_loop_test(own, too_many_notes, 0, 2);
     tcase_add_test(own, signed_together);
     suite_add_tcase(suite, own);

@@ -39,6 +39,7 @@ struct pack_work {
     struct json_t *changes;    /* a list of the model's latest change requests */
     bool changes_used;         /* another version was registered after them */
     bool registered;           /* the pack's version was registered */
+    struct tally_hash root;    /* its manifest root from then on */
     MAP_OF(bool) proven;       /* the set of the status files that were attempted */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */

@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
@@ -61,7 +62,8 @@ static void need_changes(struct report *report, struct needs *needs)
 
 struct deployed {
     struct needs *needs;
-    json_t *endpoints; /* the set of those that were visited */
+    const char *version; /* of the pack */
+    json_t *endpoints;   /* the set of those that were visited */
 };
 
 static void need_endpoint(void *context, const struct replay_item *item)
@@ -89,14 +91,18 @@ static void need_artifact(void *context, const struct replay_item *item)
     needs_each(deployed->needs, query, need_endpoint, context);
     query.type = EVENT_DEPLOYMENT_ROLLED_BACK;
     needs_each(deployed->needs, query, need_endpoint, context);
+    query.type = EVENT_MONITORING_REPORTED;
+    if (strcmp(item->event.subject, deployed->version) == 0)
+        needs_query(deployed->needs, query);
 }
 
 /* Selects what pack_in_use_learn() reads: the model's versions and approvals, and the changes
- * of each endpoint that has served one of them. The bundle has the model's aliases. */
+ * of each endpoint that has served one of them. The bundle has the model's aliases.
+ * It also selects the version's monitoring reports. */
 static void need_uses(struct report *report, struct needs *needs)
 {
     char prefix[LIMIT_SUBJECT_SIZE + 16];
-    struct deployed deployed = {needs, json_object()};
+    struct deployed deployed = {needs, report->subject, json_object()};
     struct mirror_query query = {MIRROR_SUBJECT, .text = prefix, .prefix = true,
                                  .type = EVENT_STAGE_TRANSITIONED, .allowed = true};
 
@@ -193,13 +199,16 @@ static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
 
 /* ---- the notes --------------------------------------------------------------------------- */
 
-/* Selects the notes of a pack. They are the only requested records that a pack may omit,
+/* Selects the notes of a pack. A pack may omit them,
  * because no decision and no answer of `tally check` depends on a note. A note that another
  * record of the pack refers to is selected through that reference. A subject with an omitted
- * note is not proven complete, and the page reports that. */
+ * note is not proven complete, and the page reports that.
+ *
+ * A version's monitoring reports are treated like notes, because their number has no limit.
+ * Those on which an answer depends are selected with that answer. */
 
 /* Notes on the pack's own subject come first, so that it stays complete if possible. */
-enum note { NOTE_NONE, NOTE_OWN, NOTE_OTHER, NOTE_DECIDED };
+enum note { NOTE_NONE, NOTE_OWN, NOTE_OTHER, NOTE_BREACH, NOTE_REPORT, NOTE_DECIDED };
 enum {
     NEWEST_MAX = 100, /* notes to keep of those that do not fit */
     RESERVE = 64,     /* records for the keys and policies of the notes */
@@ -210,20 +219,23 @@ static uint64_t log_size(const struct pack_work *work)
     return work->report->checkpoint->checkpoint.size;
 }
 
-/* Like pack_choose(), but a note waits for pack_choose_notes(). */
-static enum tally_err pack_offer(struct pack_work *work, const struct replay_item *item)
+/* Like pack_choose(), but the record waits for pack_choose_notes(). */
+static enum tally_err pack_defer(struct pack_work *work, uint64_t index, enum note class)
 {
-    const char *own = work->report->subject;
-    const uint64_t index = item->record.index;
-
-    if (item->event.type != EVENT_ANNOTATION_ADDED || index >= log_size(work))
-        return pack_choose(work, index);
+    if (index >= log_size(work)) return pack_choose(work, index);
     if (work->notes == NULL) work->notes = calloc(log_size(work), 1);
     if (work->notes == NULL) return TALLY_E_NO_MEMORY;
-    if (work->notes[index] == NOTE_NONE)
-        work->notes[index] =
-            own != NULL && strcmp(item->event.subject, own) == 0 ? NOTE_OWN : NOTE_OTHER;
+    if (work->notes[index] == NOTE_NONE) work->notes[index] = (uint8_t)class;
     return TALLY_OK;
+}
+
+static enum tally_err pack_offer(struct pack_work *work, const struct replay_item *item)
+{
+    const bool own = text_same(work->report->subject, item->event.subject);
+
+    if (item->event.type != EVENT_ANNOTATION_ADDED)
+        return pack_choose(work, item->record.index);
+    return pack_defer(work, item->record.index, own ? NOTE_OWN : NOTE_OTHER);
 }
 
 static enum tally_err choose_class(struct pack_work *work, enum note class)
@@ -253,10 +265,11 @@ static enum tally_err choose_class(struct pack_work *work, enum note class)
 /* Add the waiting notes or, if they do not fit, the newest of them. Errors: as pack_choose. */
 static enum tally_err pack_choose_notes(struct pack_work *work)
 {
-    if (work->notes == NULL) return TALLY_OK;
-    const enum tally_err err = choose_class(work, NOTE_OWN);
+    enum tally_err err = TALLY_OK;
 
-    return err == TALLY_OK ? choose_class(work, NOTE_OTHER) : err;
+    for (enum note each = NOTE_OWN; work->notes != NULL && each < NOTE_DECIDED; each++)
+        if (err == TALLY_OK) err = choose_class(work, each);
+    return err;
 }
 
 /* ---- the requested records --------------------------------------------------------------- */
@@ -281,6 +294,7 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
         return;
     if (event->type == EVENT_VERSION_REGISTERED) {
         work->registered = strcmp(event->subject, work->report->subject) == 0;
+        if (work->registered) work->root = event_artifact(event, "adapter")->manifest_root;
         work->changes_used |= subject_same_top(event->subject, model);
         return;
     }
@@ -294,6 +308,8 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
 
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
+    enum { OUTCOME_BREACH = 3 }; /* proto/event.proto */
+
     if (!report_allowed(item)) return TALLY_OK;
     if (work->report->subject != NULL && !work->registered) learn_change(work, item);
     if (erasure_index_add(&work->erasures, item->record.index, &item->event) != TALLY_OK)
@@ -313,6 +329,12 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     }
     if (item->event.type == EVENT_LEDGER_UPGRADED)
         out_push(work->upgrades, out_json_number(item->record.index));
+    if (item->event.type == EVENT_MONITORING_REPORTED && work->registered &&
+        hash_equal(&item->event.monitoring.manifest_root, &work->root) &&
+        report_inside(work->report, item->record.time_ms))
+        return pack_defer(work, item->record.index,
+                          item->event.monitoring.outcome == OUTCOME_BREACH ? NOTE_BREACH
+                                                                           : NOTE_REPORT);
     return TALLY_OK;
 }
 
@@ -761,8 +783,8 @@ static enum tally_err pack_end(struct report *report)
     if (err != TALLY_OK) report->refusal = report->work->diag;
     if (err == TALLY_OK && report->work->notes_omitted > 0)
         output_note(report->output,
-                    "the pack omits %llu older notes to stay within %d records; "
-                    "'tally report changes' lists all of them",
+                    "the pack omits %llu older notes or monitoring reports to stay within %d "
+                    "records; 'tally report changes' lists all of them",
                     (unsigned long long)report->work->notes_omitted, PACK_RECORDS_MAX);
     pack_close(report);
     if (err == TALLY_OK) err = pack_write_page(report, out);
