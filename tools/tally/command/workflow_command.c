@@ -96,6 +96,17 @@ void submit_workflow_close(struct submit_workflow *made)
     submit_close(&made->submit);
 }
 
+enum tally_err submit_workflow_attempts(struct cli *cli, submit_attempt *attempt)
+{
+    struct submit_workflow made; /* --out points into it in every attempt */
+
+    for (uint32_t skip = 0;; skip++) {
+        const enum tally_err err = attempt(cli, skip, &made);
+
+        if (!made.submit.passed_over) return err;
+    }
+}
+
 enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_run *run)
 {
     if (cli_flag(cli, "json"))
@@ -408,17 +419,11 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
 
 static enum tally_err run_workflow(struct cli *cli)
 {
-    struct submit_workflow made; /* --out points into it in every attempt */
-
     if (cli_text_if_any(cli, "list") != NULL)
         return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
     if (cli_text_if_any(cli, "include") != NULL || cli_text_if_any(cli, "confirm") != NULL)
         return cli_usage(cli, "--include and --confirm need --list=FILE");
-    for (uint32_t skip = 0;; skip++) {
-        const enum tally_err err = attempt(cli, skip, &made);
-
-        if (!made.submit.passed_over) return err;
-    }
+    return submit_workflow_attempts(cli, attempt);
 }
 
 /* ---- commands ------------------------------------------------------------------------ */

@@ -47,6 +47,11 @@ TALLY_NODISCARD enum tally_err submit_workflow_open(struct cli *cli, const struc
                                                     uint32_t skip,
                                                     struct submit_workflow *ret_made);
 void submit_workflow_close(struct submit_workflow *made); /* also after an error */
+/* Repeats an attempt, which opens and closes `made`, while it sets made->submit.passed_over. */
+typedef enum tally_err submit_attempt(struct cli *cli, uint32_t skip,
+                                      struct submit_workflow *made);
+TALLY_NODISCARD enum tally_err submit_workflow_attempts(struct cli *cli,
+                                                        submit_attempt *attempt);
 /* Prints why nothing needs recording (run->unchanged). */
 TALLY_NODISCARD enum tally_err submit_workflow_unchanged(struct cli *cli,
                                                          const struct workflow_run *run);

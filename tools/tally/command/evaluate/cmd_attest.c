@@ -23,6 +23,7 @@
 #include "client/build/register/folder.h"
 #include "client/build/workflow_documents.h"
 #include "command/options.h"
+#include "command/workflow_command.h"
 #include "crypto/hash.h"
 #include "crypto/x509/pem.h"
 #include "formats/event/event_types.h"
@@ -516,39 +517,32 @@ static enum tally_err append_event(struct cli *cli, struct submit *submit,
     return err;
 }
 
-static enum tally_err attempt(struct cli *cli, const char *receipt, bool *ret_passed_over)
+static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
 {
     struct attest_found found = {.trust_option = NULL};
-    struct submit submit;
-    enum tally_err err = options_open_submit(cli, &submit);
-    struct workflow_run staging = {.context = &cli->context, .arena = cli->arena};
-    submit.may_pass_over = submit.out == receipt;
-    submit.run = &staging;
-    if (err == TALLY_OK) err = read_document(cli, &staging, &found);
+
+    *made = (struct submit_workflow){.run = {.context = &cli->context, .arena = cli->arena}};
+    options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, skip,
+                         made->out);
+    enum tally_err err = options_open_submit(cli, &made->submit);
+    made->submit.may_pass_over = made->submit.out == made->out;
+    made->submit.run = &made->run;
+    if (err == TALLY_OK) err = read_document(cli, &made->run, &found);
     if (err == TALLY_OK) err = verify_signature(cli, &found);
     if (err == TALLY_OK) err = compare_files(cli, &found);
     if (err == TALLY_OK) lower_verdict(cli, &found);
     ASSERT(err != TALLY_OK || found.verdict != ATTEST_VERIFIED || found.has_directory);
-    if (err == TALLY_OK) err = append_event(cli, &submit, &found);
-    workflow_drop_staged(&staging);
+    if (err == TALLY_OK) err = append_event(cli, &made->submit, &found);
     tally_manifest_free(&found.manifest);
-    *ret_passed_over = submit.passed_over;
-    submit_close(&submit);
+    submit_workflow_close(made);
     return err;
 }
 
 static enum tally_err run(struct cli *cli)
 {
-    char receipt[DISK_PATH_MAX] = "";
-    enum tally_err err = check_options(cli);
-    bool again = err == TALLY_OK;
+    const enum tally_err err = check_options(cli);
 
-    for (uint32_t skip = 0; again; skip++) {
-        options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, skip,
-                             receipt);
-        err = attempt(cli, receipt, &again);
-    }
-    return err;
+    return err == TALLY_OK ? submit_workflow_attempts(cli, attempt) : err;
 }
 
 static const struct cli_option options[] = {
