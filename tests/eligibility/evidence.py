@@ -262,12 +262,13 @@ class Evidence(State):
             if each.environment == environment
         )
 
-    def approved_last(self, version: Subject, environment: str) -> list[Subject]:
+    def approved_last(self, version: Subject, environment: str, former: bool = False) -> list[Subject]:
         """Return the other version of the model that was approved most recently, if there is one."""
         approved = [
             (each.record.step.id, name)
             for (name, where), each in self.approvals.items()
-            if where == environment and not each.withdrawn and name not in self.ended
+            if where == environment and (former or name not in self.ended)
+            if not each.withdrawn or (former and self.records[each.withdrawn].level > 5)
             if model_of(name) == version.model and name != version.name
         ]
         return [self.lineage.subjects[name] for _, name in sorted(approved)[-1:]]
@@ -277,6 +278,7 @@ class Evidence(State):
         serving = [each for each in versions if self.serves(each, environment)]
         if not any((each.name, environment) in self.approvals for each in serving):
             serving += self.approved_last(version, environment)
+            serving += self.approved_last(version, environment, former=True) if self.by_recipe else []
         return [each for each in serving if each is not version]
 
     def baselines(

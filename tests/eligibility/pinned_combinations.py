@@ -233,6 +233,19 @@ def overdue_rollout_of_a_live_artifact(script: Script) -> None:
     compare_overdue(exported(script))
 
 
+def recipe_after_a_withdrawn_baseline(script: Script) -> None:
+    """The recipe still compares with that version, but people can approve."""
+    script.set_up()
+    delegate(script)
+    script.do("evaluate", A1, JOB, word="measured", test=HOLDOUT, metrics=(Metric("auc", "", "0.9"),))
+    approval = script.approve(A1)
+    script.generator.upgrade(6)
+    train_by_recipe(script, NO_DROP)
+    script.do("withdraw", A1, environment="production", target=approval)
+    assert not script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
+    script.approve(A2)
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -250,6 +263,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), revocation_stops_no_test_data),
     (6, Policy(), predecessor_of_an_approval_without_results),
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
+    (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
 ]

@@ -31,14 +31,22 @@ class Premises(Rules):
         self.circumstances: dict[int, Circumstances] = {}  # of each promotion
         self.assumes_production = False
 
+    def allows_promote(self, step: Step) -> bool | None:
+        self.by_recipe = self.level > 5 and bool(step.other)
+        decision = super().allows_promote(step)
+        self.by_recipe = False
+        return decision
+
     def apply(self, step: Step) -> None:
         if self.level > 5 and step.command == "approve":
             self.reviewed[step.id] = self.tier(self.lineage.subjects[step.subject]), self.facts(step)
         if self.level > 5 and step.command == "promote":
             version = self.lineage.subjects[step.subject]
+            self.by_recipe = bool(step.other)
             in_use = self.versions_in_use(version, step.environment)
             self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
         super().apply(step)
+        self.by_recipe = False
 
     # ---- Votes ----
 

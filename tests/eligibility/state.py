@@ -99,6 +99,7 @@ class State:
         self.expiries: dict[tuple[str, str, str], int] = {}  # of the role that a person has with a scope
         self.past_roles: list[tuple[int, Roles]] = []  # the roles after each loss of one, and the newest step
         self.pending: Step | None = None  # a policy that is not in force yet
+        self.by_recipe = False  # the promotion that is being decided is automatic, at level 6
         self.published = 0  # the step that published the policy in force
         self.code: dict[int, Subject] = {}  # by the step of its registration
         self.compromised: dict[str, int] = {}  # the first step that each key may not have signed

@@ -172,8 +172,10 @@ static enum tally_err gather_baselines(struct view_maker *maker)
         if (err != TALLY_OK || view->version_in_use == NULL) return err;
         return add_baselines(maker, view->version_in_use, 0, &baselines);
     }
+    /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
     err = in_use_find_all(maker->entries, view->subject, environment,
-                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, &versions);
+                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1,
+                          for_premises && view->by_recipe, &versions);
     if (err != TALLY_OK || versions.count == 0) return err;
     view->version_in_use = versions.items[0];
     if (view->results_count == 0) return TALLY_OK;

@@ -228,7 +228,8 @@ enum tally_err in_use_next(const struct entries *entries, enum in_use_list which
     return err;
 }
 
-static enum tally_err find_newest(const struct list *list, const char *except,
+/* With `current`, skip the versions that have ended or whose approval was withdrawn. */
+static enum tally_err find_newest(const struct list *list, const char *except, bool current,
                                   const char **ret_version)
 {
     struct link link;
@@ -236,11 +237,13 @@ static enum tally_err find_newest(const struct list *list, const char *except,
 
     while (err == TALLY_OK && link.older[0] != '\0') {
         struct subject_state state = {.ended = false};
+        struct stage stage = {.approved = true};
         const char *version = link.older;
 
-        if (list->which == IN_USE_APPROVED)
-            err = subject_state_of(list->entries, version, &state);
-        if (err == TALLY_OK && !state.ended && strcmp(version, except) != 0) {
+        if (current) err = subject_state_of(list->entries, version, &state);
+        if (err == TALLY_OK && current)
+            err = stage_get(list->entries, version, list->environment, &stage);
+        if (err == TALLY_OK && stage.approved && !state.ended && strcmp(version, except) != 0) {
             *ret_version = version;
             break;
         }
@@ -256,10 +259,11 @@ enum tally_err in_use_find(const struct entries *entries, const char *version,
 
     *ret_version = NULL;
     if (environment.size == 0) return TALLY_OK;
-    const enum tally_err err = find_newest(&list, version, ret_version);
+    const enum tally_err err = find_newest(&list, version, false, ret_version);
     list.which = IN_USE_APPROVED;
-    return err == TALLY_OK && *ret_version == NULL ? find_newest(&list, version, ret_version)
-                                                   : err;
+    return err == TALLY_OK && *ret_version == NULL
+               ? find_newest(&list, version, true, ret_version)
+               : err;
 }
 
 /* ---- rollouts and observations --------------------------------------------------------- */
@@ -409,7 +413,7 @@ static enum tally_err find_serving(struct search *search)
 }
 
 enum tally_err in_use_find_all(const struct entries *entries, const char *version,
-                               struct bytes environment, uint32_t limit,
+                               struct bytes environment, uint32_t limit, bool with_former,
                                struct names *ret_versions)
 {
     struct search search = {.list = list_of(entries, IN_USE_SERVING, version, environment),
@@ -423,10 +427,13 @@ enum tally_err in_use_find_all(const struct entries *entries, const char *versio
     enum tally_err err = find_serving(&search);
 
     /* Observing a version that nobody approved must not remove the comparison. */
-    if (err != TALLY_OK || search.approved_serves || ret_versions->count == limit) return err;
+    if (search.approved_serves) return err;
     search.list.which = IN_USE_APPROVED;
-    err = find_newest(&search.list, version, &approved);
-    return err == TALLY_OK && approved != NULL
-               ? names_add(entries->arena, ret_versions, approved)
-               : err;
+    for (int i = 0; i < (with_former ? 2 : 1) && err == TALLY_OK && ret_versions->count < limit;
+         i++) {
+        err = find_newest(&search.list, version, i == 0, &approved);
+        if (err == TALLY_OK && approved != NULL)
+            err = names_add(entries->arena, ret_versions, approved);
+    }
+    return err;
 }

@@ -21,7 +21,7 @@
 #include "governance/state/registration.h"
 #include "governance/state/value.h"
 
-/* The values are stored. */
+/* The values are stored. From feature level 6 on, a withdrawn approval stays in its list. */
 enum in_use_list { IN_USE_SERVING = 's', IN_USE_APPROVED = 'a' };
 
 /* Make the version the newest of a list. IN_USE_SERVING counts the calls, one for each endpoint
@@ -56,10 +56,12 @@ TALLY_NODISCARD enum tally_err in_use_observed(const struct entries *entries,
                                                struct names *ret_environments);
 
 /* List the versions in use that `version` is compared with (docs/reference/policy-language.md),
- * but no more than `limit`. Those that are live or behind an alias come first. */
+ * but no more than `limit`. Those that are live or behind an alias come first. Where the version
+ * that was approved last stands in, `with_former` adds it even if its approval has ended. */
 TALLY_NODISCARD enum tally_err in_use_find_all(const struct entries *entries,
                                                const char *version, struct bytes environment,
-                                               uint32_t limit, struct names *ret_versions);
+                                               uint32_t limit, bool with_former,
+                                               struct names *ret_versions);
 /* Below LEVEL_EVIDENCE there is only one version in use: the newest other version of its
  * model that serves, or else the newest approved one that is neither retired nor revoked.
  * *ret_version is NULL if there is none. */

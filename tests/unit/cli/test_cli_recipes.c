@@ -277,6 +277,29 @@ START_TEST(a_regression_against_the_version_in_use_is_denied)
 }
 END_TEST
 
+START_TEST(ending_the_predecessor_does_not_hide_a_regression)
+{
+    static const char *const endings[] = {
+        "bo: withdraw --approval --version=c-1/1 --environment=production",
+        "ann: retire --version=c-1/1 --cause=replaced"};
+    const char *const promote = "promote --version=c-1/2 --environment=production --recipe=r";
+
+    open_level(_i < 2 ? LEVEL_EVIDENCE : LEVEL_APPLICATIONS);
+    approve_automatically();
+    run_script("ci: run start --run=c-1/s --method=lora --hyper-parameters=report " INPUTS ";"
+               "ci: run complete --run=c-1/s --output-root=a2 --flop=1e9;"
+               "ci: register --model=c-1 --version=2 --base=base/b --run=s a2");
+    team_do("ci", "evaluate --version=c-1/2 " SUITE "--tests=report --metrics=auc=0.8%d",
+            _i < 4 ? 4 : 5);
+    run_script(endings[_i % 2]);
+    if (_i / 2 == 1)
+        must_be_denied("ci", promote, RESULTS, "auc is 0.84");
+    else
+        team_do("ci", "%s", promote);
+    team_close();
+}
+END_TEST
+
 START_TEST(a_promotion_without_a_request_shows_the_warnings)
 {
     run_pipeline(&(struct pipeline){0});
@@ -552,6 +575,7 @@ static Suite *make_suite(void)
     suite_add_tcase(suite, tests);
     tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
                         sizeof exports / sizeof exports[0]);
+    tcase_add_loop_test(newest, ending_the_predecessor_does_not_hide_a_regression, 0, 6);
     suite_add_tcase(suite, newest);
     return suite;
 }

@@ -78,12 +78,15 @@ enum tally_err twins_approved(const struct entries *entries, const char *version
 
     *ret_twins = (struct names){.count = 0};
     while (err == TALLY_OK) {
+        struct stage stage = {.approved = false};
         bool twin = false;
 
         err = in_use_next(entries, IN_USE_APPROVED, version, environment, &other);
         if (err != TALLY_OK || other[0] == '\0') break;
         err = is_twin(entries, &registration, other, &twin);
-        if (twin) err = names_add(entries->arena, ret_twins, other);
+        if (twin) err = stage_get(entries, other, environment, &stage);
+        if (err == TALLY_OK && stage.approved)
+            err = names_add(entries->arena, ret_twins, other);
     }
     return err;
 }

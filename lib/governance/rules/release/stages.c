@@ -416,8 +416,8 @@ static enum tally_err approve(struct govern *govern, const struct event *event,
     return approved_put(entries, &event->transition.manifest_root, environment, event->subject);
 }
 
-static enum tally_err end_approval(const struct govern *govern, const char *version,
-                                   struct bytes environment)
+static enum tally_err end_approval(const struct govern *govern, uint32_t level,
+                                   const char *version, struct bytes environment)
 {
     const struct entries *entries = &govern->entries;
     const struct terms none = {.changed_index = govern->index};
@@ -427,7 +427,8 @@ static enum tally_err end_approval(const struct govern *govern, const char *vers
     stage.approved = false;
     stage.transition = stage.request = (struct tally_hash){{0}};
     if (err == TALLY_OK) err = terms_put(entries, version, environment, &none);
-    if (err == TALLY_OK) err = in_use_remove(entries, IN_USE_APPROVED, version, environment);
+    if (err == TALLY_OK && level < LEVEL_APPLICATIONS)
+        err = in_use_remove(entries, IN_USE_APPROVED, version, environment);
     return err == TALLY_OK ? stage_put(entries, version, environment, &stage) : err;
 }
 
@@ -436,12 +437,13 @@ static enum tally_err withdraw_approval(const struct govern *govern, const struc
 {
     const struct bytes environment = facts->request.environment;
     struct names twins = {.count = 0};
-    enum tally_err err = end_approval(govern, event->subject, environment);
+    enum tally_err err =
+        end_approval(govern, facts->governance.level, event->subject, environment);
 
     if (err == TALLY_OK && facts->governance.level >= LEVEL_EVIDENCE)
         err = twins_approved(&govern->entries, event->subject, environment, &twins);
     for (uint32_t i = 0; i < twins.count && err == TALLY_OK; i++)
-        err = end_approval(govern, twins.items[i], environment);
+        err = end_approval(govern, facts->governance.level, twins.items[i], environment);
     return err;
 }
 
