@@ -107,6 +107,15 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
     return err == TALLY_OK ? add_item(walk, subject, &registration) : err;
 }
 
+static enum tally_err add_inputs(struct walk *walk, const struct names *subjects)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < subjects->count && err == TALLY_OK; i++)
+        err = add_input(walk, subjects->items[i]);
+    return err;
+}
+
 /* Does a claim about the weights of an item give an input with a link this strong? */
 static bool follows(const struct walk *walk, const struct provenance_item *item, bool itself,
                     const struct input_claim *claim)
@@ -128,10 +137,7 @@ static enum tally_err add_origin(struct walk *walk, const struct provenance_item
     enum tally_err err = registration_get(walk->entries, content->first, &first);
 
     if (err != TALLY_OK || first.index > base->registration.index) return err;
-    if (first.kind != 0) return add_input(walk, content->first);
-    for (uint32_t i = 0; i < first.inputs.count && err == TALLY_OK; i++)
-        err = add_input(walk, first.inputs.items[i]);
-    return err;
+    return first.kind != 0 ? add_input(walk, content->first) : add_inputs(walk, &first.inputs);
 }
 
 /* Add the bases that have a hosted version's identifier or the one that it was tuned from,
@@ -142,13 +148,17 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
     struct registration own = {.index = 0};
     struct tally_hash keys[COUNT(id->keys) + 1];
     uint32_t count = id->count;
+    struct names dated = {.count = 0};
     struct hosted shown;
     enum tally_err err = TALLY_OK;
 
     memcpy(keys, id->keys, sizeof id->keys);
-    if (hosted_tuned_from(&id->hosted, &shown)) content_key(&shown.common, &keys[count++]);
     if (version->inputs.count > 0)
         err = registration_get(walk->entries, version->inputs.items[0], &own);
+    if (err == TALLY_OK && hosted_tuned_from(&id->hosted, &shown)) {
+        content_key(&shown.common, &keys[count++]);
+        err = dated_bases_get(walk->entries, shown.identifier, own.hosted, &dated);
+    }
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const char *base = NULL;
 
@@ -156,9 +166,8 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
             err = hosted_base_get(walk->entries, &keys[i], text_bytes(PLACE_REGISTERED), &base);
         if (err == TALLY_OK && base != NULL) err = add_input(walk, base);
     }
-    for (uint32_t i = 0; i < version->located_on.count && err == TALLY_OK; i++)
-        err = add_input(walk, version->located_on.items[i]);
-    return err;
+    if (err == TALLY_OK) err = add_inputs(walk, &dated);
+    return err == TALLY_OK ? add_inputs(walk, &version->located_on) : err;
 }
 
 static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
@@ -167,11 +176,9 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     const struct provenance_item item = walk->provenance->items[position];
     const bool itself = position == 0 || (item.what == ITEM_VERSION && item.carries_subject);
     bool is_location = false; /* the bases that others state for it are former ones */
-    enum tally_err err = TALLY_OK;
 
     walk->user = &item;
-    for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
-        err = add_input(walk, item.registration.inputs.items[i]);
+    enum tally_err err = add_inputs(walk, &item.registration.inputs);
     if (err == TALLY_OK && is_hosted_version(walk, &item.registration)) {
         const struct identifier id = identifier_of(&item.registration);
 
