@@ -486,6 +486,23 @@ START_TEST(findings_follow_synthetic_data_to_their_generator)
 }
 END_TEST
 
+START_TEST(a_revocation_reaches_weights_beside_other_weights)
+{
+    team_adapter("teacher", 2, "");
+    team_register("copy/1", "teacher", "");
+    team_approve("copy/1");
+    team_adapter("mixed", 2, "");
+    write_file("mixed", "other.bin", "other weights");
+    team_do("ria", "dataset register --dataset=mixed mixed");
+    approve_trained_on("mixed");
+    team_do("ria", "dataset quarantine --dataset=mixed --cause=integrity");
+    team_answer("teacher", "yes");
+    team_do("ria+rob", "dataset release --dataset=mixed --report=report");
+    team_do("ria+rob", "revoke --version=copy/1 --cause=safety");
+    team_answer("a", _i == 6 ? "input_revoked" : "yes");
+}
+END_TEST
+
 START_TEST(level_5_refuses_a_generator)
 {
     static const char *const cases[][2] = {{"base/b", "requires feature level 6"},
@@ -558,6 +575,7 @@ int main(void)
     tcase_add_loop_test(all, an_overlap_of_the_test_digest_counts, 6, 7);
     tcase_add_test(all, a_list_is_never_shortened);
     tcase_add_loop_test(all, one_file_of_a_training_set_is_training_data, 6, 7);
+    tcase_add_loop_test(all, a_revocation_reaches_weights_beside_other_weights, 6, 7);
     suite_add_tcase(suite, all);
     cli_shared_fixture(level_5, setup_level_5, team_close);
     tcase_add_loop_test(level_5, level_5_compares_with_every_file_of_a_source, 0,
@@ -568,6 +586,7 @@ int main(void)
     tcase_add_loop_test(level_5, an_overlap_beyond_the_limit_counts, 5, 6);
     tcase_add_loop_test(level_5, an_overlap_of_the_test_digest_counts, 5, 6);
     tcase_add_loop_test(level_5, one_file_of_a_training_set_is_training_data, 5, 6);
+    tcase_add_loop_test(level_5, a_revocation_reaches_weights_beside_other_weights, 5, 6);
     suite_add_tcase(suite, level_5);
     cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);

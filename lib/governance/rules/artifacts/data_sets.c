@@ -78,23 +78,45 @@ static enum tally_err add_named(const struct entries *entries, const struct even
     return hashes_add(entries->arena, &data->shared, &key);
 }
 
+/* The weight digest of a tensor file is not its SHA-256, but a model with no other weight file
+ * also owns the older digest, which follows from that (docs/reference/formats.md). */
+static enum tally_err add_model(const struct entries *entries, const struct tally_hash *file,
+                                struct registration *data)
+{
+    struct tally_hash digest, key;
+    struct content content;
+
+    hash_tagged("tally/weights/v1", file, sizeof *file, &digest);
+    content_key(&digest, &key);
+    const enum tally_err err = content_get(entries, &key, &content);
+
+    if (err != TALLY_OK || !needs_key(data, &key) ||
+        (content.versions.count == 0 &&
+         event_subject_kind(content.first, NULL) != SUBJECT_BASE))
+        return err;
+    return hashes_add(entries->arena, &data->overlaps, &key);
+}
+
 enum tally_err data_sets_gather(const struct entries *entries, const struct event *event,
                                 struct facts *facts)
 {
     const struct event_artifact *artifact = event_artifact(event, "data");
-    const struct registration *data = &facts->registration;
+    struct registration *data = &facts->registration;
     struct provenance provenance;
     enum tally_err err = TALLY_OK;
 
     facts->data_files = (struct hashes){.count = 0};
     if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
     for (uint32_t i = 0; i < artifact->files_count + artifact->primary_count; i++) {
+        /* The primary digest of a data set with one file is the digest of that file. */
+        const struct tally_hash *file = i < artifact->files_count
+                                            ? &artifact->files[i]
+                                            : &artifact->digests[i - artifact->files_count];
         struct tally_hash key;
 
-        /* The primary digest of a data set with one file is the digest of that file. */
-        content_key(i < artifact->files_count ? &artifact->files[i]
-                                              : &artifact->digests[i - artifact->files_count],
-                    &key);
+        content_key(file, &key);
+        if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS)
+            err = add_model(entries, file, data);
         if (err == TALLY_OK) err = hashes_add(entries->arena, &facts->data_files, &key);
     }
     for (uint32_t i = 0; i < data->own_count && err == TALLY_OK; i++)
