@@ -191,7 +191,16 @@ class Evidence(State):
     def test_sources(self, result: Record) -> frozenset[str]:
         """Return the weights of the data sets from which the test data of an evaluation are derived."""
         sources = (source for each in self.tested_sets(result) for source in sources_of(each))
-        return frozenset().union(*(each.own for each in sources if result.level > 5))
+        return frozenset().union(*(each.own for each in (*sources, *result.containers) if result.level > 5))
+
+    def containers(self, result: Record, version: Subject) -> tuple[Subject, ...]:
+        sets = self.tested_sets(result)
+        parts = [source.listed - source.contains for each in sets for source in sources_of(each) if source not in sets]
+        return tuple(
+            each
+            for each in self.lineage.attested_inputs(version)
+            if any(part and part <= each.files for part in parts) and each in self.lineage.trained_on(version)
+        )
 
     def refuses_data(self, clause: Clause, result: Record, version: Subject) -> bool:
         undeclared = clause.test_data == "declared" and not result.step.tested_on
@@ -371,6 +380,7 @@ class Evidence(State):
         """Decide whether an evaluation that was just recorded is a failure, and whether it clears any."""
         version = record.subject
         assert version
+        record.containers = self.containers(record, version)
         if record.step.word in ("failed", "inconclusive"):
             return
         own = self.own_approvals(record)

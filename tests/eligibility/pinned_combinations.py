@@ -262,6 +262,18 @@ def dated_base_of_an_undated_fine_tune(script: Script) -> None:
     compare_lineage(exported(script), question._replace(version=B1, hosted=False), Random(0))
 
 
+def derived_from_a_part_of_the_training_data(script: Script) -> None:
+    script.set_up()
+    for name, files in (("part", "xy"), ("whole", "xyz")):
+        artifact = Artifact(name, frozenset([files]), files=frozenset(files))
+        script.do("dataset register", "dataset/" + name, artifact=artifact)
+    script.do("dataset register", "dataset/holdout", artifact=Artifact("holdout"), names=("dataset/part",))
+    script.register(A2, "dataset/whole")
+    script.do("evaluate", A2, word="passed", test=HOLDOUT, tested_on=("dataset/holdout",))
+    script.approve(A2)
+    script.expect(Question(FILES.root, "production"), "", "tested_on_training_data")
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -281,6 +293,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
     (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
     (6, Policy(), dated_base_of_an_undated_fine_tune),
+    (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
 ]

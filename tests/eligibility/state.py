@@ -39,6 +39,7 @@ class Record:
     parties: frozenset[str]  # the actor, and the giver of the delegation that it used
     endings: list[Record] = field(default_factory=list)  # the later steps that name it
     chain: list[Record] = field(default_factory=list)  # other records in its authorisation chain
+    containers: tuple[Subject, ...] = ()  # the training data that had every file of a source of its test data
     clears: bool = False  # a result that clears earlier failures
     emergency: Record | None = None  # the opening of the emergency that a quarantine used
 

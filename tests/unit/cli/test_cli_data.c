@@ -358,6 +358,22 @@ START_TEST(a_split_is_training_data_only_through_its_data)
 }
 END_TEST
 
+START_TEST(data_derived_from_a_contained_set_are_training_data)
+{
+    data_set("earlier", 1, 2, "");
+    data_set("train", 1, 4, "");
+    data_set("later", 2, 4, "");
+    data_set("partly", 4, 5, "");
+    data_set("x", 10, 11, "--derived-from=earlier");
+    data_set("y", 12, 13, "--derived-from=later");
+    data_set("z", 14, 15, "--derived-from=partly");
+    approve_trained_on("train");
+    evaluate_with("--tests=report --tested-on=x", _i == 6);
+    evaluate_with("--tests=report --tested-on=z", false);
+    evaluate_with("--tests=y", _i == 6);
+}
+END_TEST
+
 START_TEST(one_file_of_a_training_set_is_training_data)
 {
     data_set("download", 1, 4, "");
@@ -576,6 +592,7 @@ int main(void)
     tcase_add_test(all, a_list_is_never_shortened);
     tcase_add_loop_test(all, one_file_of_a_training_set_is_training_data, 6, 7);
     tcase_add_loop_test(all, a_revocation_reaches_weights_beside_other_weights, 6, 7);
+    tcase_add_loop_test(all, data_derived_from_a_contained_set_are_training_data, 6, 7);
     suite_add_tcase(suite, all);
     cli_shared_fixture(level_5, setup_level_5, team_close);
     tcase_add_loop_test(level_5, level_5_compares_with_every_file_of_a_source, 0,
@@ -587,6 +604,7 @@ int main(void)
     tcase_add_loop_test(level_5, an_overlap_of_the_test_digest_counts, 5, 6);
     tcase_add_loop_test(level_5, one_file_of_a_training_set_is_training_data, 5, 6);
     tcase_add_loop_test(level_5, a_revocation_reaches_weights_beside_other_weights, 5, 6);
+    tcase_add_loop_test(level_5, data_derived_from_a_contained_set_are_training_data, 5, 6);
     suite_add_tcase(suite, level_5);
     cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);

@@ -14,6 +14,7 @@
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/govern.h"
 #include "governance/state/content.h"
+#include "governance/state/data_files.h"
 #include "governance/state/legacy/weights.h"
 #include "governance/state/test_data.h"
 
@@ -97,20 +98,58 @@ static enum tally_err add_identified(const struct entries *entries,
     return err;
 }
 
-/* What a model generated is not derived from its training data, so only data sets lead on. */
-static enum tally_err add_sources(const struct entries *entries, struct test_data *data)
+/* A training data set that has every file of a source is a source too. Status proofs do not
+ * have the lists of files, so this is decided here. A full list may omit files. */
+static enum tally_err add_containers(const struct entries *entries,
+                                     const struct provenance *trained, const char *path,
+                                     const struct registration *source, struct test_data *data)
 {
+    enum { FULL_LIST = 64 };
+    struct hashes files;
+    enum tally_err err = data_files_get(entries, path, &files);
+
+    for (uint32_t i = 0; i < trained->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &trained->items[i];
+        const struct registration *set = &item->registration;
+        const struct hashes own = registration_own(set);
+        bool contains = provenance_is_training_data(item) && !item->is_source_only;
+        uint32_t count = 0;
+
+        for (uint32_t k = 0; k < files.count && contains; k++) {
+            if (hashes_have(&source->keys, &files.items[k])) continue;
+            contains = hashes_have(&set->shared, &files.items[k]) ||
+                       hashes_have(&own, &files.items[k]);
+            count++;
+        }
+        if (!contains || count == 0 || count >= FULL_LIST) continue;
+        for (uint32_t k = 0; k < own.count && err == TALLY_OK; k++)
+            err = test_data_add_source(entries->arena, data, &own.items[k]);
+    }
+    return err;
+}
+
+/* What a model generated is not derived from its training data, so only data sets lead on. */
+static enum tally_err add_sources(const struct entries *entries, uint32_t level,
+                                  const char *version, struct test_data *data)
+{
+    struct provenance trained = {.count = 0};
     struct names sets = {.count = 0};
     enum tally_err err = names_add_all(entries->arena, &sets, &data->sets);
 
     for (uint32_t i = 0; i < sets.count && err == TALLY_OK && !data->truncated; i++) {
-        struct registration set;
+        struct registration set, evaluated;
 
         if (event_subject_kind(sets.items[i], NULL) != SUBJECT_DATASET) continue;
         err = registration_get(entries, sets.items[i], &set);
-        for (uint32_t k = 0; err == TALLY_OK && i >= data->sets.count && k < set.own_count; k++)
-            err = test_data_add_source(entries->arena, data, &set.keys.items[k]);
         if (err == TALLY_OK) err = names_add_all(entries->arena, &sets, &set.inputs);
+        if (i < data->sets.count) continue;
+        for (uint32_t k = 0; err == TALLY_OK && k < set.own_count; k++)
+            err = test_data_add_source(entries->arena, data, &set.keys.items[k]);
+        if (err != TALLY_OK || set.shared.count == 0) continue;
+        err = registration_get(entries, version, &evaluated);
+        if (err == TALLY_OK && trained.count == 0)
+            err = provenance_read(entries, level, version, &evaluated, NULL, &trained);
+        if (err == TALLY_OK) err = add_containers(entries, &trained, sets.items[i], &set, data);
     }
     return err;
 }
@@ -128,7 +167,7 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     for (uint32_t i = 0; i < ret_data->sets.count && err == TALLY_OK; i++)
         err = add_shared(entries, level, ret_data->sets.items[i], ret_data);
     if (level < LEVEL_APPLICATIONS) ret_data->sets.count = 0; /* they are not stored there */
-    return err == TALLY_OK ? add_sources(entries, ret_data) : err;
+    return err == TALLY_OK ? add_sources(entries, level, event->subject, ret_data) : err;
 }
 
 /* ---- kinds and verdicts ---------------------------------------------------------------- */
