@@ -331,20 +331,21 @@ static enum tally_err find_slot(const struct entries *entries, const struct tall
                                 const struct result *newer, bool replaces, uint32_t *ret_number,
                                 bool *ret_full)
 {
+    enum tally_err err = results_count(entries, about, ret_number);
+
+    *ret_full = false;
+    if (err != TALLY_OK || *ret_number < RESULTS_OF_ONE_MAX) return err;
     const struct slot none = {.index = UINT64_MAX};
     struct slots slots = {.entries = entries,
                           .about = about,
                           .newer = newer,
+                          .count = *ret_number,
                           .repeated = none,
                           .same = none,
                           .own_passed = none,
                           .passed = none};
     const struct slot *found = &slots.same;
-    enum tally_err err = results_count(entries, about, &slots.count);
 
-    *ret_number = slots.count;
-    *ret_full = false;
-    if (err != TALLY_OK || slots.count < RESULTS_OF_ONE_MAX) return err;
     err = look_at_slots(&slots, false);
     if (err != TALLY_OK || (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX))
         return err;
