@@ -94,11 +94,17 @@ class Premises(Rules):
     def needed_corrections(self, step: Step, version: Subject) -> Iterator[Record]:
         is_production, kinds = self.is_production(step.environment), self.corrections("environment/" + step.environment)
         is_allowed = self.is_allowed_in_staging if is_production else self.is_allowed_in_production
+        licensing = list(self.licence_corrections(version))
         for position, replaced in enumerate([ENVIRONMENTS[step.environment], *(each.step.word for each in kinds)][:-1]):
-            if (replaced == "production") != is_production and not is_allowed(step, version):
+            if (replaced == "production") != is_production and (
+                (licensing and not is_production) or not is_allowed(step, version)
+            ):
                 yield next(filter(self.trusted, reversed(kinds[position:])), kinds[position])
-        if not is_production:
-            return
+        if is_production:
+            yield from licensing
+
+    def licence_corrections(self, version: Subject) -> Iterator[Record]:
+        """Yield the corrections that replaced a licence which production does not accept."""
         lists = {"base": self.policy.base_licences, "dataset": self.policy.data_licences}
         for _, kind, stating in statements(self, version):
             corrections = self.corrections(stating.name) if stating and lists[kind] else []

@@ -380,6 +380,38 @@ START_TEST(an_approval_depends_on_the_grants_that_its_clauses_need)
 }
 END_TEST
 
+#define PERMIT_DATA(id, list)                                                                  \
+    "{id: " id ", permit: p" id                                                                \
+    ", events: [stage.transitioned], clauses: [{licences: {data: [" list "]}}]}"
+
+/* The licences x and y are corrected to mit. The policy accepts each of them alone. */
+static const char *const jointly[][2] = {
+    {PERMIT_DATA("1101", "mit, y") "," PERMIT_DATA("1102", "x"), "key_compromised"},
+    {PERMIT_DATA("1101", "mit, y") "," PERMIT_DATA("1102", "mit, x"), "key_compromised"},
+    {PERMIT ", {id: 1200, require: gate, events: [stage.transitioned], environments: "
+            "[staging], clauses: [{licences: {data: [mit]}}]}",
+     "key_compromised"},
+    {PERMIT_DATA("1101", "mit, x, y"), "yes"},
+};
+
+START_TEST(an_approval_depends_on_corrections_that_matter_together)
+{
+    begin(LEVEL_NEWEST, jointly[_i][0]);
+    data_set("x", "--licence=x");
+    data_set("y", "--licence=y");
+    team_register("m/2", "a", "--trained-on=x,y");
+    team_do("ria+rob", CORRECT "environment/production --kind=staging");
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("ria+rob", CORRECT "environment/production --kind=test");
+    team_do("ria+rob", CORRECT "dataset/x --licence=mit");
+    team_do("ria+rob", CORRECT "dataset/y --licence=mit");
+    team_do("ops", PROMOTE);
+    team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    team_answer("a", jointly[_i][1]);
+}
+END_TEST
+
 START_TEST(another_model_adds_no_names_to_a_proof)
 {
     begin(LEVEL_NEWEST, PERMIT);
@@ -429,6 +461,8 @@ int main(void)
                         LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,
                         2 * COUNT(granted));
+    tcase_add_loop_test(all, an_approval_depends_on_corrections_that_matter_together, 0,
+                        COUNT(jointly));
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

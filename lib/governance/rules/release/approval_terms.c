@@ -249,22 +249,19 @@ static bool keeps_premises(const struct facts *facts)
 
 /* ---- corrections ----------------------------------------------------------------------- */
 
-static enum tally_err depend_if_denied(const struct govern *govern,
-                                       const struct policy_view *uncorrected, uint64_t index,
-                                       struct facts *facts)
+static bool is_denied(const struct govern *govern, const struct policy_view *uncorrected)
 {
     struct policy_decision decision;
 
     policy_decide(&govern->policy.policy, uncorrected, &decision, NULL);
-    return decision.allowed ? TALLY_OK
-                            : authorisation_add_record(&govern->entries, facts, index);
+    return !decision.allowed;
 }
 
 /* A policy can be stricter for any kind. A former kind is replaced by the newest correction
  * that is not compromised, or by the next one if all later ones are. */
-static enum tally_err gather_kind(const struct govern *govern, struct facts *facts)
+static enum tally_err gather_kind(const struct govern *govern, struct policy_view view,
+                                  struct facts *facts)
 {
-    struct policy_view view = facts->view.view;
     struct setting environment;
     uint8_t kind = 0;
     uint64_t replaced_by = 0;
@@ -282,12 +279,14 @@ static enum tally_err gather_kind(const struct govern *govern, struct facts *fac
         if (compromised) replaced_by = all->items[i].index;
         err = compromise_check_record(&govern->entries, &facts->compromises, replaced_by,
                                       &compromised);
-        if (err == TALLY_OK && former != kind)
-            err = depend_if_denied(govern, &view, replaced_by, facts);
+        if (err == TALLY_OK && former != kind && is_denied(govern, &view))
+            err = authorisation_add_record(&govern->entries, facts, replaced_by);
     }
     return err;
 }
 
+/* The policy must allow the promotion without all the corrections on which it does not depend,
+ * so the licences that those replaced stay in the view. */
 enum tally_err approval_premises_gather(const struct govern *govern, const struct event *event,
                                         struct facts *facts)
 {
@@ -295,14 +294,20 @@ enum tally_err approval_premises_gather(const struct govern *govern, const struc
 
     if (event->type != EVENT_STAGE_TRANSITIONED || !keeps_premises(facts)) return TALLY_OK;
     struct policy_view view = facts->view.view;
-    enum tally_err err = gather_kind(govern, facts);
+    struct policy_licence *all = arena_zalloc(
+        govern->entries.arena, licences->count + licences->former_count, sizeof *all);
+    enum tally_err err = TALLY_OK;
 
-    view.licences_count = 1;
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < licences->count; i++) all[i] = licences->items[i];
+    view.licences = all;
     for (uint32_t i = 0; i < licences->former_count && err == TALLY_OK; i++) {
-        view.licences = &licences->former[i].licence;
-        err = depend_if_denied(govern, &view, licences->former[i].index, facts);
+        all[view.licences_count++] = licences->former[i].licence;
+        if (!is_denied(govern, &view)) continue;
+        view.licences_count--;
+        err = authorisation_add_record(&govern->entries, facts, licences->former[i].index);
     }
-    return err;
+    return err == TALLY_OK ? gather_kind(govern, view, facts) : err;
 }
 
 /* ---- circumstances --------------------------------------------------------------------- */
