@@ -250,6 +250,34 @@ START_TEST(a_delegation_lapses_with_its_giver)
 }
 END_TEST
 
+START_TEST(confirming_a_role_revives_no_delegation)
+{
+    team_open((uint32_t)_i);
+    publish("  - {id: 1200, require: giver, events: [delegation.granted], clauses: "
+            "[{actor_role: [owner]}]}\n");
+    ck_assert_int_eq(cli_run("keygen --name=ci --out=ci"), 0);
+    team_do(ADMINS, "principal register --principal=ci --kind=service");
+    team_do(ADMINS, "key enrol --principal=ci --public-key=ci.pub");
+    team_do(ADMINS, "principal update --principal=ci --responsible=ann");
+    team_do(ADMINS, "role grant --principal=ann --role=owner --expires=2d");
+    delegate();
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("admin+rob", "role grant --principal=ann --role=owner");
+    team_wait(3 * TEAM_DAY_MS);
+    must_work();
+    team_do(ADMINS, "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu",
+            since);
+    must_have_lapsed("giver_not_permitted", "has kept no role");
+    team_do(ADMINS, "role grant --principal=ann --role=owner");
+    if (_i == LEVEL_APPLICATIONS) {
+        must_have_lapsed("giver_not_permitted", "has kept no role");
+        delegate();
+    }
+    must_work();
+}
+END_TEST
+
 /* ---- the built-in policy, and causes ---- */
 
 START_TEST(nothing_new_serves_on_a_deprecated_base)
@@ -313,6 +341,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_delegation_lapses_with_its_giver);
     tcase_add_test(all, nothing_new_serves_on_a_deprecated_base);
     tcase_add_test(all, the_cause_fairness_needs_level_5);
+    tcase_add_loop_test(all, confirming_a_role_revives_no_delegation, LEVEL_EVIDENCE,
+                        LEVEL_APPLICATIONS + 1);
     suite_add_tcase(suite, all);
     return suite;
 }

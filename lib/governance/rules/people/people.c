@@ -400,17 +400,22 @@ static enum tally_err change_key(struct govern *govern, const struct event *even
     return mark_compromised(govern, facts->key.line, since, governance);
 }
 
-/* A role that is renewed before it expires keeps its original start. */
+/* A role that is renewed before it expires keeps its original start. From feature level 6 on, a
+ * grant that depends on a compromised key has interrupted it. */
 static enum tally_err keep_beginning(struct govern *govern, const struct event *event,
-                                     const struct principal *principal)
+                                     const struct facts *facts)
 {
-    const struct held_role *held = role_find(principal->roles, principal->roles_count,
+    const struct held_role *held = role_find(facts->target.roles, facts->target.roles_count,
                                              event->role.role, event->role.scope);
     const struct held_role role = {.name = text_bytes(event->role.role),
                                    .scope = text_bytes(event->role.scope)};
+    bool interrupted = held == NULL || !role_is_live(held, govern->time_ms);
+    enum tally_err err = TALLY_OK;
 
-    if (held != NULL && (held->expires_ms == 0 || govern->time_ms < held->expires_ms))
-        return TALLY_OK;
+    if (!interrupted && facts->governance.level >= LEVEL_APPLICATIONS)
+        err = compromise_check_record(&govern->entries, &facts->compromises,
+                                      held->granted_index, &interrupted);
+    if (err != TALLY_OK || !interrupted) return err;
     return role_since_put(&govern->entries, text_bytes(event->subject), &role, govern->index);
 }
 
@@ -436,7 +441,7 @@ enum tally_err people_change(struct govern *govern, const struct event *event,
         return TALLY_OK;
     }
     if (err == TALLY_OK && event->type == EVENT_ROLE_GRANTED)
-        err = keep_beginning(govern, event, &facts->target);
+        err = keep_beginning(govern, event, facts);
     if (err != TALLY_OK) return err;
     person_change(event, govern->index, &facts->target);
     if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
