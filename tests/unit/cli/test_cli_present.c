@@ -280,6 +280,30 @@ END_TEST
 
 /* ---- the built-in policy, and causes ---- */
 
+START_TEST(data_sets_and_bases_have_states)
+{
+    static const char *const lines[] = {
+        "dataset withdraw --dataset=d --scope=all --effective=2020-01-01",
+        "base status --base=copy --status=deprecated"};
+
+    open_at((uint32_t)_i);
+    team_whole("whole", 7);
+    team_register("copy/1", "whole", "--kind=full");
+    team_do("ria", "base register --base=copy whole");
+    publish("  - {id: 1200, require: gate, events: [dataset.consent_withdrawn, "
+            "base_model.status], clauses: [{state: [quarantined]}]}\n");
+    for (int i = 0; i < 2; i++) team_denied("ria", "gate", lines[i]);
+    team_do("ria", "dataset quarantine --dataset=d --cause=integrity");
+    team_do("ria", "quarantine --version=copy/1 --cause=integrity");
+    for (int i = 0; i < 2; i++) {
+        if (_i == LEVEL_APPLICATIONS)
+            team_do("ria", "%s", lines[i]);
+        else
+            team_denied("ria", "gate", lines[i]);
+    }
+}
+END_TEST
+
 START_TEST(nothing_new_serves_on_a_deprecated_base)
 {
     open_at(LEVEL_ELIGIBILITY);
@@ -342,6 +366,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, nothing_new_serves_on_a_deprecated_base);
     tcase_add_test(all, the_cause_fairness_needs_level_5);
     tcase_add_loop_test(all, confirming_a_role_revives_no_delegation, LEVEL_EVIDENCE,
+                        LEVEL_APPLICATIONS + 1);
+    tcase_add_loop_test(all, data_sets_and_bases_have_states, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
     suite_add_tcase(suite, all);
     return suite;
