@@ -786,19 +786,14 @@ static enum tally_err add_concern(struct search *search, const struct provenance
                               .item = item,
                               .reason = adverse_reason(&concerns->provenance, item, finding),
                               .binding = is_binding(search, item, &finding->authority)};
-    struct concern *items;
     bool ended = false;
     enum tally_err err = has_ended(search, &concern, &ended);
 
     if (err == TALLY_OK && !ended) err = compare_behaviour(search, &concern);
     inquiry_note(search->inquiry, finding->index);
     if (err != TALLY_OK || ended) return err;
-    items = arena_grow(search->inquiry->entries->arena, concerns->items, concerns->count,
-                       sizeof *items);
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[concerns->count++] = concern;
-    concerns->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(search->inquiry->entries->arena, concerns->items, concerns->count,
+                        concern);
 }
 
 /* A finding is stored under each key of its subject. Was it under an earlier key of this item?

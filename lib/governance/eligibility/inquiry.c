@@ -27,15 +27,9 @@ enum tally_err inquiry_open(const struct entries *entries, uint64_t time_ms,
 
 void inquiry_note(struct inquiry *inquiry, uint64_t index)
 {
-    uint64_t *records = arena_grow(inquiry->entries->arena, inquiry->records,
-                                   inquiry->records_count, sizeof *records);
-
-    if (records == NULL) {
+    if (ARENA_APPEND(inquiry->entries->arena, inquiry->records, inquiry->records_count,
+                     index) != TALLY_OK)
         inquiry->out_of_memory = true;
-        return;
-    }
-    records[inquiry->records_count++] = index;
-    inquiry->records = records;
 }
 
 void inquiry_expect(struct inquiry *inquiry, uint64_t time_ms)

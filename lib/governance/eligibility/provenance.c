@@ -66,8 +66,6 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
                                    .registration = *registration,
                                    .listed_count = registration->keys.count};
     const struct hashes *keys = &item.registration.keys;
-    struct provenance_item *items =
-        arena_grow(arena, provenance->items, provenance->count, sizeof *items);
     enum tally_err err = add_found_keys(walk, &item.registration.keys);
 
     if (err == TALLY_OK) err = add_overlaps(arena, &item.registration);
@@ -75,7 +73,7 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
     if (err == TALLY_OK && is_hosted_version(walk, registration))
         err = hashes_add(arena, &item.registration.keys, &registration->root);
     item.contents = arena_zalloc(arena, keys->count, sizeof *item.contents);
-    if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
+    if (item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
     item.is_source_only = is_from_data(walk);
@@ -85,9 +83,8 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
         err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
     if (err == TALLY_OK && registration->is_application && registration->hosted != NULL)
         legacy_hosted_drop_claims(&item);
-    items[provenance->count++] = item;
-    provenance->items = items;
-    return err;
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(arena, provenance->items, provenance->count, item);
 }
 
 static enum tally_err add_input(struct walk *walk, const char *subject)

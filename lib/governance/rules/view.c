@@ -125,11 +125,8 @@ static enum tally_err add_baselines(struct view_maker *maker, const char *versio
 
         err = read_result(maker, &list, count - 1 - i, &result, &stored);
         if (err != TALLY_OK || result.metrics.count == 0) continue;
-        *baselines =
-            arena_grow(entries->arena, *baselines, view->baselines_count, sizeof result);
-        if (*baselines == NULL) return TALLY_E_NO_MEMORY;
         result.in_use = in_use;
-        (*baselines)[view->baselines_count++] = result;
+        err = ARENA_APPEND(entries->arena, *baselines, view->baselines_count, result);
     }
     view->baselines = *baselines;
     return err;

@@ -53,7 +53,7 @@ enum tally_err hosted_base_put(const struct entries *entries, const struct tally
                      bytes_of(base, strlen(base) + 1));
 }
 
-/* The digest of the part before a date, such as -2024-08-06 or -0125. False if there is none. */
+/* Hash the part before a date, such as -2024-08-06 or -0125. False if there is no date. */
 static bool digest_undated(const char *identifier, struct tally_hash *ret_digest)
 {
     char name[HOSTED_SIZE_MAX + 1] = "";

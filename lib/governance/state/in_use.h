@@ -56,8 +56,8 @@ TALLY_NODISCARD enum tally_err in_use_observed(const struct entries *entries,
                                                struct names *ret_environments);
 
 /* List the versions in use that `version` is compared with (docs/reference/policy-language.md),
- * but no more than `limit`. Those that are live or behind an alias come first. Where the version
- * that was approved last stands in, `with_former` adds it even if its approval has ended. */
+ * but no more than `limit`. Those that are live or behind an alias come first. If no approved
+ * version serves, `with_former` adds the one approved last, even if its approval has ended. */
 TALLY_NODISCARD enum tally_err in_use_find_all(const struct entries *entries,
                                                const char *version, struct bytes environment,
                                                uint32_t limit, bool with_former,

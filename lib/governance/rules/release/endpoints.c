@@ -213,17 +213,14 @@ static enum tally_err put_item(const struct change *change, struct served item)
 {
     const struct govern *govern = change->govern;
     struct endpoint *endpoint = change->endpoint;
-    const enum tally_err err =
+    enum tally_err err =
         remove_items(change, item.how, &item.manifest_root, served_label(&item));
 
     if (err != TALLY_OK) return err;
-    endpoint->items =
-        arena_grow(govern->entries.arena, endpoint->items, endpoint->count, sizeof item);
-    if (endpoint->items == NULL) return TALLY_E_NO_MEMORY;
     item.index = govern->index;
     item.time_ms = govern->time_ms;
-    endpoint->items[endpoint->count++] = item;
-    return count_live(change, &item, +1);
+    err = ARENA_APPEND(govern->entries.arena, endpoint->items, endpoint->count, item);
+    return err == TALLY_OK ? count_live(change, &item, +1) : err;
 }
 
 /* Put an item with which its artifact begins to serve. */
