@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeVar
 
 from history import Artifact, model_of
-from identities import GPT, IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned, tuned_from
+from identities import IDENTIFIERS, carrier_of, contents_of, is_movable, is_tuned, tuned_from
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -295,12 +295,7 @@ class Lineage:
     def bases_by_identifier(self, version: Subject) -> list[Subject]:
         names = (*IDENTIFIERS[version.hosted], tuned_from(version.hosted)) if version.hosted and self.level > 5 else ()
         bases = (self.base_with(each) for each in names if each not in version.named[0].contains)
-        is_undated = "openai:gpt-4o" in names[2:] and version.named[0].hosted not in (GPT, "openai:gpt-4o")
-        is_listed = is_undated and any(
-            each.kind == "base" and each.hosted == GPT and each.level > 5 for each in self.subjects.values()
-        )
-        dated = self.base_with(GPT) if is_listed else None
-        return [*filter(None, (*bases, dated)), *self.relocated.get(version, [])]
+        return [*filter(None, bases), *self.relocated.get(version, [])]
 
     @remembered
     def carriers(self, version: Subject) -> list[Subject]:

@@ -246,20 +246,15 @@ def recipe_after_a_withdrawn_baseline(script: Script) -> None:
     script.approve(A2)
 
 
-def dated_base_of_an_undated_fine_tune(script: Script) -> None:
-    """The revocation reaches the fine-tune, unless it states another base of that name."""
+def invented_date_of_a_base(script: Script) -> None:
+    """Anyone can invent a dated name, so such a base is no input of another team's undated fine-tune."""
     script.set_up()
     artifact = hosted("openai:ft:gpt-4o:acme:a:x1", "p1")
-    question = Question(artifact.root, "production", hosted=True)
-    script.do("base register", "base/b3", artifact=hosted("openai:gpt-4o"))
-    for version, base in ((A2, "base/b3"), (B1, "base/b1")):
-        script.do("register", version, word="full", artifact=artifact, names=(base,))
-        script.approve(version)
+    script.do("register", B1, word="full", artifact=artifact, names=("base/b1",))
+    script.approve(B1)
     script.do("base register", "base/b2", artifact=hosted(GPT))
     script.do("base status", "base/b2", REVIEWERS, word="revoked")
-    script.expect(question._replace(version=A2), "")
-    script.expect(question._replace(version=B1), "input_revoked")
-    compare_lineage(exported(script), question._replace(version=B1, hosted=False), Random(0))
+    script.expect(Question(artifact.root, "production", hosted=True), "")
 
 
 def derived_from_a_part_of_the_training_data(script: Script) -> None:
@@ -292,7 +287,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), predecessor_of_an_approval_without_results),
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
     (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
-    (6, Policy(), dated_base_of_an_undated_fine_tune),
+    (6, Policy(), invented_date_of_a_base),
     (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),

@@ -145,17 +145,13 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
     struct registration own = {.index = 0};
     struct tally_hash keys[COUNT(id->keys) + 1];
     uint32_t count = id->count;
-    struct names dated = {.count = 0};
     struct hosted shown;
     enum tally_err err = TALLY_OK;
 
     memcpy(keys, id->keys, sizeof id->keys);
+    if (hosted_tuned_from(&id->hosted, &shown)) content_key(&shown.common, &keys[count++]);
     if (version->inputs.count > 0)
         err = registration_get(walk->entries, version->inputs.items[0], &own);
-    if (err == TALLY_OK && hosted_tuned_from(&id->hosted, &shown)) {
-        content_key(&shown.common, &keys[count++]);
-        err = dated_bases_get(walk->entries, shown.identifier, own.hosted, &dated);
-    }
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const char *base = NULL;
 
@@ -163,7 +159,6 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
             err = hosted_base_get(walk->entries, &keys[i], text_bytes(PLACE_REGISTERED), &base);
         if (err == TALLY_OK && base != NULL) err = add_input(walk, base);
     }
-    if (err == TALLY_OK) err = add_inputs(walk, &dated);
     return err == TALLY_OK ? add_inputs(walk, &version->located_on) : err;
 }
 

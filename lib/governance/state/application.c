@@ -53,48 +53,6 @@ enum tally_err hosted_base_put(const struct entries *entries, const struct tally
                      bytes_of(base, strlen(base) + 1));
 }
 
-/* Hash the part before a date, such as -2024-08-06 or -0125. False if there is no date. */
-static bool digest_undated(const char *identifier, struct tally_hash *ret_digest)
-{
-    char name[HOSTED_SIZE_MAX + 1] = "";
-    size_t size = 0;
-
-    for (; size < HOSTED_SIZE_MAX && identifier[size] != '\0'; size++) {
-        if (identifier[size] == '-' && strspn(identifier + size + 1, "0123456789") >= 4) break;
-        name[size] = identifier[size];
-    }
-    hosted_digest(name, ret_digest);
-    return identifier[size] != '\0';
-}
-
-enum tally_err dated_bases_get(const struct entries *entries, const char *undated,
-                               const char *stated, struct names *ret_bases)
-{
-    struct tally_hash name, own;
-
-    *ret_bases = (struct names){.count = 0};
-    (void)digest_undated(stated == NULL ? "" : stated, &own);
-    if (digest_undated(undated, &name) || hash_equal(&name, &own)) return TALLY_OK;
-    return hosted_index_get(entries, &name, text_bytes(PLACE_REGISTERED), ret_bases);
-}
-
-enum tally_err dated_bases_add(const struct entries *entries, const char *identifier,
-                               const char *base)
-{
-    const struct bytes place = text_bytes(PLACE_REGISTERED);
-    struct tally_hash name;
-    struct names bases;
-
-    if (!digest_undated(identifier, &name)) return TALLY_OK;
-    enum tally_err err = hosted_index_get(entries, &name, place, &bases);
-
-    if (err == TALLY_OK && bases.count < HOSTED_INDEX_MAX)
-        err = names_add(entries->arena, &bases, base);
-    if (err != TALLY_OK) return err;
-    return value_put(entries, hosted_key(VERSIONS, &name, place, NEW_KEY), value_encode_names,
-                     &bases);
-}
-
 static struct entry_key *faulted_key(const char *version, const struct tally_hash *weights,
                                      struct entry_key *ret_key)
 {

@@ -3,7 +3,6 @@
  *
  *   key                                                  value
  *   'E' "hosted-base/", content key in hex, 0, place     the path of a base
- *   'E' "hosted/", hosted_digest() in hex, 0, "="        dated_bases_get()
  *   'J' 's', 0, model, 0, content key of the weights     names of applications */
 #ifndef GOVERNANCE_STATE_APPLICATION_H
 #define GOVERNANCE_STATE_APPLICATION_H
@@ -31,14 +30,6 @@ TALLY_NODISCARD enum tally_err hosted_base_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err hosted_base_put(const struct entries *entries,
                                                const struct tally_hash *key, struct bytes place,
                                                const char *base);
-
-/* The first HOSTED_INDEX_MAX bases whose identifiers add a date to `undated`. There are none if
- * the identifier `stated`, which may be NULL, is one of these or `undated` itself. */
-TALLY_NODISCARD enum tally_err dated_bases_get(const struct entries *entries,
-                                               const char *undated, const char *stated,
-                                               struct names *ret_bases);
-TALLY_NODISCARD enum tally_err dated_bases_add(const struct entries *entries,
-                                               const char *identifier, const char *base);
 
 enum { APPLICATIONS_FAULTED_MAX = 256 }; /* further ones are not listed */
 /* The applications of the version's model, on these weights, that ever had a finding. */

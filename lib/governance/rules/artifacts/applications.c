@@ -157,10 +157,8 @@ static enum tally_err put_base(const struct entries *entries, const struct event
     const struct identifier id = identifier_of(base);
     const struct bytes place = text_bytes(PLACE_REGISTERED);
     const char *first = NULL;
-    enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
+    const enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
 
-    if (err == TALLY_OK && !id.hosted.is_tuned)
-        err = dated_bases_add(entries, base->hosted, first != NULL ? first : event->subject);
     if (err != TALLY_OK || first != NULL) return err;
     return hosted_base_put(entries, &id.keys[0], place, event->subject);
 }
