@@ -280,7 +280,7 @@ END_TEST
 
 /* ---- the built-in policy, and causes ---- */
 
-START_TEST(data_sets_and_bases_have_states)
+START_TEST(a_rule_about_states_denies_no_stop_of_an_input)
 {
     static const char *const lines[] = {
         "dataset withdraw --dataset=d --scope=all --effective=2020-01-01",
@@ -291,16 +291,10 @@ START_TEST(data_sets_and_bases_have_states)
     team_register("copy/1", "whole", "--kind=full");
     team_do("ria", "base register --base=copy whole");
     publish("  - {id: 1200, require: gate, events: [dataset.consent_withdrawn, "
-            "base_model.status], clauses: [{state: [quarantined]}]}\n");
-    for (int i = 0; i < 2; i++) team_denied("ria", "gate", lines[i]);
+            "base_model.status], clauses: [{not_state: [quarantined]}]}\n");
     team_do("ria", "dataset quarantine --dataset=d --cause=integrity");
     team_do("ria", "quarantine --version=copy/1 --cause=integrity");
-    for (int i = 0; i < 2; i++) {
-        if (_i == LEVEL_APPLICATIONS)
-            team_do("ria", "%s", lines[i]);
-        else
-            team_denied("ria", "gate", lines[i]);
-    }
+    for (int i = 0; i < 2; i++) team_do("ria", "%s", lines[i]);
 }
 END_TEST
 
@@ -367,7 +361,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, the_cause_fairness_needs_level_5);
     tcase_add_loop_test(all, confirming_a_role_revives_no_delegation, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
-    tcase_add_loop_test(all, data_sets_and_bases_have_states, LEVEL_EVIDENCE,
+    tcase_add_loop_test(all, a_rule_about_states_denies_no_stop_of_an_input, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
     suite_add_tcase(suite, all);
     return suite;

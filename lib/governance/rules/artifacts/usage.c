@@ -98,20 +98,12 @@ static enum tally_err describe_subject(const struct govern *govern, const struct
 enum tally_err usage_gather_subject(const struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
-    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
-    const bool is_input = (kind == SUBJECT_BASE || kind == SUBJECT_DATASET) &&
-                          facts->governance.level >= LEVEL_APPLICATIONS;
     struct concerns concerns;
 
     if (facts->usage.known || !facts->subject.registered ||
-        (kind != SUBJECT_VERSION && !is_input))
+        event_subject_kind(event->subject, NULL) != SUBJECT_VERSION)
         return TALLY_OK;
-    const enum tally_err err = describe_subject(govern, event, facts, &concerns);
-
-    if (is_input)
-        facts->usage =
-            (struct usage){.states = facts->usage.states & ~(1U << POLICY_STATE_UNTRACED)};
-    return err;
+    return describe_subject(govern, event, facts, &concerns);
 }
 
 /* ---- facts for the built-in rules ---- */

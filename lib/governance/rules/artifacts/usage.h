@@ -20,8 +20,7 @@ enum usage_sees {
 /* Set facts->facts.assertion and facts->usage for runs, registrations and approvals. */
 TALLY_NODISCARD enum tally_err usage_gather(const struct govern *govern,
                                             const struct event *event, struct facts *facts);
-/* Set facts->usage for any other event about a registered version, if the policy needs it.
- * From feature level 6 on, a base or a data set gets the states of its findings. */
+/* Set facts->usage for any other event about a registered version, if the policy needs it. */
 TALLY_NODISCARD enum tally_err usage_gather_subject(const struct govern *govern,
                                                     const struct event *event,
                                                     struct facts *facts);
