@@ -227,7 +227,8 @@ class Lineage:
         """Return the own weights of an artifact that is named only by its manifest root."""
         first = self.first.get(root)
         if first and first.hosted and not first.is_application:
-            newest = [each for each in self.subjects.values() if each.is_version and each.root == root][-1:]
+            versions = [each for each in self.subjects.values() if each.is_version and each.root == root]
+            newest = [each for each in versions[:1] + versions[-3:] if each.hosted][-1:]  # the ledger lists four
             first = next((each for each in newest if each.is_application), first)
         return first.own if first else frozenset([root])
 

@@ -257,6 +257,19 @@ def invented_date_of_a_base(script: Script) -> None:
     script.expect(Question(artifact.root, "production", hosted=True), "")
 
 
+def version_that_states_a_hosted_root(script: Script) -> None:
+    """A report about that root still concerns the application without files, and not all that run on the base."""
+    script.set_up()
+    bare, other, copy = host(script, A2, ""), host(script, B1, "p1"), "model/a/version/v3"
+    script.do("register", copy, word="adapter", artifact=hosted(GPT)._replace(hosted=""), names=("base/b2",))
+    for version in (A2, B1, copy):
+        script.approve(version)
+    script.do("monitor", "endpoint/web", ("ops",), root=bare.root, other="safety", word="breach")
+    script.expect(other, "")
+    script.expect(bare, "", "monitoring_breach")
+    script.expect(bare._replace(version=copy, hosted=False), "", "monitoring_breach")
+
+
 def derived_from_a_part_of_the_training_data(script: Script) -> None:
     script.set_up()
     for name, files in (("part", "xy"), ("whole", "xyz")):
@@ -288,6 +301,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
     (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
     (6, Policy(), invented_date_of_a_base),
+    (6, Policy(), version_that_states_a_hosted_root),
     (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),

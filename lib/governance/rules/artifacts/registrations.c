@@ -276,11 +276,12 @@ enum tally_err registrations_keys_of(const struct entries *entries,
     if (err != TALLY_OK) return err;
     if (content.first[0] == '\0') return hashes_add(entries->arena, ret_keys, root);
     err = registration_get(entries, content.first, &first);
-    /* What is reported about an application does not concern the owner of its identifier. */
-    if (err == TALLY_OK && first.hosted != NULL && !first.is_application &&
-        content.versions.count > 0)
-        err = registration_get(entries, content.versions.items[content.versions.count - 1],
-                               &newest);
+    /* What is reported about an application does not concern the owner of its identifier.
+     * A newer version that only states the root does not change that. */
+    if (err == TALLY_OK && first.hosted != NULL && !first.is_application)
+        for (uint32_t i = content.versions.count;
+             i > 0 && err == TALLY_OK && newest.hosted == NULL; i--)
+            err = registration_get(entries, content.versions.items[i - 1], &newest);
     *ret_keys = registration_own(newest.is_application ? &newest : &first);
     return err;
 }
