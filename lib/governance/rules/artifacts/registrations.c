@@ -97,41 +97,29 @@ static enum tally_err order_prompt_inputs(const struct entries *entries,
     return TALLY_OK;
 }
 
-/* A base whose weights were first registered as a version is built from that version. */
-static enum tally_err add_base_inputs(const struct entries *entries, struct registration *base)
+/* A base whose weights were first registered as a version is built from that version. Weights
+ * that were first registered as an untraced merge or quantised copy stay one until a version
+ * names their sources. */
+static enum tally_err inherit_origin(const struct entries *entries, bool is_base,
+                                     struct registration *subject)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < base->own_count && err == TALLY_OK; i++) {
+    if (!is_base && registration_has_source(subject)) return TALLY_OK;
+    for (uint32_t i = 0; i < subject->own_count && err == TALLY_OK; i++) {
         struct registration first;
         struct content content;
 
-        err = content_get(entries, &base->keys.items[i], &content);
+        err = content_get(entries, &subject->keys.items[i], &content);
         if (err != TALLY_OK || content.first[0] == '\0') continue;
         err = registration_get(entries, content.first, &first);
         if (err != TALLY_OK) return err;
-        err = first.kind != 0 ? names_add(entries->arena, &base->inputs, content.first)
-                              : names_add_all(entries->arena, &base->inputs, &first.inputs);
-    }
-    return err;
-}
-
-/* Weights that were first registered as an untraced merge or quantised copy stay one until a
- * version names their sources. */
-static enum tally_err inherit_kind(const struct entries *entries, struct registration *version)
-{
-    enum tally_err err = TALLY_OK;
-
-    if (registration_has_source(version)) return TALLY_OK;
-    for (uint32_t i = 0; i < version->own_count && err == TALLY_OK; i++) {
-        struct registration first;
-        struct content content;
-
-        err = content_get(entries, &version->keys.items[i], &content);
-        if (err != TALLY_OK || content.first[0] == '\0') continue;
-        err = registration_get(entries, content.first, &first);
-        if (registration_untraced(&first) && version->kind != REGISTRATION_MERGE)
-            version->kind = first.kind;
+        if (is_base)
+            err = first.kind != 0
+                      ? names_add(entries->arena, &subject->inputs, content.first)
+                      : names_add_all(entries->arena, &subject->inputs, &first.inputs);
+        else if (registration_untraced(&first) && subject->kind != REGISTRATION_MERGE)
+            subject->kind = first.kind;
     }
     return err;
 }
@@ -261,8 +249,7 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
     }
     if (err == TALLY_OK) err = add_keys(entries, event, facts->governance.level, registration);
     if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
-    return event->type == EVENT_BASE_MODEL_REGISTERED ? add_base_inputs(entries, registration)
-                                                      : inherit_kind(entries, registration);
+    return inherit_origin(entries, event->type == EVENT_BASE_MODEL_REGISTERED, registration);
 }
 
 enum tally_err registrations_keys_of(const struct entries *entries,
