@@ -90,6 +90,19 @@ enum tally_err compromise_check_principal(const struct entries *entries,
     return err;
 }
 
+enum tally_err compromise_principal_get(const struct entries *entries,
+                                        const struct compromises *compromises,
+                                        const char *subject, struct principal *ret_principal)
+{
+    bool found = false, known = false;
+    enum tally_err err = principal_get(entries, subject, &found, ret_principal);
+
+    if (err == TALLY_OK && found)
+        err = compromise_check_principal(entries, compromises, ret_principal, &known);
+    ret_principal->suspended |= !known;
+    return err;
+}
+
 enum tally_err compromise_check_retracted(const struct entries *entries,
                                           const struct compromises *compromises,
                                           const struct tally_hash *event, bool *ret_retracted)

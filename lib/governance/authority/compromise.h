@@ -49,6 +49,11 @@ TALLY_NODISCARD enum tally_err compromise_check_principal(const struct entries *
                                                           const struct compromises *compromises,
                                                           struct principal *principal,
                                                           bool *ret_known);
+/* Read a principal and check it so. One that is absent or not known counts as suspended. */
+TALLY_NODISCARD enum tally_err compromise_principal_get(const struct entries *entries,
+                                                        const struct compromises *compromises,
+                                                        const char *subject,
+                                                        struct principal *ret_principal);
 /* Was this event retracted by a retraction that still counts? */
 TALLY_NODISCARD enum tally_err compromise_check_retracted(const struct entries *entries,
                                                           const struct compromises *compromises,

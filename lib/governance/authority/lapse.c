@@ -88,16 +88,15 @@ enum tally_err lapse_find(const struct lapse_question *question, uint64_t index,
     const struct entries *entries = question->entries;
     const struct compromises compromises = compromises_of(question->governance);
     struct principal giver;
-    bool found = false, known = false, has_key = false, permitted = true;
+    bool has_key = false, permitted = true;
     uint64_t keyless_index = 0;
 
     *ret_lapse = TALLY_LAPSE_NONE;
     if (question->governance->level < LEVEL_EVIDENCE) return TALLY_OK;
-    enum tally_err err = principal_get(entries, question->giver, &found, &giver);
+    enum tally_err err =
+        compromise_principal_get(entries, &compromises, question->giver, &giver);
 
-    if (err == TALLY_OK && found)
-        err = compromise_check_principal(entries, &compromises, &giver, &known);
-    if (err != TALLY_OK || !known || giver.kind != POLICY_ACTOR_HUMAN || giver.suspended ||
+    if (err != TALLY_OK || giver.kind != POLICY_ACTOR_HUMAN || giver.suspended ||
         giver.reinstated_index > index) {
         *ret_lapse = TALLY_LAPSE_SUSPENDED;
         return err;
@@ -119,14 +118,12 @@ enum tally_err lapse_of_emergency(const struct lapse_question *question, uint64_
 {
     const struct compromises compromises = compromises_of(question->governance);
     struct principal holder;
-    bool found = false, known = false, permitted = false;
-    enum tally_err err = principal_get(question->entries, question->giver, &found, &holder);
+    bool permitted = false;
+    enum tally_err err =
+        compromise_principal_get(question->entries, &compromises, question->giver, &holder);
 
-    if (err == TALLY_OK && found)
-        err = compromise_check_principal(question->entries, &compromises, &holder, &known);
     *ret_lapsed = true;
-    if (err != TALLY_OK || !known || holder.suspended || holder.reinstated_index > index)
-        return err;
+    if (err != TALLY_OK || holder.suspended || holder.reinstated_index > index) return err;
     err = is_permitted(question, EVENT_BREAKGLASS_OPENED, &holder, index, &permitted);
     *ret_lapsed = !permitted;
     return err;

@@ -183,19 +183,18 @@ static enum tally_err find_role(const struct entries *entries, const uint8_t key
     struct principal *principal = arena_zalloc(entries->arena, 1, sizeof *principal);
     struct governance governance = {0};
     struct ledger_key key;
-    bool found = false, known = false, compromised = false;
+    bool found = false, compromised = false;
     enum tally_err err = principal == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     if (err == TALLY_OK) err = key_get(entries, key_id, &found, &key);
     if (err != TALLY_OK || !found || key.revoked) return err;
     err = governance_get(entries, &governance);
     const struct compromises compromises = {.from = governance.compromised_from};
-    if (err == TALLY_OK) err = principal_get(entries, key.principal, &found, principal);
     if (err == TALLY_OK)
-        err = compromise_check_principal(entries, &compromises, principal, &known);
+        err = compromise_principal_get(entries, &compromises, key.principal, principal);
     if (err == TALLY_OK)
         err = compromise_check_record(entries, &compromises, key.enrolled_index, &compromised);
-    if (err != TALLY_OK || !found || !known || compromised || principal->suspended) return err;
+    if (err != TALLY_OK || compromised || principal->suspended) return err;
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *held = &principal->roles[i];
 

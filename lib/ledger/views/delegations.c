@@ -13,34 +13,20 @@
 
 /* ---- from the state ---- */
 
-/* A principal whose registration or reinstatement depends on a compromised key counts as
- * suspended. */
-static enum tally_err get_party(const struct entries *entries,
-                                const struct compromises *compromises, const char *subject,
-                                struct principal *ret_party)
-{
-    bool found = false, known = false;
-    enum tally_err err = principal_get(entries, subject, &found, ret_party);
-
-    if (err == TALLY_OK && found)
-        err = compromise_check_principal(entries, compromises, ret_party, &known);
-    ret_party->suspended |= !known;
-    return err;
-}
-
 /* The status of a current delegation that has not lapsed. */
 static enum tally_err judge_parties(const struct entries *entries,
                                     const struct compromises *compromises, const char *service,
                                     enum delegation_status *ret_status)
 {
     struct principal party;
-    enum tally_err err = get_party(entries, compromises, service, &party);
+    enum tally_err err = compromise_principal_get(entries, compromises, service, &party);
 
     if (err != TALLY_OK) return err;
     const char *giver = (const char *)arena_copy(entries->arena, party.responsible).data;
 
     *ret_status = party.suspended ? DELEGATION_SERVICE_SUSPENDED : DELEGATION_ACTIVE;
-    err = giver == NULL ? TALLY_E_NO_MEMORY : get_party(entries, compromises, giver, &party);
+    err = giver == NULL ? TALLY_E_NO_MEMORY
+                        : compromise_principal_get(entries, compromises, giver, &party);
     if (party.suspended) *ret_status = DELEGATION_GIVER_SUSPENDED;
     return err;
 }

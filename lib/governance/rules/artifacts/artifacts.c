@@ -121,12 +121,10 @@ static enum tally_err signer_counts(const struct entries *entries,
                                     struct facts *facts, bool *ret_counts)
 {
     struct principal *person = &facts->view.person;
-    bool found = false, known = false;
-    enum tally_err err = principal_get(entries, principal, &found, person);
+    const enum tally_err err =
+        compromise_principal_get(entries, &facts->compromises, principal, person);
 
-    if (err == TALLY_OK && found)
-        err = compromise_check_principal(entries, &facts->compromises, person, &known);
-    *ret_counts = known && !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
+    *ret_counts = !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
                   (signer->meaning == MEANING_AUTHOR || signer->meaning == MEANING_APPROVE);
     return err;
 }

@@ -40,13 +40,10 @@ static enum tally_err is_active_person(const struct entries *entries, struct fac
                                        const char *principal, bool *ret_active)
 {
     struct principal *person = &facts->view.person;
-    bool found = false, known = false;
-    enum tally_err err = principal_get(entries, principal, &found, person);
+    const enum tally_err err =
+        compromise_principal_get(entries, &facts->compromises, principal, person);
 
-    if (err == TALLY_OK && found)
-        err = compromise_check_principal(entries, &facts->compromises, person, &known);
-    *ret_active =
-        err == TALLY_OK && known && person->kind == POLICY_ACTOR_HUMAN && !person->suspended;
+    *ret_active = err == TALLY_OK && person->kind == POLICY_ACTOR_HUMAN && !person->suspended;
     return err;
 }
 

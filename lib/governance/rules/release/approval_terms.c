@@ -319,8 +319,8 @@ static enum tally_err put_signer(const struct entries *entries, const struct fac
 {
     const struct policy_view *view = &facts->view.view;
     const struct policy_person *person = &view->persons[position];
-    bool found = false, known = false;
-    enum tally_err err = principal_get(entries, person->id, &found, scratch);
+    enum tally_err err =
+        compromise_principal_get(entries, &facts->compromises, person->id, scratch);
 
     *to = (struct kept_signer){
         .principal = person->id, .kind = (uint8_t)person->kind, .active = person->active};
@@ -330,8 +330,6 @@ static enum tally_err put_signer(const struct entries *entries, const struct fac
         if (person->unit[0] != '\0' && strcmp(person->unit, other->unit) == 0) to->unit = i;
         if (person->site[0] != '\0' && strcmp(person->site, other->site) == 0) to->site = i;
     }
-    if (err == TALLY_OK)
-        err = compromise_check_principal(entries, &facts->compromises, scratch, &known);
     for (uint32_t i = 0; i < scratch->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &scratch->roles[i];
 

@@ -148,13 +148,10 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
 {
     const struct policy_person *person = &maker->to->persons[position];
     struct principal *principal = &maker->to->person;
-    bool found = false, known = false;
     uint64_t roles = 0;
-    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+    enum tally_err err = compromise_principal_get(maker->entries, &maker->facts->compromises,
+                                                  person->id, principal);
 
-    if (err == TALLY_OK)
-        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
-                                         &known);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &principal->roles[i];
         uint64_t since = 0;
@@ -164,7 +161,7 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
         if (since <= approval->index) roles |= role_bit(maker->policy, role);
     }
     roles &= person->roles; /* drop the roles that have expired */
-    *ret_roles = found && principal->reinstated_index <= approval->index ? roles : 0;
+    *ret_roles = principal->reinstated_index <= approval->index ? roles : 0;
     return err;
 }
 
