@@ -2,12 +2,6 @@
 
 /* ---- facts that are needed for every event ---- */
 
-static bool names_event(const struct policy_rule *rule, uint32_t event)
-{
-    return (rule->match.events[0] | rule->match.events[1]) == 0 ||
-           (rule->match.events[event / 64] >> (event % 64) & 1) != 0;
-}
-
 static void add_events(const struct policy_rule *rule, uint64_t events[2])
 {
     const bool every = (rule->match.events[0] | rule->match.events[1]) == 0;
@@ -46,7 +40,7 @@ static void survey(struct in_force *in_force)
             if (clause->type == POLICY_CLAUSE_RECIPE)
                 in_force->quorum_roles |= clause->recipe.roles;
             if (clause->type == POLICY_CLAUSE_ACTOR_ROLE &&
-                names_event(rule, policy_event_of(EVENT_POLICY_PUBLISHED)))
+                policy_names_event(&rule->match, policy_event_of(EVENT_POLICY_PUBLISHED)))
                 in_force->quorum_roles |= clause->actor_roles;
             if (clause->type == POLICY_CLAUSE_FIELD) add_events(rule, in_force->fields);
             if (clause->type == POLICY_CLAUSE_EVIDENCE) add_events(rule, in_force->evidence);

@@ -49,6 +49,12 @@ struct policy_match {
     uint32_t kinds, classes, actors;
 };
 
+static inline bool policy_names_event(const struct policy_match *match, uint32_t event)
+{
+    return (match->events[0] | match->events[1]) == 0 ||
+           (match->events[event / 64] >> (event % 64) & 1) != 0;
+}
+
 enum policy_clause_type {
     POLICY_CLAUSE_ACTOR_ROLE = 1, /* numbers of the oneof in policy.proto */
     POLICY_CLAUSE_APPROVALS,

@@ -309,9 +309,7 @@ bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
 {
     const struct policy_match *match = &rule->match;
 
-    if ((match->events[0] | match->events[1]) != 0 &&
-        (match->events[view->event / 64] >> (view->event % 64) & 1) == 0)
-        return false;
+    if (!policy_names_event(match, view->event)) return false;
     if (match->tier_max != 0 &&
         !fact_matches(rule, view, FACT_TIER,
                       view->tier >= match->tier_min && view->tier <= match->tier_max))

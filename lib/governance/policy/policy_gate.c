@@ -70,12 +70,6 @@ static void add_finding(struct policy_findings *findings, const struct policy_fi
 
 /* ---- single rules ---------------------------------------------------------------------- */
 
-static bool names_event(const struct policy_match *match, uint32_t event)
-{
-    return (match->events[0] | match->events[1]) == 0 ||
-           (match->events[event / 64] >> (event % 64) & 1) != 0;
-}
-
 static uint32_t facts_of(const struct policy_match *match)
 {
     return (match->environments != 0 ? FACT_ENVIRONMENT : 0U) |
@@ -112,7 +106,7 @@ static bool can_match(const struct policy_match *match, uint32_t event)
 {
     const struct event_type_info *info = policy_event(event);
 
-    return names_event(match, event) && is_asked(info) &&
+    return policy_names_event(match, event) && is_asked(info) &&
            (facts_of(match) & ~policy_event_facts(event)) == 0 && subject_possible(match, info);
 }
 
@@ -134,7 +128,7 @@ static void look_at_match(struct survey *survey, uint32_t number)
     for (finding.event = 0; listed && finding.event < POLICY_EVENTS_COUNT; finding.event++) {
         const uint32_t absent = facts_of(match) & ~policy_event_facts(finding.event);
 
-        if (!names_event(match, finding.event)) continue;
+        if (!policy_names_event(match, finding.event)) continue;
         if (absent == 0 && subject_possible(match, policy_event(finding.event))) continue;
         finding.fact = absent & -absent;
         add_finding(survey->findings, &finding);
@@ -632,7 +626,7 @@ static void begin_event(struct survey *survey, uint32_t event)
     for (uint32_t i = 0; i < survey->policy->rules_count; i++) {
         const struct policy_match *match = &survey->policy->rules[i].match;
 
-        if (!names_event(match, event)) continue;
+        if (!policy_names_event(match, event)) continue;
         survey->facts_named |= facts_of(match);
         for (uint32_t k = 0; k < match->subjects_count; k++)
             if (prefix_possible(match->subjects[k], policy_event(event)))
@@ -693,7 +687,8 @@ uint64_t policy_gate_roles(const struct policy *policy, uint32_t event)
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
-        if (!names_event(&rule->match, event) || rule->effect == POLICY_EFFECT_FORBID) continue;
+        if (!policy_names_event(&rule->match, event) || rule->effect == POLICY_EFFECT_FORBID)
+            continue;
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];
 
