@@ -24,19 +24,12 @@
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
                   uint64_t index, const char *text)
 {
-    struct tally_warning *items;
-
     for (uint32_t i = 0; i < warnings->count; i++)
         if (warnings->items[i].index == index && strcmp(warnings->items[i].type, type) == 0)
             return;
-    items =
-        arena_grow(inquiry->entries->arena, warnings->items, warnings->count, sizeof *items);
-    if (items == NULL) {
+    if (ARENA_APPEND(inquiry->entries->arena, warnings->items, warnings->count,
+                     (struct tally_warning){type, text, index}) != TALLY_OK)
         inquiry->out_of_memory = true;
-        return;
-    }
-    items[warnings->count++] = (struct tally_warning){type, text, index};
-    warnings->items = items;
     inquiry_note(inquiry, index);
 }
 

@@ -55,15 +55,6 @@ static enum tally_err read_version(const struct entries *entries,
                : err;
 }
 
-static bool is_of_model(const char *version, const char *model)
-{
-    const char *name = strchr(model, '/');
-    const size_t size =
-        name == NULL ? strlen(model) : (size_t)(name + 1 - model) + strcspn(name + 1, "/");
-
-    return strncmp(version, model, size) == 0 && version[size] == '/';
-}
-
 /* Replace *name with the version approved before it, or with the newest if it is empty. Its
  * data is NULL if there is none. */
 static enum tally_err step_back(const struct entries *entries,
@@ -90,7 +81,7 @@ static enum tally_err version_next(const struct entries *entries,
     do {
         err = step_back(entries, question, &name);
     } while (err == TALLY_OK && name.data != NULL && question->model != NULL &&
-             !is_of_model((const char *)name.data, question->model));
+             !subject_same_top((const char *)name.data, question->model));
     *version = (struct version){.name = NULL};
     if (err != TALLY_OK || name.data == NULL) return err;
     return read_version(entries, question, (const char *)name.data, version);
