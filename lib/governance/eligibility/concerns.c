@@ -858,13 +858,10 @@ enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_s
 {
     struct search search = {.inquiry = inquiry, .concerns = ret_concerns};
     const struct provenance *provenance = &ret_concerns->provenance;
-    struct registration registration;
-    enum tally_err err = registration_get(inquiry->entries, data_set, &registration);
 
     *ret_concerns = (struct concerns){.count = 0};
-    if (err == TALLY_OK)
-        err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
-                              &registration, NULL, &ret_concerns->provenance);
+    enum tally_err err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
+                                         NULL, NULL, &ret_concerns->provenance);
     search.version = provenance->items;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         if (provenance->items[i].what == ITEM_DATA)

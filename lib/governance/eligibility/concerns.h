@@ -154,7 +154,7 @@ struct concerns {
     struct concern *items;
     bool cleared; /* a pass cleared a failure, which other clauses might not allow */
 };
-/* The registration need not be stored yet. */
+/* The registration need not be stored yet. NULL stands for the stored one. */
 TALLY_NODISCARD enum tally_err concerns_find(struct inquiry *inquiry, const char *subject,
                                              const struct registration *registration,
                                              struct concerns *ret_concerns);

@@ -348,11 +348,9 @@ static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
     const uint32_t own = REASON(REVOKED) | REASON(QUARANTINED);
     const uint32_t inherited = REASON(INPUT_REVOKED) | REASON(INPUT_QUARANTINED);
     const struct concern *cause = NULL;
-    struct registration registration;
     struct concerns concerns;
-    enum tally_err err = registration_get(inquiry->entries, first, &registration);
+    enum tally_err err = concerns_find(inquiry, first, NULL, &concerns);
 
-    if (err == TALLY_OK) err = concerns_find(inquiry, first, &registration, &concerns);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < concerns.count; i++) {
         const struct concern *concern = &concerns.items[i];

@@ -227,16 +227,21 @@ enum tally_err provenance_read(const struct entries *entries, uint32_t level,
                                const struct found_keys *found,
                                struct provenance *ret_provenance)
 {
-    struct walk walk = {
-        .entries = entries, .level = level, .provenance = ret_provenance, .found = found};
+    struct walk walk = {.entries = entries,
+                        .level = level,
+                        .provenance = ret_provenance,
+                        .found = found,
+                        .count_max = 1};
     enum tally_err err;
 
     *ret_provenance = (struct provenance){.count = 0};
-    err = add_item(&walk, subject, registration);
+    err = registration == NULL ? add_input(&walk, subject)
+                               : add_item(&walk, subject, registration);
     /* Declared inputs are never cut off: leaving one out could give a wrong yes. */
     if (err == TALLY_OK) err = add_all(&walk, LINK_DECLARED, INT32_MAX);
     ret_provenance->declared_count = ret_provenance->count;
-    if (err == TALLY_OK && registration->is_application) mark_carriers(&walk);
+    if (err == TALLY_OK && ret_provenance->items[0].registration.is_application)
+        mark_carriers(&walk);
     if (err == TALLY_OK) err = add_all(&walk, LINK_BY_MAKER, PROVENANCE_BY_MAKER_MAX);
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
 }

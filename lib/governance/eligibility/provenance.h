@@ -76,7 +76,7 @@ struct found_keys {
 };
 
 /* The registration need not be stored yet. The version and its base also contain the keys in
- * `found`, which may be NULL. */
+ * `found`, which may be NULL. If `registration` is NULL, the stored one is used. */
 TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries, uint32_t level,
                                                const char *subject,
                                                const struct registration *registration,

@@ -426,7 +426,6 @@ enum { USES_SCAN_MAX = 512 };   /* records of one type after the emergency was o
 static enum tally_err tell_use(struct remarks *remarks, const struct event *use, uint64_t index)
 {
     struct concerns concerns = {.count = 0};
-    struct registration registration;
     struct inquiry inquiry;
 
     if (use->type != EVENT_VERSION_QUARANTINED) {
@@ -439,8 +438,7 @@ static enum tally_err tell_use(struct remarks *remarks, const struct event *use,
     }
     enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
 
-    if (err == TALLY_OK) err = registration_get(&remarks->after, use->subject, &registration);
-    if (err == TALLY_OK) err = concerns_find(&inquiry, use->subject, &registration, &concerns);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, use->subject, NULL, &concerns);
     for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++) {
         const char *only_in = concerns.items[i].finding->label;
 

@@ -399,12 +399,10 @@ static enum tally_err remarks_of_data_set(struct remarks *remarks)
 {
     const char *subject = remarks->event->subject;
     struct concerns concerns = {.count = 0};
-    struct registration registration;
     struct inquiry inquiry;
     enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
 
-    if (err == TALLY_OK) err = registration_get(&remarks->after, subject, &registration);
-    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, &registration, &concerns);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, NULL, &concerns);
     for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++)
         if (version_inputs_inherited(&concerns, i))
             tell_inherited(remarks, &concerns, &concerns.items[i]);

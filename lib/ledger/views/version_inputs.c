@@ -226,12 +226,10 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
                                   uint64_t time_ms, struct tally_approvals_result *result)
 {
     struct concerns concerns = {.count = 0};
-    struct registration registration;
     struct inquiry inquiry;
     enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
 
-    if (err == TALLY_OK) err = registration_get(entries, version, &registration);
-    if (err == TALLY_OK) err = concerns_find(&inquiry, version, &registration, &concerns);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, version, NULL, &concerns);
     if (err != TALLY_OK) return err;
     err = concerns.provenance.items[0].what == ITEM_DATA
               ? put_inherited(entries->arena, &concerns, result)

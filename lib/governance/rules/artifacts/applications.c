@@ -100,11 +100,9 @@ static enum tally_err find_weights(const struct entries *entries,
 static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
                                 const char **ret_text)
 {
-    struct registration registration;
     struct concerns concerns = {.count = 0};
-    enum tally_err err = registration_get(inquiry->entries, sibling, &registration);
+    enum tally_err err = concerns_find(inquiry, sibling, NULL, &concerns);
 
-    if (err == TALLY_OK) err = concerns_find(inquiry, sibling, &registration, &concerns);
     for (uint32_t i = 0; i < concerns.count && *ret_text == NULL; i++)
         if (concerns.items[i].reason != REASON_NONE &&
             strcmp(concerns.items[i].finding->subject, sibling) == 0)

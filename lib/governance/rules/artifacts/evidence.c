@@ -137,7 +137,7 @@ static enum tally_err add_sources(const struct entries *entries, uint32_t level,
     enum tally_err err = names_add_all(entries->arena, &sets, &data->sets);
 
     for (uint32_t i = 0; i < sets.count && err == TALLY_OK && !data->truncated; i++) {
-        struct registration set, evaluated;
+        struct registration set;
 
         if (event_subject_kind(sets.items[i], NULL) != SUBJECT_DATASET) continue;
         err = registration_get(entries, sets.items[i], &set);
@@ -146,9 +146,8 @@ static enum tally_err add_sources(const struct entries *entries, uint32_t level,
         for (uint32_t k = 0; err == TALLY_OK && k < set.own_count; k++)
             err = test_data_add_source(entries->arena, data, &set.keys.items[k]);
         if (err != TALLY_OK || set.shared.count == 0) continue;
-        err = registration_get(entries, version, &evaluated);
-        if (err == TALLY_OK && trained.count == 0)
-            err = provenance_read(entries, level, version, &evaluated, NULL, &trained);
+        if (trained.count == 0)
+            err = provenance_read(entries, level, version, NULL, NULL, &trained);
         if (err == TALLY_OK) err = add_containers(entries, &trained, sets.items[i], &set, data);
     }
     return err;

@@ -84,11 +84,8 @@ static enum tally_err find_concerns(const struct govern *govern, const struct fa
 static enum tally_err describe_subject(const struct govern *govern, const struct event *event,
                                        struct facts *facts, struct concerns *ret_concerns)
 {
-    struct registration registration;
-    enum tally_err err = registration_get(&govern->entries, event->subject, &registration);
+    enum tally_err err = find_concerns(govern, facts, event->subject, NULL, ret_concerns);
 
-    if (err == TALLY_OK)
-        err = find_concerns(govern, facts, event->subject, &registration, ret_concerns);
     if (err != TALLY_OK) return err;
     return usage_describe(govern, ret_concerns,
                           stages_about(event->type) ? USAGE_SEES_ALL : USAGE_SEES_BINDING,

@@ -262,7 +262,6 @@ static enum tally_err gather_monitored(const struct govern *govern, const struct
                                        struct facts *facts)
 {
     struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
-    struct registration registration;
     struct concerns concerns;
     uint32_t count = 0;
     enum tally_err err = endpoint_get(inquiry.entries, event->subject, &facts->endpoint);
@@ -275,9 +274,7 @@ static enum tally_err gather_monitored(const struct govern *govern, const struct
             facts->version = ++count == 1 ? item->version : NULL;
     }
     if (count != 1 || facts->governance.level < LEVEL_APPLICATIONS) return err;
-    err = registration_get(inquiry.entries, facts->version, &registration);
-    if (err == TALLY_OK)
-        err = concerns_find(&inquiry, facts->version, &registration, &concerns);
+    err = concerns_find(&inquiry, facts->version, NULL, &concerns);
     return err == TALLY_OK ? gather_tier(&inquiry, &concerns, facts) : err;
 }
 
