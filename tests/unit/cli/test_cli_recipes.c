@@ -292,10 +292,12 @@ START_TEST(ending_the_predecessor_does_not_hide_a_regression)
     team_do("ci", "evaluate --version=c-1/2 " SUITE "--tests=report --metrics=auc=0.8%d",
             _i < 4 ? 4 : 5);
     run_script(endings[_i % 2]);
-    if (_i / 2 == 1)
+    if (_i / 2 == 1) {
         must_be_denied("ci", promote, RESULTS, "auc is 0.84");
-    else
-        team_do("ci", "%s", promote);
+        /* A baseline that was too high can still be replaced. */
+        team_do("ci", AUC "0.86");
+    }
+    team_do("ci", "%s", promote);
     team_close();
 }
 END_TEST
