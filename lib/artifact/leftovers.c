@@ -1,5 +1,7 @@
 #include "artifact/leftovers.h"
 
+#include <fts.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -148,9 +150,45 @@ bool leftover_runs(const char *path)
     return strcasecmp(last_names(path, false), "__pycache__") == 0;
 }
 
-bool leftover_loads(const char *path)
+/* Does a loader find this file with a pattern such as *.safetensors? */
+static bool leftover_loads(const char *path)
 {
     return last_names(path, false)[0] != '.' && faults_are_weights(path);
+}
+
+/* Git's branches can have any name, and git-annex stores the targets of the folder's links. */
+static bool is_git_store(const char *path, const char *name)
+{
+    return matches(".git", last_names(path, false)) &&
+           (matches("refs", name) || matches("annex", name));
+}
+
+bool leftover_is_used(const char *directory, const char *path, char ret_file[DISK_PATH_MAX])
+{
+    char start[2 * DISK_PATH_MAX + 1], *const roots[] = {start, NULL};
+    FTSENT *entry;
+
+    (void)snprintf(ret_file, DISK_PATH_MAX, "%s", path);
+    if (leftover_runs(path) || leftover_loads(path)) return true;
+    /* The other ignored entries belong to a mounted volume, and hold the checked files. */
+    if (!leftover(path, true, 0) && !leftover(path, false, 0)) return false;
+    (void)snprintf(start, sizeof start, "%s/%s", directory, path);
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+
+    if (tree == NULL) return true;
+    while ((entry = fts_read(tree)) != NULL) {
+        if (entry->fts_info == FTS_D || entry->fts_info == FTS_DP) {
+            if (is_git_store(path, entry->fts_name)) (void)fts_set(tree, entry, FTS_SKIP);
+        } else if (leftover_loads(entry->fts_name)) {
+            (void)snprintf(ret_file, DISK_PATH_MAX, "%s%s", path,
+                           entry->fts_path + strlen(start));
+            break;
+        }
+    }
+    const bool found = entry != NULL;
+
+    (void)fts_close(tree);
+    return found;
 }
 
 const char *leftover_pattern(size_t n)

@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/os/disk.h"
+
 /* Is this a leftover? `path` is relative and uses '/'. A leftover folder is ignored with all
  * its content. `size` is the size of a file. */
 bool leftover(const char *path, bool is_folder, uint64_t size);
@@ -18,8 +20,10 @@ bool leftover(const char *path, bool is_folder, uint64_t size);
 bool leftover_always(const char *path);
 /* Is this a leftover that Python may run instead of the source files beside it? */
 bool leftover_runs(const char *path);
-/* Is this a leftover that a loader finds with a pattern such as *.safetensors? */
-bool leftover_loads(const char *path);
+/* May a loader use this ignored entry of `directory`, or a weights file below it? If so,
+ * `ret_file` receives that relative path. The search skips unreadable folders and links to
+ * further folders. The answer is true if the search cannot start. */
+bool leftover_is_used(const char *directory, const char *path, char ret_file[DISK_PATH_MAX]);
 
 /* Return pattern number `n` as docs/reference/model-folders.md shows it, or NULL past the last
  * one. */

@@ -264,6 +264,28 @@ def test_ignored_files() -> None:
         expect(WARNING, "verify --strict --base=tiny f.status f", "unchecked_file")
         expect(0, "check --strict --base=tiny --copy=copy --copy-base=copy-base f")
         shutil.rmtree(path.parent) if path.suffix == ".pyc" else path.unlink()
+    for status, name in (
+        (0, ".git/annex/objects/a/SHA256E-s1.bin"),
+        (0, ".git/logs/refs/heads/add-model.onnx"),
+        (0, ".cache/huggingface/download/a.safetensors.metadata"),
+        (0, "__MACOSX/._a.safetensors"),
+        (0, "@eaDir/a.safetensors/SYNOINDEX_MEDIA_INFO"),
+        (WARNING, "__MACOSX/a.safetensors"),
+        (WARNING, ".cache/huggingface/annex/a.gguf"),
+        (WARNING, ".git/a.bin"),
+        (WARNING, "sub/.idea/a.pt"),
+    ):
+        path = Path("f", name)
+        path.parent.mkdir(parents=True)
+        path.touch()
+        answer = expect(status, "check --strict f", "unchecked_file" if status else "")
+        check(not status or name in str(answer["warnings"]), f"the warning does not name {name}")
+        expect(0, "check --strict --copy=copy f")
+        shutil.rmtree(Path(*path.parts[:2]))
+    shutil.copytree("f", "volume/..2026_01_01_00")
+    Path("volume/..data").symlink_to("..2026_01_01_00")
+    Path("volume/adapter_model.safetensors").symlink_to("..data/adapter_model.safetensors")
+    expect(0, "check --strict volume")
 
 
 def test_watch(sidecar: Client) -> None:

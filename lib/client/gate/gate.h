@@ -28,8 +28,8 @@ TALLY_NODISCARD enum tally_err gate_take_no(const struct tally_gate *gate,
                                             struct tally_gate_result **ret_result,
                                             struct tally_diag *diag);
 
-/* Returns the path of an ignored file that a loader may use although no digest covers it, or
- * NULL. A copy has no such files. */
+/* Returns the path of an ignored file that a loader may use although no digest covers it, or of
+ * the ignored folder that contains such a file, or NULL. A copy has no such files. */
 const char *gate_unchecked_file(const struct tally_gate_files *files);
 
 #endif

@@ -161,15 +161,21 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     return err;
 }
 
-const char *gate_unchecked_file(const struct tally_gate_files *files)
+static const char *find_unchecked(const struct tally_gate_files *files,
+                                  char ret_file[DISK_PATH_MAX])
 {
     const struct tally_manifest *manifest = files->manifest;
 
     if (manifest == NULL || files->copied) return NULL;
     for (size_t i = 0; i < manifest->ignored_count; i++)
-        if (leftover_runs(manifest->ignored[i]) || leftover_loads(manifest->ignored[i]))
+        if (leftover_is_used(files->directory, manifest->ignored[i], ret_file))
             return manifest->ignored[i];
     return NULL;
+}
+
+const char *gate_unchecked_file(const struct tally_gate_files *files)
+{
+    return find_unchecked(files, (char[DISK_PATH_MAX]){""});
 }
 
 /* ---- the state of a call --------------------------------------------------------------- */
@@ -465,7 +471,7 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
                                    const char *subject)
 {
-    const char *file = gate_unchecked_file(folder->files);
+    char file[DISK_PATH_MAX];
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
@@ -478,7 +484,7 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
                        folder->invented);
         err = add_warning(result, "wrong_weight_digests", text.text);
     }
-    if (err != TALLY_OK || file == NULL) return err;
+    if (err != TALLY_OK || find_unchecked(folder->files, file) == NULL) return err;
     tally_diag_set(
         &text,
         "%.70s/%.70s is not part of the artifact, but a loader may use it; remove it, "
