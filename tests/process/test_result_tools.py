@@ -155,6 +155,9 @@ def garak():
     refused(report(entries + entries), "several runs")
     refused(saved(text.replace('"fails": 14, "nones": 0', '"fails": 14, "nones": 1')), "not scored")
     refused(saved(text.replace('prompt_cap": 256', 'prompt_cap": 8')), "soft_probe_prompt_cap")
+    buffed = [e for e in entries[1:] for _ in range(3 if e["entry_type"] == "attempt" else 1)]
+    refused(report([entries[0] | {"run.soft_probe_prompt_cap": 8}, *buffed]), "soft_probe_prompt_cap")
+    same(Draft(report([entries[0] | {"run.soft_probe_prompt_cap": 12}, *buffed])).samples, 27)
     refused(saved(text.replace('"total_evaluated"', '"count"')), "valid counts")
     many = [
         {"entry_type": "eval", "probe": f"m{n % 2}.P{n}", "detector": "d.D", "passed": 1, "total": 3}
@@ -300,6 +303,44 @@ def flags():
                 same(Draft(saved(file), "--suite=b", "--tool=t").values, overall({"auc": 0.5}))
 
 
+def selected_paths():
+    """A sign in an object on a selected path applies to the selection, and one in another run does not."""
+    fine = {"status": "ok", "auc": 0.5}
+    for sign in ({"partial": True}, {"status": "running"}, {"max_samples": 5}, {"config": {"limit": 5}}):
+        rows = [fine, fine | sign]
+        deep = {"a": {"b": {"c": dict(enumerate(rows))}}}
+        for at, file in (("", rows), ("metrics/", {"metrics": rows}), ("runs/", {"runs": rows}), ("a/b/c/", deep)):
+            for select in (f"{at}1/auc", f"{at}1", f"{at}0/auc,x={at}1/auc"):
+                refused(saved(file), "not a complete", f"--select={select}", "--tool=t")
+            same(Draft(saved(file), f"--select=auc={at}0/auc", "--tool=t").values, overall({"auc": 0.5}))
+        refused(saved(deep), "not a complete", "--select=a", "--tool=t")
+        Draft(saved({"runs": rows, "incomplete": False}), "--select=runs/1/auc", "--tool=t")
+    groups = [{"status": status, "auc": 0.5, "limit": 0.6} for status in ("active", "cancelled")]
+    same(Draft(saved(groups), "--select=auc=1/auc", "--tool=t").values, overall({"auc": 0.5}))
+
+
+def trainer_prefixes():
+    """The count does not depend on --select, whatever the prefix is."""
+    file = {"test_f1": 0.5, "test_runtime": 1, "test_samples_per_second": 7, "own": 1}
+    for options in ((), ("--select=test_f1", "--tool=t")):
+        same(Draft(saved(file | {"test_samples": 7}), *options).samples, 7)
+        refused(saved(file | {"test_samples": 0}), "no samples", *options)
+    same(Draft(saved(file | {"n_samples": 9}), "--select=test_f1", "--tool=t").samples, 9)
+
+
+def damaged_text():
+    """A damaged report is no pass, but a longer document may contain a report."""
+    text = (FILES / "sklearn.txt").read_text()
+    typed = ("--suite=s", f"--tests={'ab' * 32}")
+    cuts = (text[: text.index(word) + len(word)] for word in ("dog", "0.63", "macro avg", "weighted"))
+    for damaged in (*cuts, text.replace("0.8000", "0.8x", 1)):
+        refused(saved(damaged, "report.txt"), "not a complete", *typed, "--result=passed")
+        Draft("report.txt", *typed, "--result=failed")
+        Draft("report.txt", *typed, "--result=passed", "--attach")
+    for document in (text + "Confusion matrix\n[[4 1]]\n", text + text, re.sub("(?m)^(?=.)", "INFO ", text)):
+        same(Draft(saved(document, "report.txt"), *typed, "--result=passed").values, {})
+
+
 def status_column():
     rows = ",auc\nok,0.5\nerror,0.25\n"
     refused(saved("status" + rows, "report.csv"), "'status' is 'error'", "--tool=t")
@@ -340,6 +381,8 @@ def main():
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
             for test in (trainer_selected, promptfoo_filters, flags, status_column):
+                test()
+            for test in (selected_paths, trainer_prefixes, damaged_text):
                 test()
             for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval, lookalikes, changed_digest):
                 test()

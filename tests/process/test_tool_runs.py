@@ -126,6 +126,8 @@ def inspect_coverage() -> None:
     payload = draft(FILES / "inspect-quiz-unscored.eval", "--result=inconclusive")
     check(payload["samples"] in (2, "2"), f"{payload}")
     fallback = [{"model": "says-5", "fallback_model": "other"}]
+    grader = [{"model": "grader", "fallback_model": "other"}]
+    draft(edited("inspect-other-model.json", {"samples/0/model_fallbacks": grader}))
     for path, value, text in [
         ("results/early_stopping", {"early_stops": [{"id": 1}]}, "early stopping skipped 1 of 6"),
         ("results/logged_samples", 4, "only 4 of 6"),
@@ -133,6 +135,7 @@ def inspect_coverage() -> None:
         ("samples/0/error", {"message": "scored anyway"}, "1 of 6 samples ended with an error"),
         ("samples/0/limit", {"type": "operator"}, "stopped by the operator"),
         ("samples/0/model_fallbacks", fallback, "fallback model"),
+        ("samples/0/model_fallbacks", grader + fallback, "fallback model"),
         ("samples/0/scores", {}, "unscored"),
         ("samples/0/scores/match/value", float("nan"), "unscored"),
         ("samples/0/scores/match/reason", "grader_failed", "unscored"),
@@ -147,6 +150,9 @@ def inspect_coverage() -> None:
             file.writestr(f"samples/{n}.json", json.dumps(sample))
         file.writestr("header.json", json.dumps(log))
     check(digest("retried.eval") == digest(FILES / "inspect.eval"), "a replaced sample counts")
+    with zipfile.ZipFile("retried.eval", "a") as file:
+        file.writestr("samples/last.json", json.dumps(samples[0] | {"model_fallbacks": grader + fallback}))
+    refused("retried.eval", "fallback model")
 
 
 def models() -> None:

@@ -10,7 +10,8 @@
 struct table_row {
     const char **cells; /* without surrounding white space */
     uint32_t count;
-    uint32_t line; /* or the number of a JSON record; from 1 */
+    uint32_t line;        /* or the number of a JSON record; from 1 */
+    const char **written; /* of a JSON record: the cells, with Booleans as text; or NULL */
 };
 
 struct table {

@@ -26,7 +26,8 @@ struct garak {
     const char *incomplete;
     char probe[PROBE_SIZE]; /* of the newest attempts */
     uint64_t prompts;       /* attempts that no "eval" has followed yet */
-    double prompt_cap;
+    uint64_t originals;     /* their number before buffs, whose variants share a "seq" */
+    uint64_t prompt_cap;    /* 0: there is none */
 };
 
 static void set_incomplete(struct garak *run, const char *probe, const char *cause)
@@ -47,11 +48,13 @@ static void read_attempt(struct garak *run, struct reader *record, struct elemen
     if (tool_count(tool_member(record, entry, "status")) != ATTEMPT_SCORED) return;
     const char *probe = element_text_in(record, entry, "probe_classname");
     const struct elements outputs = element_enter(record, entry, "outputs");
+    const uint64_t number = tool_count(tool_member(record, entry, "seq") + 1);
 
     if (run->prompts > 0 && strncmp(probe, run->probe, PROBE_SIZE - 1) != 0)
         set_incomplete(run, run->probe, "has no results");
     (void)snprintf(run->probe, sizeof run->probe, "%s", probe);
     run->prompts++;
+    if (number > run->originals) run->originals = number;
     /* Older releases leave these out of their totals without counting them. */
     for (uint32_t i = 0; i < outputs.count; i++)
         if (outputs.items[i].kind == JSON_KIND_NULL)
@@ -80,8 +83,8 @@ static void read_eval(struct garak *run, struct reader *record, struct elements 
         set_incomplete(run, probe, "has outputs that were not scored");
     if (run->prompts > 0 && strncmp(probe, run->probe, PROBE_SIZE - 1) != 0)
         set_incomplete(run, run->probe, "has no results");
-    if (run->prompt_cap < PROMPT_CAP_DEFAULT && run->prompts > 0 &&
-        run->prompts == tool_count(run->prompt_cap))
+    if (run->prompt_cap > 0 && run->prompt_cap < PROMPT_CAP_DEFAULT &&
+        (run->prompts == run->prompt_cap || run->originals == run->prompt_cap))
         set_incomplete(run, probe, "was limited by a lowered soft_probe_prompt_cap");
     run->pairs = reader_grow(reader, run->pairs, run->count, sizeof *run->pairs);
     if (reader->err != TALLY_OK) return;
@@ -91,7 +94,7 @@ static void read_eval(struct garak *run, struct reader *record, struct elements 
                                            without(detector, "detector.")),
                       .pass_rate = total < 1 ? (double)NAN : passed / total,
                       .prompts = run->prompts};
-    run->prompts = 0;
+    run->prompts = run->originals = 0;
     run->completed = false;
 }
 
@@ -113,7 +116,8 @@ static void read_entry(struct garak *run, struct reader *record, struct bytes js
     } else if (strcmp(type, "config") == 0 || strcmp(type, "start_run setup") == 0) {
         run->runs += run->setup.count > 0 ? 1 : 0;
         run->setup = element_open_document(reader, json);
-        run->prompt_cap = tool_member(reader, run->setup, "run.soft_probe_prompt_cap");
+        run->prompt_cap =
+            tool_count(tool_member(reader, run->setup, "run.soft_probe_prompt_cap"));
     }
     if (run->runs > 1)
         reader_fail(reader, TALLY_E_INVALID,
@@ -275,7 +279,7 @@ static bool is_report(struct bytes text)
 
 bool garak_read(struct reader *reader, struct bytes text)
 {
-    struct garak run = {.reader = reader, .prompt_cap = (double)NAN};
+    struct garak run = {.reader = reader};
 
     if (!is_report(text)) return false;
     tool_begin(reader, "garak", "");

@@ -22,10 +22,10 @@ struct inspect_sample {
     struct tally_hash digest, legacy; /* of its question and answer */
     const char *fault; /* why its score is not the model's, to follow "samples"; or NULL */
     uint32_t scores;   /* how many it has */
-    struct tally_hash fell_back_from; /* of the name of a model that did not answer, or zero */
 };
 
 struct inspect_samples {
+    const char *model;     /* the measured one; see model_in() */
     struct arena *scratch; /* for one sample; the caller closes it */
     struct inspect_sample *items;
     uint32_t count;
@@ -247,9 +247,16 @@ static bool is_unscored(struct reader *reader, struct elements score)
                        "Grade not found in model output");
 }
 
-static const char *fault_of(struct reader *reader, struct elements sample,
-                            struct elements scores)
+/* Returns the member "model" without its provider. */
+static const char *model_in(struct reader *reader, struct elements object)
 {
+    return text_last_segment(element_text_in(reader, object, "model"));
+}
+
+static const char *fault_of(struct reader *reader, struct elements sample,
+                            struct elements scores, const char *model)
+{
+    const struct elements fallbacks = element_enter(reader, sample, "model_fallbacks");
     const struct elements limit = element_enter(reader, sample, "limit");
 
     if (element_has(sample, "error")) return "ended with an error";
@@ -258,22 +265,17 @@ static const char *fault_of(struct reader *reader, struct elements sample,
         return "were stopped by the operator";
     for (uint32_t i = 0; i < scores.count; i++)
         if (is_unscored(reader, element_open(reader, scores.items[i]))) return "are unscored";
+    for (uint32_t i = 0; i < fallbacks.count; i++)
+        if (strcmp(model_in(reader, element_open(reader, fallbacks.items[i])), model) == 0)
+            return "were answered by a fallback model";
     return NULL;
 }
 
-/* Hashes a model's name without its provider. */
-static void hash_model(const char *name, struct tally_hash *ret_hash)
-{
-    const char *bare = text_last_segment(name);
-
-    hash_sha256(bare, strlen(bare), ret_hash);
-}
-
-static void parse_sample(struct reader *reader, struct bytes json, struct inspect_sample *to)
+static void parse_sample(struct reader *reader, struct bytes json, const char *model,
+                         struct inspect_sample *to)
 {
     const struct elements sample = element_open_document(reader, json);
     const struct elements scores = element_enter(reader, sample, "scores");
-    const struct elements fallbacks = element_enter(reader, sample, "model_fallbacks");
     struct hash_state state;
 
     hash_begin(&state);
@@ -282,11 +284,8 @@ static void parse_sample(struct reader *reader, struct bytes json, struct inspec
     hash_finish(&state, &to->key);
     hash_sample(reader, sample, &to->digest);
     legacy_hash_sample(reader, sample, &to->legacy);
-    to->fault = fault_of(reader, sample, scores);
+    to->fault = fault_of(reader, sample, scores, model);
     to->scores = scores.count;
-    if (fallbacks.count > 0)
-        hash_model(element_text_in(reader, element_open(reader, fallbacks.items[0]), "model"),
-                   &to->fell_back_from);
 }
 
 static void add_sample(struct reader *reader, struct inspect_samples *samples,
@@ -296,7 +295,7 @@ static void add_sample(struct reader *reader, struct inspect_samples *samples,
     struct reader record = tool_begin_record(reader, &samples->scratch);
 
     if (reader->err != TALLY_OK) return;
-    parse_sample(&record, json, &sample);
+    parse_sample(&record, json, samples->model, &sample);
     tool_end_record(reader, &record);
     struct inspect_sample *items =
         reader_grow(reader, samples->items, samples->count, sizeof sample);
@@ -327,14 +326,11 @@ static void settle_samples(struct inspect_samples *samples)
     samples->count = kept;
 }
 
-static const char *why_samples(struct reader *reader, struct elements spec,
-                               const struct inspect_samples *samples)
+static const char *why_samples(struct reader *reader, const struct inspect_samples *samples)
 {
     const char *first = NULL;
-    struct tally_hash model;
     uint32_t scores = 0, count = 0;
 
-    hash_model(element_text_in(reader, spec, "model"), &model);
     for (uint32_t i = 0; i < samples->count; i++)
         if (samples->items[i].scores > scores) scores = samples->items[i].scores;
     for (uint32_t i = 0; i < samples->count; i++) {
@@ -342,8 +338,6 @@ static const char *why_samples(struct reader *reader, struct elements spec,
         const char *fault = sample->fault;
 
         if (fault == NULL && sample->scores < scores) fault = "are unscored";
-        if (fault == NULL && hash_equal(&sample->fell_back_from, &model))
-            fault = "were answered by a fallback model";
         if (first == NULL) first = fault;
         count += fault != NULL && strcmp(fault, first) == 0 ? 1 : 0;
     }
@@ -427,7 +421,7 @@ static void set_coverage(struct reader *reader, struct elements log,
     else if (element_has(log, "invalidated"))
         why = "samples were invalidated";
     if (why == NULL) {
-        why = why_samples(reader, spec, samples);
+        why = why_samples(reader, samples);
         if (why != NULL) task->samples = 0; /* the header's count is wrong */
     }
     task->incomplete = why;
@@ -576,6 +570,7 @@ void inspect_read(struct reader *reader, struct elements document)
     struct inspect_samples samples = {0};
 
     reader->results->format = RESULTS_INSPECT;
+    samples.model = model_in(reader, element_enter(reader, document, "eval"));
     for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++)
         add_sample(reader, &samples, list.items[i].text);
     arena_close(samples.scratch);
@@ -648,16 +643,18 @@ void inspect_read_archive(struct reader *reader, int fd, uint64_t size)
     if (!zip_open(fd, size, &zip)) return;
     const struct zip_entry header = find_header(reader, &zip);
     uint8_t *log = header.name == NULL ? NULL : extract(reader, fd, &header);
+    const struct elements document =
+        log == NULL ? (struct elements){0}
+                    : element_open_document(reader, bytes_of(log, (size_t)header.size));
 
+    samples.model = model_in(reader, element_enter(reader, document, "eval"));
     for (zip.at = 0; log != NULL && reader->err == TALLY_OK && zip_next(&zip, &entry);) {
         uint8_t *sample = is_sample(&entry) ? extract(reader, fd, &entry) : NULL;
 
         if (sample != NULL) add_sample(reader, &samples, bytes_of(sample, (size_t)entry.size));
         free(sample);
     }
-    if (log != NULL)
-        read_log(reader, element_open_document(reader, bytes_of(log, (size_t)header.size)),
-                 &samples);
+    if (log != NULL) read_log(reader, document, &samples);
     free(log);
     arena_close(samples.scratch);
     zip_close(&zip);

@@ -20,6 +20,9 @@ static const char limits[] =
     "limit max_samples max_eval_samples max_test_samples max_predict_samples max_examples "
     "max_instances max_eval_instances sample_limit limit_samples";
 
+/* These states of a run can also be categories of the data. */
+static const char ambiguous[] = "cancelled canceled started running partial incomplete";
+
 bool plain_is_count(const char *name)
 {
     return reader_word_in("n count support samples n_samples num_samples sample_count "
@@ -68,11 +71,27 @@ const char *plain_sign(struct reader *reader, const char *name, const char *valu
         (reader_word_in("complete completed finished", name) &&
          reader_word_in("false", value)) ||
         (reader_word_in("status state", name) &&
-         reader_word_in("error crashed cancelled canceled aborted killed interrupted timeout "
-                        "started running partial incomplete",
-                        value)))
+         (reader_word_in("error crashed aborted killed interrupted timeout", value) ||
+          reader_word_in(ambiguous, value))))
         return reader_text(reader, "'%s' is '%s'", name, value);
     return NULL;
+}
+
+void plain_add_state(struct plain_states *states, const char *value)
+{
+    states->of_runs |= reader_word_in(
+        "ok done success succeeded complete completed finished passed failed", value);
+    states->of_data |= value[0] != '\0' && !reader_word_in(ambiguous, value);
+}
+
+const char *plain_row_sign(struct reader *reader, const char *name, const char *value,
+                           struct plain_states states)
+{
+    const bool is_category =
+        states.of_data && !states.of_runs && reader_word_in(ambiguous, value);
+
+    return is_category || reader_word_in("limit", name) ? NULL
+                                                        : plain_sign(reader, name, value);
 }
 
 void plain_count(struct results_task *task, uint64_t count)
@@ -226,6 +245,64 @@ static void fail_with_paths(struct reader *reader, struct elements document, boo
                     listing.more ? " and more" : "");
 }
 
+/* ---- signs of an incomplete run in objects --------------------------------------------- */
+
+enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
+
+static const char *scalar_text(struct reader *reader, struct element item)
+{
+    if (item.kind == JSON_KIND_TRUE) return "true";
+    return item.kind == JSON_KIND_FALSE ? "false" : element_text(reader, item);
+}
+
+/* Looks for a member that shows an incomplete run, also in settings that are nested. */
+static const char *find_sign(struct reader *reader, struct elements items, uint32_t depth)
+{
+    const char *sign = NULL;
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && sign == NULL && i < items.count; i++) {
+        const struct element item = items.items[i];
+
+        if (reader_word_in("tests groups", item.key)) continue;
+        if (item.kind != JSON_KIND_OBJECT)
+            sign = plain_sign(reader, item.key, scalar_text(reader, item));
+        else if (depth < SIGN_DEPTH_MAX && item.text.size <= SIGN_SIZE_MAX)
+            /* Deeper inside "metrics", a "limit" is the threshold of one metric. */
+            sign = find_sign(reader, element_open(reader, item),
+                             reader_word_in("metrics", item.key) ? SIGN_DEPTH_MAX : depth + 1);
+    }
+    return sign;
+}
+
+/* Reads an object on a selected path as a row of `list`, which may be empty. Nested objects may
+ * be other runs, so only settings count, unless the `whole` object is selected. */
+static const char *record_sign(struct reader *reader, struct elements record,
+                               struct elements list, bool whole)
+{
+    const char *sign = NULL;
+
+    if (element_get(record, "incomplete").kind == JSON_KIND_FALSE) return NULL;
+    for (uint32_t i = 0; reader->err == TALLY_OK && sign == NULL && i < record.count; i++) {
+        const struct element item = record.items[i];
+        const char *value = scalar_text(reader, item);
+        const bool is_ambiguous =
+            reader_word_in("status state", item.key) && reader_word_in(ambiguous, value);
+        struct plain_states states = {0};
+
+        for (uint32_t n = 0; is_ambiguous && n < list.count; n++)
+            plain_add_state(
+                &states,
+                element_text_in(reader, element_open(reader, list.items[n]), item.key));
+        if (item.kind != JSON_KIND_OBJECT || item.text.size > SIGN_SIZE_MAX)
+            sign = plain_row_sign(reader, item.key, value, states);
+        else if (reader_word_in("config args arguments settings", item.key))
+            sign = find_sign(reader, element_open(reader, item), SIGN_DEPTH_MAX);
+        else if (whole)
+            sign = record_sign(reader, element_open(reader, item), (struct elements){0}, true);
+    }
+    return sign;
+}
+
 /* ---- selecting by path ----------------------------------------------------------------- */
 
 /* Keys can contain "/" and commas, so the longest key that matches wins. */
@@ -255,42 +332,56 @@ static struct element follow_key(struct elements items, bool is_array, const cha
     return found;
 }
 
-/* Returns the value at the path that begins at *at, and advances *at only if there is one. */
-static struct element follow_path(struct reader *reader, struct elements items, bool is_array,
-                                  const char **at)
-{
-    const char *rest = *at;
-    struct element found = follow_key(items, is_array, &rest);
+struct selection {
+    struct element value;    /* absent if the document has no such path */
+    struct elements members; /* of the value, if it is an object */
+    const char *name;        /* the selector's NAME, or else its path */
+    const char *incomplete;  /* why an object on the path shows an incomplete run, or NULL */
+};
 
-    while (found.kind != JSON_KIND_BAD && *rest == '/') {
-        rest++;
-        found = follow_key(element_open(reader, found), found.kind == JSON_KIND_ARRAY, &rest);
+/* Follows the path that begins at *at, and advances *at only if it leads to a value. */
+static struct selection follow_path(struct reader *reader, struct elements items, bool is_array,
+                                    const char **at)
+{
+    struct selection to = {0};
+
+    for (const char *rest = *at;; rest++) {
+        to.value = follow_key(items, is_array, &rest);
+        if (to.value.kind == JSON_KIND_BAD) return to;
+        const bool is_last = *rest != '/', is_object = to.value.kind == JSON_KIND_OBJECT;
+
+        if (is_object || !is_last) to.members = element_open(reader, to.value);
+        if (is_object && to.incomplete == NULL)
+            to.incomplete = record_sign(reader, to.members,
+                                        is_array ? items : (struct elements){0}, is_last);
+        if (is_last) {
+            to.name = reader_text(reader, "%.*s", (int)(rest - *at), *at);
+            *at = rest;
+            return to;
+        }
+        items = to.members;
+        is_array = !is_object;
     }
-    if (found.kind != JSON_KIND_BAD) *at = rest;
-    return found;
 }
 
-/* Resolves one selector. *ret_name receives its NAME, or else its path. */
-static struct element resolve_selector(struct reader *reader, struct elements document,
-                                       bool is_array, const char **at, const char **ret_name)
+static struct selection resolve_selector(struct reader *reader, struct elements document,
+                                         bool is_array, const char **at)
 {
-    const char *path = *at;
-    const struct element found = follow_path(reader, document, is_array, at);
+    struct selection found = follow_path(reader, document, is_array, at);
+    const char *name = found.name == NULL ? selector_name(reader, at) : NULL;
 
-    if (found.kind != JSON_KIND_BAD) {
-        *ret_name = reader_text(reader, "%.*s", (int)(*at - path), path);
-        return found;
-    }
-    *ret_name = selector_name(reader, at);
-    return *ret_name == NULL ? found : follow_path(reader, document, is_array, at);
+    if (name == NULL) return found;
+    found = follow_path(reader, document, is_array, at);
+    found.name = name;
+    return found;
 }
 
 /* Return whether the first of the selectors is a path in the document. */
 static bool selects_path(struct reader *reader, struct elements document, bool is_array)
 {
-    const char *at = reader->select, *name = NULL;
+    const char *at = reader->select;
 
-    return resolve_selector(reader, document, is_array, &at, &name).kind != JSON_KIND_BAD;
+    return resolve_selector(reader, document, is_array, &at).value.kind != JSON_KIND_BAD;
 }
 
 /* Add the values that the selectors name to the task `suite`. */
@@ -299,19 +390,20 @@ static void add_selected(struct reader *reader, struct elements document, bool i
 {
     reader->results->is_selected = true;
     for (const char *at = reader->select; reader->err == TALLY_OK; at++) {
-        const char *selector = at, *name = "";
-        const struct element found = resolve_selector(reader, document, is_array, &at, &name);
+        const char *selector = at;
+        const struct selection found = resolve_selector(reader, document, is_array, &at);
         const int size = (int)(at - selector) + (int)strcspn(at, ",");
         struct results_task *task = reader_task(reader, suite);
 
         if (task == NULL) return;
         const uint32_t before = task->metrics_count;
 
-        if (found.kind == JSON_KIND_OBJECT)
-            plain_add_members(reader, suite, element_open(reader, found),
-                              reader_text(reader, "%s/", name), "", false);
-        else if (is_value(reader, found))
-            reader_add(reader, task, name, "", element_text(reader, found));
+        if (task->incomplete == NULL) task->incomplete = found.incomplete;
+        if (found.value.kind == JSON_KIND_OBJECT)
+            plain_add_members(reader, suite, found.members,
+                              reader_text(reader, "%s/", found.name), "", false);
+        else if (is_value(reader, found.value))
+            reader_add(reader, task, found.name, "", element_text(reader, found.value));
         if (reader->err == TALLY_OK && task->metrics_count == before)
             fail_with_paths(reader, document, is_array,
                             reader_text(reader,
@@ -343,28 +435,6 @@ static void extend_header(struct reader *reader, struct table_row *header,
     }
 }
 
-static const char *flag_sign(struct reader *reader, struct element item)
-{
-    if (item.kind != JSON_KIND_TRUE && item.kind != JSON_KIND_FALSE) return NULL;
-    return plain_sign(reader, item.key, item.kind == JSON_KIND_TRUE ? "true" : "false");
-}
-
-/* Booleans are empty cells in the table, so that they do not become labels. */
-static void apply_flags(struct reader *reader, const char *suite, struct elements record)
-{
-    const char *sign = NULL, *own = "";
-
-    for (uint32_t i = 0; i < record.count; i++) {
-        if (sign == NULL) sign = flag_sign(reader, record.items[i]);
-        if (reader_word_in("suite task", record.items[i].key))
-            own = element_text(reader, record.items[i]);
-    }
-    if (sign == NULL) return;
-    struct results_task *task = reader_task(reader, own[0] == '\0' ? suite : own);
-
-    if (task != NULL) task->incomplete = sign;
-}
-
 static void add_records(struct reader *reader, const char *suite, struct elements list)
 {
     const char *titles[RESULTS_COLUMNS_MAX + 1];
@@ -391,9 +461,16 @@ static void add_records(struct reader *reader, const char *suite, struct element
 
         *row = (struct table_row){.count = table.rows[0].count, .line = i + 1};
         row->cells = reader_zalloc(reader, row->count, sizeof *titles);
-        for (uint32_t column = 0; row->cells != NULL && column < row->count; column++)
-            row->cells[column] = element_text_in(reader, record, titles[column]);
-        apply_flags(reader, suite, record);
+        row->written = reader_zalloc(reader, row->count, sizeof *titles);
+        for (uint32_t column = 0; reader->err == TALLY_OK && column < row->count; column++) {
+            const struct element item = element_get(record, titles[column]);
+
+            row->written[column] = scalar_text(reader, item);
+            /* Booleans are empty cells, so that they do not become labels. */
+            row->cells[column] = item.kind == JSON_KIND_TRUE || item.kind == JSON_KIND_FALSE
+                                     ? ""
+                                     : row->written[column];
+        }
     }
     if (reader->err == TALLY_OK) table_read(reader, &table, suite);
 }
@@ -539,30 +616,6 @@ static void add_values(struct reader *reader, const char *suite, struct elements
 
 /* ---- the run --------------------------------------------------------------------------- */
 
-enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
-
-/* Looks for a member that shows an incomplete run, also in settings that are nested. */
-static const char *find_sign(struct reader *reader, struct elements items, uint32_t depth)
-{
-    const char *sign = NULL;
-
-    for (uint32_t i = 0; reader->err == TALLY_OK && sign == NULL && i < items.count; i++) {
-        const struct element item = items.items[i];
-        /* Deeper inside "metrics", a "limit" is the threshold of one metric. */
-        const bool is_metrics = reader_word_in("metrics", item.key);
-
-        if (reader_word_in("tests groups", item.key)) continue;
-        sign = flag_sign(reader, item);
-        if (item.kind == JSON_KIND_NUMBER || item.kind == JSON_KIND_STRING)
-            sign = plain_sign(reader, item.key, element_text(reader, item));
-        else if (item.kind == JSON_KIND_OBJECT && depth < SIGN_DEPTH_MAX &&
-                 item.text.size <= SIGN_SIZE_MAX)
-            sign = find_sign(reader, element_open(reader, item),
-                             is_metrics ? SIGN_DEPTH_MAX : depth + 1);
-    }
-    return sign;
-}
-
 const char *plain_why_incomplete(struct reader *reader, struct elements document)
 {
     const struct element incomplete = element_get(document, "incomplete");
@@ -618,8 +671,7 @@ static void describe_tasks(struct reader *reader, struct elements document,
         if (counted) plain_count(task, count);
         if (task->samples == 0 && reader->select != NULL)
             task->samples = samples_beside(reader, document);
-        if (!counted && reader->select != NULL && element_has(document, "eval_samples") &&
-            element_has(document, "eval_runtime"))
+        if (!counted && reader->select != NULL && trainer_has_count(reader, document))
             trainer_count(reader, task, document);
     }
 }

@@ -151,6 +151,16 @@ bool plain_whole_number(const char *written, uint64_t *ret_number);
 /* Return why a member or a column with this value shows an incomplete run, or NULL. A JSON
  * Boolean is the text "true" or "false". */
 const char *plain_sign(struct reader *reader, const char *name, const char *value);
+/* What the values of one column, or of one member of several records, have shown so far. */
+struct plain_states {
+    bool of_runs; /* one is a state such as "finished" */
+    bool of_data; /* one is another label, such as "active" */
+};
+void plain_add_state(struct plain_states *states, const char *value);
+/* plain_sign() for a row or a record. There, "limit" is a threshold, and a status such as
+ * "cancelled" is a category of the data if `states` suggests that. */
+const char *plain_row_sign(struct reader *reader, const char *name, const char *value,
+                           struct plain_states states);
 /* Lower the task's number of samples to `count`. A count of 0 makes the task incomplete. */
 void plain_count(struct results_task *task, uint64_t count);
 /* Set the measured model, unless the text could contain arguments or credentials. */
@@ -184,6 +194,8 @@ void inspect_read(struct reader *reader, struct elements document);
 /* Leaves the format as it is if the zip file is not an Inspect log. */
 void inspect_read_archive(struct reader *reader, int fd, uint64_t size);
 
+/* Returns whether the document has the Trainer's PREFIX_samples of some evaluation. */
+bool trainer_has_count(struct reader *reader, struct elements document);
 /* Sets the task's samples from the Trainer's PREFIX_samples, or to 0 if one is missing. */
 void trainer_count(struct reader *reader, struct results_task *task, struct elements document);
 

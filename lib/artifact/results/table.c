@@ -733,26 +733,24 @@ static struct results_task *task_of(const struct layout *layout, uint32_t row,
     return reader_task(layout->reader, own[0] == '\0' ? suite : own);
 }
 
-/* Labels such as "active" and "cancelled" are categories of the data, not states of the run. */
-static bool is_category(const struct layout *layout, int column, const char *cell)
+/* Marks the task of each row whose cell in this column shows an incomplete run. */
+static void apply_signs(const struct layout *layout, int column, const char *suite)
 {
-    static const char ambiguous[] = "cancelled canceled started running partial incomplete";
-    enum { ROWS_EXAMINED = 256 }; /* because this runs for every row */
-    bool other = false;
+    const struct table *table = layout->table;
+    struct plain_states states = {0};
 
-    if (!reader_word_in("status state", cell_at(layout, 0, column)) ||
-        !reader_word_in(ambiguous, cell))
-        return false;
-    for (uint32_t row = layout->first; row < layout->table->count && row < ROWS_EXAMINED;
-         row++) {
-        const char *label = cell_at(layout, row, column);
+    if (layout->roles[column] == ROLE_LABEL)
+        for (uint32_t row = layout->first; row < table->count; row++)
+            plain_add_state(&states, cell_at(layout, row, column));
+    for (uint32_t row = layout->first; row < table->count; row++) {
+        const struct table_row *at = &table->rows[row];
+        const char *cell = (at->written != NULL ? at->written : at->cells)[column];
+        const char *sign =
+            plain_row_sign(layout->reader, cell_at(layout, 0, column), cell, states);
+        struct results_task *task = sign == NULL ? NULL : task_of(layout, row, suite);
 
-        if (reader_word_in(
-                "ok done success succeeded complete completed finished passed failed", label))
-            return false;
-        other |= label[0] != '\0' && !reader_word_in(ambiguous, label);
+        if (task != NULL && task->incomplete == NULL) task->incomplete = sign;
     }
-    return other;
 }
 
 static void add_row(const struct layout *layout, uint32_t row, const char *suite)
@@ -762,20 +760,13 @@ static void add_row(const struct layout *layout, uint32_t row, const char *suite
     struct results_task *task = task_of(layout, row, suite);
 
     for (int column = 0; task != NULL && column < layout->width; column++) {
-        const char *title = cell_at(layout, 0, column), *cell = cell_at(layout, row, column);
         uint64_t count = 0;
 
         if (holds_values(layout, column))
             add_cell(layout, row, column, metric_name(layout, row, column), group, task);
         else if (layout->roles[column] == ROLE_COUNT && group[0] == '\0' &&
-                 plain_whole_number(cell, &count))
+                 plain_whole_number(cell_at(layout, row, column), &count))
             plain_count(task, count);
-        /* Beside a metric's value, a column "limit" is its threshold. */
-        else if ((layout->roles[column] == ROLE_IGNORED ||
-                  (layout->roles[column] == ROLE_LABEL &&
-                   !is_category(layout, column, cell))) &&
-                 task->incomplete == NULL && !reader_word_in("limit", title))
-            task->incomplete = plain_sign(layout->reader, title, cell);
     }
 }
 
@@ -832,5 +823,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
         if (row > layout.first) check_merged(&layout, row, suite);
         add_row(&layout, row, suite);
     }
+    for (int column = 0; reader->err == TALLY_OK && column < layout.width; column++)
+        if (layout.roles[column] != ROLE_NAMED) apply_signs(&layout, column, suite);
     check_overall_rows(&layout, suite);
 }

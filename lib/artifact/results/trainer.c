@@ -241,6 +241,19 @@ static bool is_saved_metrics(const struct reader *reader, struct elements docume
     return timed;
 }
 
+bool trainer_has_count(struct reader *reader, struct elements document)
+{
+    for (uint32_t i = 0; i < document.count; i++) {
+        const char *key = document.items[i].key;
+
+        if (text_ends(key, "_samples") && !text_begins(key, "train_") &&
+            is_prefix(document, key, strlen(key) - strlen("_samples")) &&
+            element_has(document, reader_text(reader, "%s_per_second", key)))
+            return true;
+    }
+    return element_has(document, "eval_samples") && element_has(document, "eval_runtime");
+}
+
 void trainer_count(struct reader *reader, struct results_task *task, struct elements document)
 {
     bool counted = true;
