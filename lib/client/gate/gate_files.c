@@ -12,6 +12,7 @@
 
 #include "artifact/leftovers.h"
 #include "artifact/weights.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
@@ -182,6 +183,10 @@ const char *gate_unchecked_file(const struct tally_gate_files *files)
 
 enum { ARTIFACT, BASE, FOLDERS };
 
+/* For each attempt, the folders whose digests are asked as weights_follow() gives them. */
+static const bool follows[][FOLDERS] = {
+    {true, true}, {false, true}, {true, false}, {false, false}};
+
 /* The state of a call in progress. */
 struct checking {
     struct gate_source source;
@@ -189,7 +194,7 @@ struct checking {
     struct tally_question question;
     struct tally_hash weights[TALLY_QUESTION_WEIGHTS_MAX]; /* those of `question` */
     const struct tally_question *given;                    /* the caller's question */
-    unsigned unfollowed; /* a bit for each folder whose digests are asked as they were read */
+    size_t attempt;                                        /* a row of `follows` */
     struct gate_folder folders[FOLDERS];
     struct gate_result *result; /* the last answer, or NULL */
 };
@@ -251,7 +256,7 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
 
     struct weight_digests weights = checking->folders[folder].weights;
 
-    if ((checking->unfollowed & 1u << folder) == 0) {
+    if (follows[checking->attempt][folder]) {
         weights = weights_follow(&weights);
         for (uint32_t i = 0; i < weights.count; i++)
             if (count_digest(listed, &weights.digests[i]) == 0) unlisted = true;
@@ -340,7 +345,7 @@ static enum tally_err ask_with_fewer(struct checking *checking, enum tally_err d
  * gate then starts again without them: for either folder, and last for both. */
 static bool may_unfollow(const struct checking *checking, enum tally_err err)
 {
-    if (checking->unfollowed == (1u << FOLDERS) - 1 ||
+    if (checking->attempt + 1 == COUNT(follows) ||
         checking->question.weights_count == checking->given->weights_count)
         return false;
     if (!checking->source.has_nodes) return err == TALLY_E_LEVEL;
@@ -355,7 +360,7 @@ static enum tally_err ask_with_digests(struct checking *checking, struct tally_d
     enum tally_err err = decide(checking, &checking->gate, &checking->question, &why);
 
     if (may_unfollow(checking, err)) {
-        checking->unfollowed++;
+        checking->attempt++;
         reset_digests(checking);
         err = decide(checking, &checking->gate, &checking->question, &why);
     }
@@ -374,7 +379,7 @@ static int folders_read(const struct checking *checking)
 }
 
 /* Each round reads a folder, adds digests or is the last. A folder is read, and its digests
- * are added, twice at most for each value of `unfollowed`. Reading can take minutes, so the yes
+ * are added, twice at most in each attempt. Reading can take minutes, so the yes
  * before it is not used. */
 static enum tally_err ask_until_complete(struct checking *checking, struct tally_diag *diag)
 {
