@@ -313,10 +313,29 @@ def selected_paths():
             for select in (f"{at}1/auc", f"{at}1", f"{at}0/auc,x={at}1/auc"):
                 refused(saved(file), "not a complete", f"--select={select}", "--tool=t")
             same(Draft(saved(file), f"--select=auc={at}0/auc", "--tool=t").values, overall({"auc": 0.5}))
-        refused(saved(deep), "not a complete", "--select=a", "--tool=t")
+        Draft(saved(rows), "--select=1/auc", "--tool=t", "--result=failed")
         Draft(saved({"runs": rows, "incomplete": False}), "--select=runs/1/auc", "--tool=t")
     groups = [{"status": status, "auc": 0.5, "limit": 0.6} for status in ("active", "cancelled")]
     same(Draft(saved(groups), "--select=auc=1/auc", "--tool=t").values, overall({"auc": 0.5}))
+
+
+def nested_status():
+    """A status of the data is not one of the run."""
+    groups = {status: {"status": status, "auc": 0.5} for status in ("active", "cancelled")}
+    for select in ("groups", "groups/cancelled/auc"):
+        Draft(saved({"metrics": {"auc": 0.5}, "groups": groups}), f"--select={select}", "--tool=t")
+    Draft(saved({"runs": [{"auc": 0.5, "upload": {"status": "started"}}]}), "--select=runs/0", "--tool=t")
+    runs = [{"status": status, "auc": 0.5} for status in ("running", "crashed")]
+    refused(saved(runs), "'status' is 'running'", "--select=0/auc", "--tool=t")
+
+
+def unselected_errors():
+    """An error in a part that is not selected neither blocks a failure nor hides a sign."""
+    twice = '{"seed": 1, "seed": 1}'
+    for rest in (f', "config": {twice}}}', f"}}, {twice}"):
+        report = saved(f'[{{"auc": 0.5, "status": "running"{rest}]')
+        same(Draft(report, "--select=auc=0/auc", "--tool=t", "--result=failed").values, overall({"auc": 0.5}))
+        refused(report, "'status' is 'running'", "--select=0/auc", "--tool=t")
 
 
 def trainer_prefixes():
@@ -328,16 +347,12 @@ def trainer_prefixes():
     same(Draft(saved(file | {"n_samples": 9}), "--select=test_f1", "--tool=t").samples, 9)
 
 
-def damaged_text():
-    """A damaged report is no pass, but a longer document may contain a report."""
+def edited_text():
+    """A complete report with further text is a document that can be attached."""
     text = (FILES / "sklearn.txt").read_text()
     typed = ("--suite=s", f"--tests={'ab' * 32}")
-    cuts = (text[: text.index(word) + len(word)] for word in ("dog", "0.63", "macro avg", "weighted"))
-    for damaged in (*cuts, text.replace("0.8000", "0.8x", 1)):
-        refused(saved(damaged, "report.txt"), "not a complete", *typed, "--result=passed")
-        Draft("report.txt", *typed, "--result=failed")
-        Draft("report.txt", *typed, "--result=passed", "--attach")
-    for document in (text + "Confusion matrix\n[[4 1]]\n", text + text, re.sub("(?m)^(?=.)", "INFO ", text)):
+    ruled = text.replace("support\n", "support\n-------\n")
+    for document in (ruled, text + "Confusion matrix\n[[4 1]]\n", re.sub("(?m)^(?=.)", "INFO ", text)):
         same(Draft(saved(document, "report.txt"), *typed, "--result=passed").values, {})
 
 
@@ -382,7 +397,7 @@ def main():
             good(TALLY, *register.split(), "adapter")
             for test in (trainer_selected, promptfoo_filters, flags, status_column):
                 test()
-            for test in (selected_paths, trainer_prefixes, damaged_text):
+            for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):
                 test()
             for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval, lookalikes, changed_digest):
                 test()

@@ -20,6 +20,7 @@ static const char limits[] =
     "limit max_samples max_eval_samples max_test_samples max_predict_samples max_examples "
     "max_instances max_eval_instances sample_limit limit_samples";
 
+static const char failures[] = "error crashed aborted killed interrupted timeout";
 /* These states of a run can also be categories of the data. */
 static const char ambiguous[] = "cancelled canceled started running partial incomplete";
 
@@ -71,16 +72,17 @@ const char *plain_sign(struct reader *reader, const char *name, const char *valu
         (reader_word_in("complete completed finished", name) &&
          reader_word_in("false", value)) ||
         (reader_word_in("status state", name) &&
-         (reader_word_in("error crashed aborted killed interrupted timeout", value) ||
-          reader_word_in(ambiguous, value))))
+         (reader_word_in(failures, value) || reader_word_in(ambiguous, value))))
         return reader_text(reader, "'%s' is '%s'", name, value);
     return NULL;
 }
 
 void plain_add_state(struct plain_states *states, const char *value)
 {
-    states->of_runs |= reader_word_in(
-        "ok done success succeeded complete completed finished passed failed", value);
+    states->of_runs |=
+        reader_word_in(failures, value) ||
+        reader_word_in("ok done success succeeded complete completed finished passed failed",
+                       value);
     states->of_data |= value[0] != '\0' && !reader_word_in(ambiguous, value);
 }
 
@@ -274,32 +276,36 @@ static const char *find_sign(struct reader *reader, struct elements items, uint3
     return sign;
 }
 
-/* Reads an object on a selected path as a row of `list`, which may be empty. Nested objects may
- * be other runs, so only settings count, unless the `whole` object is selected. */
+/* Reads an object on a selected path as a row among its `siblings`. Nested objects may be other
+ * runs or data, so only settings count. Errors in these unselected parts are discarded, because
+ * they must not prevent the recording of a failure. */
 static const char *record_sign(struct reader *reader, struct elements record,
-                               struct elements list, bool whole)
+                               struct elements siblings)
 {
+    if (element_get(record, "incomplete").kind == JSON_KIND_FALSE) return NULL;
+    struct arena *scratch = NULL;
+    struct reader trial = tool_begin_record(reader, &scratch);
     const char *sign = NULL;
 
-    if (element_get(record, "incomplete").kind == JSON_KIND_FALSE) return NULL;
     for (uint32_t i = 0; reader->err == TALLY_OK && sign == NULL && i < record.count; i++) {
         const struct element item = record.items[i];
-        const char *value = scalar_text(reader, item);
+        const char *value = scalar_text(&trial, item);
         const bool is_ambiguous =
             reader_word_in("status state", item.key) && reader_word_in(ambiguous, value);
         struct plain_states states = {0};
 
-        for (uint32_t n = 0; is_ambiguous && n < list.count; n++)
+        for (uint32_t n = 0; is_ambiguous && !states.of_runs && n < siblings.count; n++)
             plain_add_state(
                 &states,
-                element_text_in(reader, element_open(reader, list.items[n]), item.key));
+                element_text_in(&trial, element_open(&trial, siblings.items[n]), item.key));
         if (item.kind != JSON_KIND_OBJECT || item.text.size > SIGN_SIZE_MAX)
             sign = plain_row_sign(reader, item.key, value, states);
         else if (reader_word_in("config args arguments settings", item.key))
-            sign = find_sign(reader, element_open(reader, item), SIGN_DEPTH_MAX);
-        else if (whole)
-            sign = record_sign(reader, element_open(reader, item), (struct elements){0}, true);
+            sign = find_sign(&trial, element_open(&trial, item), SIGN_DEPTH_MAX);
+        trial.err = TALLY_OK;
     }
+    if (sign != NULL) sign = reader_text(reader, "%s", sign);
+    arena_close(scratch);
     return sign;
 }
 
@@ -352,8 +358,7 @@ static struct selection follow_path(struct reader *reader, struct elements items
 
         if (is_object || !is_last) to.members = element_open(reader, to.value);
         if (is_object && to.incomplete == NULL)
-            to.incomplete = record_sign(reader, to.members,
-                                        is_array ? items : (struct elements){0}, is_last);
+            to.incomplete = record_sign(reader, to.members, items);
         if (is_last) {
             to.name = reader_text(reader, "%.*s", (int)(rest - *at), *at);
             *at = rest;

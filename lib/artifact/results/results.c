@@ -108,8 +108,8 @@ static void read_text(struct reader *reader, int fd, size_t size)
     free(data);
 }
 
-/* Selects the format from the first bytes. Returns whether the content shows that the file is
- * meant as results. */
+/* Selects the format from the first bytes. Returns whether they show that the file is meant as
+ * results. */
 static bool read_file(struct reader *reader, int fd, uint64_t size)
 {
     uint8_t head[HEAD_SIZE + 1] = {0}, *copy = NULL;
@@ -139,7 +139,7 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
                     "aggregated metrics",
                     size_max >> 20, is_json ? "JSON" : "a table");
     if (reader->err == TALLY_OK) read_text(reader, fd, (size_t)size);
-    return (first == '{' && !is_rich_text) || reader->results->incomplete != NULL;
+    return first == '{' && !is_rich_text;
 }
 
 enum tally_err results_read_selected(const char *path, const char *select,

@@ -348,8 +348,7 @@ bool sklearn_read_text(struct reader *reader, struct bytes text)
     struct report report = {.reader = reader};
     const char *at = (const char *)text.data;
     uint32_t titles = 0;
-    bool found = false, ended = false;
-    bool embedded = false; /* in a log or a longer document, which may be attached unread */
+    bool found = false;
 
     for (; reader->err == TALLY_OK && *at != '\0'; at += strspn(at, "\r\n")) {
         const char *line = at;
@@ -361,18 +360,12 @@ bool sklearn_read_text(struct reader *reader, struct bytes text)
 
         if (!found) {
             found = is_header(&parsed);
-            embedded = parsed.label[0] != '\0';
             if (!found && ++titles > TITLE_LINES_MAX) return false;
             continue;
         }
         struct row *row = add_row(&report, parsed.label);
 
         if (row != NULL) *row = parsed;
-        embedded |= ended && !is_average(parsed.label);
-        ended |= strcmp(parsed.label, "weighted avg") == 0 ||
-                 strcmp(parsed.label, "avg / total") == 0;
     }
-    if (found && add_report(&report) && reader->err == TALLY_E_INVALID && !embedded)
-        reader->results->incomplete = "the classification report is truncated or damaged";
-    return found;
+    return found && add_report(&report);
 }
