@@ -173,7 +173,7 @@ bool leftover_is_used(const char *directory, const char *path, char ret_file[DIS
     /* The other ignored entries belong to a mounted volume, and hold the checked files. */
     if (!leftover(path, true, 0) && !leftover(path, false, 0)) return false;
     (void)snprintf(start, sizeof start, "%s/%s", directory, path);
-    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
 
     if (tree == NULL) return true;
     while ((entry = fts_read(tree)) != NULL) {

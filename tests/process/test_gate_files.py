@@ -268,6 +268,8 @@ def test_ignored_files() -> None:
         (0, ".git/annex/objects/a/SHA256E-s1.bin"),
         (0, ".git/logs/refs/heads/add-model.onnx"),
         (0, ".cache/huggingface/download/a.safetensors.metadata"),
+        (0, ".git/lfs/objects/ab/cd/abcd"),
+        (0, ".ipynb_checkpoints/train-checkpoint.ipynb"),
         (0, "__MACOSX/._a.safetensors"),
         (0, "@eaDir/a.safetensors/SYNOINDEX_MEDIA_INFO"),
         (WARNING, "__MACOSX/a.safetensors"),
@@ -280,8 +282,13 @@ def test_ignored_files() -> None:
         path.touch()
         answer = expect(status, "check --strict f", "unchecked_file" if status else "")
         check(not status or name in str(answer["warnings"]), f"the warning does not name {name}")
+        saving = run("tally", "check", "--environment=production", "--save-roots=f.roots", "f")
+        check(saving.status == status and (not status or name in saving.text), saving.text)
         expect(0, "check --strict --copy=copy f")
         shutil.rmtree(Path(*path.parts[:2]))
+    Path("f/latest~").symlink_to("..")
+    expect(0, "check --strict f")
+    Path("f/latest~").unlink()
     shutil.copytree("f", "volume/..2026_01_01_00")
     Path("volume/..data").symlink_to("..2026_01_01_00")
     Path("volume/adapter_model.safetensors").symlink_to("..data/adapter_model.safetensors")

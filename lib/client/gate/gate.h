@@ -28,8 +28,9 @@ TALLY_NODISCARD enum tally_err gate_take_no(const struct tally_gate *gate,
                                             struct tally_gate_result **ret_result,
                                             struct tally_diag *diag);
 
-/* Returns the path of an ignored file that a loader may use although no digest covers it, or of
- * the ignored folder that contains such a file, or NULL. A copy has no such files. */
-const char *gate_unchecked_file(const struct tally_gate_files *files);
+/* Fails with TALLY_E_WARNING if a loader may use an ignored file, which no digest covers. A
+ * copy has no such files. */
+TALLY_NODISCARD enum tally_err gate_require_covered(const struct tally_gate_files *files,
+                                                    struct tally_diag *diag);
 
 #endif

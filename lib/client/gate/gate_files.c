@@ -162,21 +162,19 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     return err;
 }
 
-static const char *find_unchecked(const struct tally_gate_files *files,
-                                  char ret_file[DISK_PATH_MAX])
+enum tally_err gate_require_covered(const struct tally_gate_files *files,
+                                    struct tally_diag *diag)
 {
-    const struct tally_manifest *manifest = files->manifest;
+    char file[DISK_PATH_MAX];
 
-    if (manifest == NULL || files->copied) return NULL;
-    for (size_t i = 0; i < manifest->ignored_count; i++)
-        if (leftover_is_used(files->directory, manifest->ignored[i], ret_file))
-            return manifest->ignored[i];
-    return NULL;
-}
-
-const char *gate_unchecked_file(const struct tally_gate_files *files)
-{
-    return find_unchecked(files, (char[DISK_PATH_MAX]){""});
+    if (files->manifest == NULL || files->copied) return TALLY_OK;
+    for (size_t i = 0; i < files->manifest->ignored_count; i++)
+        if (leftover_is_used(files->directory, files->manifest->ignored[i], file))
+            return fail(diag, TALLY_E_WARNING,
+                        "%.70s/%.70s is not part of the artifact, but a loader may use it; "
+                        "remove it, or load a copy of the checked files",
+                        files->directory, file);
+    return TALLY_OK;
 }
 
 /* ---- the state of a call --------------------------------------------------------------- */
@@ -476,7 +474,6 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
                                    const char *subject)
 {
-    char file[DISK_PATH_MAX];
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
@@ -489,12 +486,7 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
                        folder->invented);
         err = add_warning(result, "wrong_weight_digests", text.text);
     }
-    if (err != TALLY_OK || find_unchecked(folder->files, file) == NULL) return err;
-    tally_diag_set(
-        &text,
-        "%.70s/%.70s is not part of the artifact, but a loader may use it; remove it, "
-        "or load a copy of the checked files",
-        folder->files->directory, file);
+    if (err != TALLY_OK || gate_require_covered(folder->files, &text) == TALLY_OK) return err;
     return add_warning(result, "unchecked_file", text.text);
 }
 

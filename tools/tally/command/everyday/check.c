@@ -333,13 +333,10 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
 {
     const struct tally_gate_files files =
         question_files(artifact, cli_text(cli, copy_option) != NULL);
-    const char *file = gate_unchecked_file(&files);
+    struct tally_diag why = {""};
+    const enum tally_err err = gate_require_covered(&files, &why);
 
-    if (file == NULL) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_WARNING,
-                     "%s/%s is not part of the artifact, but a loader may use it; remove it, "
-                     "or load a copy of the checked files",
-                     artifact->directory, file);
+    return err == TALLY_OK ? err : cli_failf(cli, err, "%s", why.text);
 }
 
 static enum tally_err save_roots(const struct check *check)
