@@ -262,10 +262,10 @@ static const char *enabling_value(struct json_scan scan, const struct json_item 
     return compact(bytes_of(scan.data + start, scan.at - start), arena);
 }
 
-/* The calls are counted first, because an array element for every item of the file would use
- * too much memory. */
-static uint32_t find_calls(struct bytes json, struct arena *arena, struct adapter_call *found)
+enum tally_err adapter_calls(struct bytes json, struct arena *arena,
+                             const struct adapter_call **ret_calls, uint32_t *ret_count)
 {
+    struct adapter_call *found = NULL;
     struct json_scan scan = object_scan(json);
     struct json_item item;
     uint32_t count = 0;
@@ -278,22 +278,12 @@ static uint32_t find_calls(struct bytes json, struct arena *arena, struct adapte
             if (value == NULL || value[0] == '\0' || strcmp(value, "{}") == 0 ||
                 strcmp(value, calls[i].usual) == 0)
                 continue;
-            if (found != NULL)
-                found[count] = (struct adapter_call){calls[i].name, value, calls[i].what};
-            count++;
+            found = arena_grow(arena, found, count, sizeof *found);
+            if (found == NULL) return TALLY_E_NO_MEMORY;
+            found[count++] = (struct adapter_call){calls[i].name, value, calls[i].what};
         }
     }
-    return count;
-}
-
-enum tally_err adapter_calls(struct bytes json, struct arena *arena,
-                             const struct adapter_call **ret_calls, uint32_t *ret_count)
-{
-    const uint32_t count = find_calls(json, arena, NULL);
-    struct adapter_call *found = arena_zalloc(arena, count, sizeof *found);
-
-    if (found == NULL) return TALLY_E_NO_MEMORY;
-    *ret_count = find_calls(json, arena, found);
+    *ret_count = count;
     *ret_calls = found;
     return TALLY_OK;
 }

@@ -1,22 +1,11 @@
 #include "artifact/claim.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-static struct claim *find(const struct claims *claims, const char *path)
+static int compare_path(const void *path, const void *claim)
 {
-    size_t low = 0, high = claims == NULL ? 0 : claims->count;
-
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        const int order = strcmp(claims->items[middle].path, path);
-
-        if (order == 0) return &claims->items[middle];
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    return strcmp(path, ((const struct claim *)claim)->path);
 }
 
 static uint64_t piece_size(const struct claim *claim)
@@ -26,8 +15,10 @@ static uint64_t piece_size(const struct claim *claim)
 
 bool claim_begin(const struct claims *claims, const char *path, struct claim_check *ret_check)
 {
-    struct claim *claim = find(claims, path);
+    struct claim *claim = NULL;
 
+    if (claims != NULL && claims->count > 0)
+        claim = bsearch(path, claims->items, claims->count, sizeof *claim, compare_path);
     *ret_check = (struct claim_check){.claim = claim};
     if (claim == NULL) return true;
     ret_check->left = piece_size(claim);

@@ -94,18 +94,16 @@ bool faults_ends(const char *path, const char *end)
     return size > end_size && strcasecmp(path + size - end_size, end) == 0;
 }
 
-static bool ends_with_one(const char *path, const char *const *ends)
+static bool has_extension(const char *path, const char *extensions)
 {
-    while (*ends != NULL && !faults_ends(path, *ends)) ends++;
-    return *ends != NULL;
+    const char *dot = strrchr(path, '.');
+
+    return dot != NULL && dot > path && text_word_in(extensions, dot, strlen(dot));
 }
 
 bool faults_are_weights(const char *path)
 {
-    static const char *const ends[] = {".safetensors", ".bin", ".gguf",    ".pt",   ".pth",
-                                       ".ckpt",        ".h5",  ".msgpack", ".onnx", NULL};
-
-    return ends_with_one(path, ends);
+    return has_extension(path, ".safetensors .bin .gguf .pt .pth .ckpt .h5 .msgpack .onnx");
 }
 
 static int compare_start(const void *start, const void *file)
@@ -244,52 +242,27 @@ static void look_at_modules(struct search *search, const char *path, struct byte
     }
 }
 
-/* Check the file if it is one of the small texts that name other files. */
-static enum tally_err look_at_list(struct search *search, int fd,
-                                   const struct tally_manifest_file *file)
-{
-    const char *name = text_last_segment(file->path);
-    const bool is_mlmodel = strcmp(name, "MLmodel") == 0;
-
-    if (file->size > CONFIG_SIZE_MAX ||
-        !(is_mlmodel || strcmp(name, "modules.json") == 0 || text_ends(name, "config.json")))
-        return TALLY_OK;
-    char *text = calloc(1, (size_t)file->size + 1);
-
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    const bool read = file_read_at(fd, (uint8_t *)text, (size_t)file->size, 0);
-
-    if (read && is_mlmodel) look_at_mlmodel(search, file->path, text);
-    if (read && !is_mlmodel) look_at_modules(search, file->path, text_bytes(text));
-    free(text);
-    return read ? TALLY_OK
-                : fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
-}
-
 /* ---- unfinished downloads -------------------------------------------------------------- */
 
 /* Is this a name that browsers, rsync and others give to weights during a download? */
 static bool is_partial(const char *path)
 {
-    static const char *const ends[] = {".part",       ".partial", ".filepart", ".download",
-                                       ".opdownload", ".tmp",     ".!qB",      NULL};
     const char *dot = strrchr(path, '.');
     char whole[PATH_CAPACITY];
 
     if (dot == NULL || strlen(path) >= sizeof whole) return false;
     (void)snprintf(whole, sizeof whole, "%.*s", (int)(dot - path), path);
     return faults_are_weights(whole) &&
-           (ends_with_one(path, ends) ||
+           (has_extension(path, ".part .partial .filepart .download .opdownload .tmp .!qB") ||
             (path[folder_size(path)] == '.' && strlen(dot) == strlen(".x8Fj2k")));
 }
 
 /* Detect the names of downloads in progress, and NAME.dvc, which stands for NAME. */
 static void look_at_name(struct search *search, const char *path)
 {
-    static const char *const parts[] = {".incomplete", ".crdownload", ".aria2", NULL};
     char data[PATH_CAPACITY];
 
-    if (ends_with_one(path, parts) || is_partial(path))
+    if (has_extension(path, ".incomplete .crdownload .aria2") || is_partial(path))
         add_fault(search, TALLY_E_INVALID, path,
                   "this file belongs to an unfinished download; finish the download or remove "
                   "the file");
@@ -454,30 +427,35 @@ static void look_at_shards(struct search *search, const char *index, const struc
                               : TALLY_E_INVALID);
 }
 
-/* Parse and check the file if it is an index or a configuration. */
-static enum tally_err look_at_json(struct search *search,
+/* Parse and check the file if it is an index, a configuration or a list of other files. */
+static enum tally_err look_at_text(struct search *search,
                                    const struct tally_manifest_file *file)
 {
     const char *name = text_last_segment(file->path);
     const bool is_index = faults_is_index(file->path);
     const bool is_config =
-        file->size <= CONFIG_SIZE_MAX &&
-        (strcmp(name, "config.json") == 0 || strcmp(name, "model_index.json") == 0);
+        strcmp(name, "config.json") == 0 || strcmp(name, "model_index.json") == 0;
+    const bool is_mlmodel = strcmp(name, "MLmodel") == 0;
+    const bool has_modules =
+        strcmp(name, "modules.json") == 0 || text_ends(name, "config.json");
     struct object root = {0};
     struct tally_diag why = {""};
     struct arena *arena = NULL;
     char path[PATH_CAPACITY];
-    uint8_t *data = NULL;
-    size_t size = 0;
+    struct bytes text = {0};
 
-    if (!is_index && !is_config) return TALLY_OK;
+    if (!is_index &&
+        (file->size > CONFIG_SIZE_MAX || !(is_config || is_mlmodel || has_modules)))
+        return TALLY_OK;
     (void)location_path(search->directory, file->path, path, sizeof path);
-    enum tally_err err = file_read(path, is_index ? INDEX_SIZE_MAX : CONFIG_SIZE_MAX, &data,
-                                   &size, search->diag);
+    enum tally_err err = arena_open(0, &arena);
 
-    if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) {
-        const bool valid = object_read(bytes_of(data, size), arena, &root, &why) == TALLY_OK;
+    if (err == TALLY_OK) err = disk_read(path, INDEX_SIZE_MAX, arena, &text, search->diag);
+    if (err == TALLY_OK && is_mlmodel)
+        look_at_mlmodel(search, file->path, (const char *)text.data);
+    if (err == TALLY_OK && has_modules) look_at_modules(search, file->path, text);
+    if (err == TALLY_OK && (is_index || is_config)) {
+        const bool valid = object_read(text, arena, &root, &why) == TALLY_OK;
 
         if (valid && is_index)
             look_at_shards(search, file->path, &root);
@@ -490,7 +468,6 @@ static enum tally_err look_at_json(struct search *search,
             add_fault(search, TALLY_OK, file->path,
                       "%s; libraries will not be able to load this file", why.text);
     }
-    free(data);
     arena_close(arena);
     return err;
 }
@@ -503,14 +480,6 @@ struct numbered {
     size_t at, width; /* of its number in the path; the count has as many digits */
     uint64_t number, count;
 };
-
-static uint64_t digits(const char *text, size_t width)
-{
-    uint64_t value = 0;
-
-    for (size_t i = 0; i < width; i++) value = value * 10 + (uint64_t)(text[i] - '0');
-    return value;
-}
 
 static bool is_numbered(const char *path, struct numbered *ret_numbered)
 {
@@ -526,8 +495,8 @@ static bool is_numbered(const char *path, struct numbered *ret_numbered)
         return false;
     numbered.at = (size_t)(of - path) - numbered.width;
     if (strspn(path + numbered.at, decimal) != numbered.width) return false;
-    numbered.number = digits(path + numbered.at, numbered.width);
-    numbered.count = digits(of + 4, numbered.width);
+    numbered.number = strtoull(path + numbered.at, NULL, 10);
+    numbered.count = strtoull(of + 4, NULL, 10);
     *ret_numbered = numbered;
     return true;
 }
@@ -739,7 +708,7 @@ static enum tally_err look_inside(struct search *search, int fd,
         look_at_zip(search, fd, file->size, file->path);
     else
         look_at_end(search, fd, file->size, file->path, start);
-    return look_at_list(search, fd, file);
+    return TALLY_OK;
 }
 
 /* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
@@ -894,7 +863,7 @@ enum tally_err faults_find(const char *directory, const struct tally_manifest *m
 
         look_at_name(&search, file->path);
         err = look_at_file(&search, file);
-        if (err == TALLY_OK) err = look_at_json(&search, file);
+        if (err == TALLY_OK) err = look_at_text(&search, file);
         look_at_neighbours(&search, file->path);
     }
     return err;

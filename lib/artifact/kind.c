@@ -230,19 +230,10 @@ const char *kind_denied(const struct kind_view *view, enum kind kind)
 {
     const enum kind shown = kind_of(view);
 
-    switch (kind) {
-    case KIND_ADAPTER:
-        return shown == KIND_UNKNOWN ? NULL : view->whole;
-    case KIND_FULL:
-        if (shown == KIND_QUANTISED) return view->quantised;
-        return shown == KIND_ADAPTER ? view->adapter : NULL;
-    case KIND_QUANTISED:
-        if (shown == KIND_FULL || shown == KIND_MERGE) return view->whole;
-        return shown == KIND_ADAPTER ? view->adapter : NULL;
-    case KIND_MERGE: /* of adapters, too */
-    case KIND_DISTILLED:
-    case KIND_UNKNOWN:
-        break;
-    }
+    /* Any files can be a merge or a distillation, even those of an adapter. */
+    if (shown == KIND_UNKNOWN || shown == kind) return NULL;
+    if (kind == KIND_ADAPTER) return view->whole;
+    if (kind == KIND_FULL) return shown == KIND_ADAPTER ? view->adapter : view->quantised;
+    if (kind == KIND_QUANTISED) return shown == KIND_ADAPTER ? view->adapter : view->whole;
     return NULL;
 }

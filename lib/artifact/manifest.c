@@ -109,20 +109,15 @@ bool manifest_copy_ignores(const struct tally_manifest *original, const char *na
 
 enum { FILES_MAX = 10 * 1000 * 1000 };
 
-struct list {
-    const char **items;
-    size_t count, capacity;
-};
-
 struct walk {
     const char *directory;
     bool whole;                         /* include leftovers */
     const struct tally_manifest *copy;  /* what the folder is a copy of, or NULL */
     const struct tally_manifest *known; /* files that were read before, or NULL */
     struct arena *arena;
-    struct list directories, ignored;  /* relative paths */
-    struct tally_manifest_file *files; /* without digests */
-    size_t files_count, files_capacity;
+    const char **directories, **ignored; /* relative paths, in the arena */
+    struct tally_manifest_file *files;   /* without digests */
+    size_t directories_count, ignored_count, files_count, files_capacity;
     uint64_t size; /* bytes of all files */
     unsigned threads;
     const struct manifest_reader *reader;
@@ -130,13 +125,6 @@ struct walk {
     void *context;
     struct tally_diag *diag;
 };
-
-static enum tally_err list_add(struct list *list, const char *item)
-{
-    if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1)) return TALLY_E_NO_MEMORY;
-    list->items[list->count++] = item;
-    return TALLY_OK;
-}
 
 static enum tally_err refuse_entry(const struct walk *walk, enum tally_err err,
                                    const char *path, const char *why)
@@ -174,8 +162,9 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
         (top && walk->copy != NULL && manifest_copy_ignores(walk->copy, name)) ||
         (walk->whole ? leftover_always(path)
                      : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size)))
-        return list_add(&walk->ignored, path);
-    if (S_ISDIR(status.st_mode)) return list_add(&walk->directories, path);
+        return ARENA_APPEND(walk->arena, walk->ignored, walk->ignored_count, path);
+    if (S_ISDIR(status.st_mode))
+        return ARENA_APPEND(walk->arena, walk->directories, walk->directories_count, path);
     if (dangles) {
         return refuse_entry(
             walk, TALLY_E_INVALID, path,
@@ -241,12 +230,12 @@ static int compare_files(const void *a, const void *b)
     return strcmp(x->path, y->path);
 }
 
-/* Compare two `const char *` for qsort(), as strcmp() does but with A-Z as a-z. */
-static int compare_folded_paths(const void *a, const void *b)
+/* As compare_files(), but with A-Z as a-z. */
+static int compare_folded(const void *a, const void *b)
 {
-    const char *x = *(const char *const *)a, *y = *(const char *const *)b;
+    const struct tally_manifest_file *first = a, *second = b;
 
-    for (;; x++, y++) {
+    for (const char *x = first->path, *y = second->path;; x++, y++) {
         const int cx = *x >= 'A' && *x <= 'Z' ? *x + 32 : (unsigned char)*x;
         const int cy = *y >= 'A' && *y <= 'Z' ? *y + 32 : (unsigned char)*y;
 
@@ -254,26 +243,15 @@ static int compare_folded_paths(const void *a, const void *b)
     }
 }
 
-/* Reject paths that differ only in case. Some file systems treat them as one file, so the
- * content would be ambiguous. */
-static enum tally_err check_collisions(const struct walk *walk)
+/* Sorts the files and returns NULL, or returns a path that differs from another at most in
+ * case. Some file systems treat those as one file, so the content would be ambiguous. */
+static const char *sort_files(struct tally_manifest_file *files, size_t count)
 {
-    const size_t count = walk->files_count;
-    const char **folded = malloc(count * sizeof *folded);
-    enum tally_err err = TALLY_OK;
-
-    if (folded == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) folded[i] = walk->files[i].path;
-    qsort(folded, count, sizeof *folded, compare_folded_paths);
-    for (size_t i = 1; i < count && err == TALLY_OK; i++) {
-        if (compare_folded_paths(&folded[i - 1], &folded[i]) == 0) {
-            err = refuse_entry(
-                walk, TALLY_E_INVALID, folded[i],
-                "another path differs from this one only in letter case; rename one of them");
-        }
-    }
-    free(folded);
-    return err;
+    qsort(files, count, sizeof *files, compare_folded);
+    for (size_t i = 1; i < count; i++)
+        if (compare_folded(&files[i - 1], &files[i]) == 0) return files[i].path;
+    qsort(files, count, sizeof *files, compare_files);
+    return NULL;
 }
 
 /* Leaf data: "tally/file/v1" || 0x00 || u32 path size || path || u64 size || SHA-256 of the
@@ -366,27 +344,28 @@ static enum tally_err hash_files(const struct walk *walk, int root,
 
 static enum tally_err read_all(struct walk *walk, int root, struct tally_manifest *manifest)
 {
-    enum tally_err err = list_add(&walk->directories, "");
+    walk->ignored = arena_list(walk->arena, 0, sizeof *walk->ignored);
+    enum tally_err err =
+        walk->ignored == NULL ? TALLY_E_NO_MEMORY : read_directory(walk, root, "");
 
-    for (size_t next = 0; err == TALLY_OK && next < walk->directories.count; next++)
-        err = read_directory(walk, root, walk->directories.items[next]);
+    for (size_t next = 0; err == TALLY_OK && next < walk->directories_count; next++)
+        err = read_directory(walk, root, walk->directories[next]);
     if (err != TALLY_OK) return err;
     if (walk->files_count == 0)
         return fail(walk->diag, TALLY_E_NOT_FOUND, "%s: the folder contains no files%s",
                     walk->directory,
-                    walk->ignored.count == 0
+                    walk->ignored_count == 0
                         ? ""
                         : " other than ignored ones, such as caches and version control data");
-    qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
-    err = check_collisions(walk);
-    if (err != TALLY_OK) return err;
-    const char **ignored = arena_zalloc(walk->arena, walk->ignored.count, sizeof *ignored);
+    const char *twin = sort_files(walk->files, walk->files_count);
 
-    if (ignored == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < walk->ignored.count; i++) ignored[i] = walk->ignored.items[i];
-    qsort(ignored, walk->ignored.count, sizeof *ignored, text_compare);
-    manifest->ignored = ignored;
-    manifest->ignored_count = walk->ignored.count;
+    if (twin != NULL)
+        return refuse_entry(
+            walk, TALLY_E_INVALID, twin,
+            "another path differs from this one only in letter case; rename one of them");
+    qsort(walk->ignored, walk->ignored_count, sizeof *walk->ignored, text_compare);
+    manifest->ignored = walk->ignored;
+    manifest->ignored_count = walk->ignored_count;
     return hash_files(walk, root, manifest);
 }
 
@@ -410,8 +389,6 @@ static enum tally_err read_folder(struct walk *walk, struct tally_manifest *ret_
     if (err == TALLY_OK) err = read_all(walk, root, &manifest);
     close(root);
     free(walk->files);
-    free(walk->directories.items);
-    free(walk->ignored.items);
     if (err != TALLY_OK) {
         arena_close(walk->arena);
         return err;
@@ -548,13 +525,6 @@ static enum tally_err refuse_listed(const char *path, const char *why, struct ta
     return fail(diag, TALLY_E_INVALID, "the path '%.120s' is invalid: %s", path, why);
 }
 
-static int compare_folded_files(const void *a, const void *b)
-{
-    const struct tally_manifest_file *x = a, *y = b;
-
-    return compare_folded_paths(&x->path, &y->path);
-}
-
 enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
                                 struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
@@ -575,12 +545,10 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
     if (manifest.files_count == 0)
         return fail(diag, TALLY_E_INVALID,
                     "the list contains no files other than ignored ones");
-    qsort(files, manifest.files_count, sizeof *files, compare_folded_files);
-    for (size_t i = 1; i < manifest.files_count; i++)
-        if (compare_folded_files(&files[i - 1], &files[i]) == 0)
-            return refuse_listed(files[i].path,
-                                 "it is listed twice, perhaps in another letter case", diag);
-    qsort(files, manifest.files_count, sizeof *files, compare_files);
+    const char *twin = sort_files(files, manifest.files_count);
+
+    if (twin != NULL)
+        return refuse_listed(twin, "it is listed twice, perhaps in another letter case", diag);
     for (size_t i = 0; i < manifest.files_count; i++)
         if (any_folder(files[i].path, is_file, &manifest))
             return refuse_listed(files[i].path, "one of its folders is listed as a file", diag);

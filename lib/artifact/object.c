@@ -229,37 +229,26 @@ enum object_choice object_choice(const struct object *object, const char *name)
     return member->kind == JSON_KIND_TRUE ? OBJECT_YES : OBJECT_NO;
 }
 
-/* Read a list of strings and return their number. Returns 0 if any item is not a string of 1 to
- * LIMIT_TEXT_SIZE bytes. If `texts` is NULL, the strings are only counted. */
-static uint32_t read_list(struct bytes list, struct arena *arena, const char **texts)
-{
-    struct json_scan scan = object_scan(list);
-    struct json_item item;
-    uint32_t count = 0;
-
-    (void)json_scan_next(&scan, &item);
-    while (json_scan_next(&scan, &item) == JSON_KIND_STRING) {
-        const char *text = texts == NULL ? "x" : object_string(item.text, arena);
-
-        if (text == NULL || text[0] == '\0' || strlen(text) > LIMIT_TEXT_SIZE) return 0;
-        if (texts != NULL) texts[count] = text;
-        count++;
-    }
-    return item.kind == JSON_KIND_END ? count : 0;
-}
-
-/* The set is empty if the member is not a list, or if read_list() rejects an item. */
+/* The set is empty unless the member is a list of strings of 1 to LIMIT_TEXT_SIZE bytes. */
 struct object_set object_set(const struct object *object, const char *name)
 {
     struct member *member = object_find(object, name);
-    const char **texts;
-    uint32_t count, unique = 0;
+    const char **texts = NULL;
+    uint32_t count = 0, unique = 0;
+    struct json_item item;
 
     if (member == NULL || member->kind != JSON_KIND_ARRAY) return (struct object_set){0};
-    count = read_list(member->text, object->arena, NULL);
-    texts = arena_zalloc(object->arena, count, sizeof *texts);
-    if (count == 0 || texts == NULL || read_list(member->text, object->arena, texts) == 0)
-        return (struct object_set){0};
+    struct json_scan scan = object_scan(member->text);
+
+    (void)json_scan_next(&scan, &item);
+    while (json_scan_next(&scan, &item) == JSON_KIND_STRING) {
+        const char *text = object_string(item.text, object->arena);
+
+        if (text == NULL || text[0] == '\0' || strlen(text) > LIMIT_TEXT_SIZE ||
+            ARENA_APPEND(object->arena, texts, count, text) != TALLY_OK)
+            break;
+    }
+    if (count == 0 || item.kind != JSON_KIND_END) return (struct object_set){0};
     qsort(texts, count, sizeof *texts, text_compare);
     for (uint32_t i = 0; i < count; i++) {
         if (unique == 0 || strcmp(texts[unique - 1], texts[i]) != 0) texts[unique++] = texts[i];

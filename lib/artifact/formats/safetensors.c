@@ -276,30 +276,26 @@ static enum tally_err check_keys(const struct parse *parse)
 
 static enum tally_err take_metadata(struct parse *parse, const struct json_item *member)
 {
-    struct json_scan ahead = parse->scan;
     struct safetensors_view *view = parse->view;
-    struct safetensors_pair *pairs;
+    struct safetensors_pair *pairs = NULL;
     struct json_item item;
-    uint32_t count = 0;
 
     if (parse->has_metadata) return refuse_all(parse, "has __metadata__ twice");
     parse->has_metadata = true;
     if (member->kind != JSON_KIND_OBJECT)
         return refuse_all(parse, "has a __metadata__ that is not an object");
-    while (json_scan_next(&ahead, &item) == JSON_KIND_STRING) count++;
-    if (item.kind == JSON_KIND_BAD) return refuse_all(parse, not_json);
-    if (item.kind != JSON_KIND_END)
-        return refuse_all(parse, "has a value in __metadata__ that is not a string");
-    pairs = arena_zalloc(parse->arena, count, sizeof *pairs);
-    if (pairs == NULL) return TALLY_E_NO_MEMORY;
-    view->metadata = pairs;
     while (json_scan_next(&parse->scan, &item) == JSON_KIND_STRING) {
         const struct safetensors_pair pair = {text_of(parse, item.key),
                                               text_of(parse, item.text)};
 
-        if (pair.key == NULL || pair.value == NULL) return TALLY_E_NO_MEMORY;
+        pairs = arena_grow(parse->arena, pairs, view->metadata_count, sizeof pair);
+        if (pairs == NULL || pair.key == NULL || pair.value == NULL) return TALLY_E_NO_MEMORY;
         pairs[view->metadata_count++] = pair;
     }
+    if (item.kind == JSON_KIND_BAD) return refuse_all(parse, not_json);
+    if (item.kind != JSON_KIND_END)
+        return refuse_all(parse, "has a value in __metadata__ that is not a string");
+    view->metadata = pairs;
     return check_keys(parse);
 }
 

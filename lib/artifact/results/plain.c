@@ -55,17 +55,9 @@ bool plain_whole_number(const char *written, uint64_t *ret_number)
     return true;
 }
 
-static bool is_positive(const char *written)
-{
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
-
-    return number_parse(written, &kind, number) && kind == RESULTS_FINITE && number[0] > '0';
-}
-
 const char *plain_sign(struct reader *reader, const char *name, const char *value)
 {
-    if (reader_word_in(limits, name) && is_positive(value))
+    if (reader_word_in(limits, name) && tool_real(value) > 0)
         return reader_text(reader, "'%s' is set, which limits the number of samples", name);
     if ((reader_word_in("partial dry_run fast_dev_run interrupted aborted incomplete", name) &&
          reader_word_in("true", value)) ||
@@ -494,23 +486,12 @@ static bool has_named_numbers(struct element value)
 {
     struct json_scan scan = json_scan(value.text);
     struct json_item item;
-    uint32_t objects = 0;   /* that are open */
-    uint64_t is_object = 0; /* one bit for each depth */
 
     if (value.kind != JSON_KIND_OBJECT && value.kind != JSON_KIND_ARRAY) return false;
     scan.python = true;
-    while (json_scan_next(&scan, &item) != JSON_KIND_DONE && !scan.bad) {
-        const uint64_t bit = UINT64_C(1) << item.depth % JSON_SCAN_DEPTH;
-
-        if (item.kind == JSON_KIND_NUMBER && objects > 0) return true;
-        if (item.kind == JSON_KIND_OBJECT) {
-            is_object |= bit;
-            objects++;
-        } else if (item.kind == JSON_KIND_END && (is_object & bit) != 0) {
-            is_object &= ~bit;
-            objects--;
-        }
-    }
+    while (json_scan_next(&scan, &item) != JSON_KIND_DONE && !scan.bad)
+        if (item.kind == JSON_KIND_NUMBER && memchr(scan.objects, true, item.depth) != NULL)
+            return true;
     return false;
 }
 
