@@ -155,6 +155,9 @@ def garak():
     refused(report(entries + entries), "several runs")
     refused(saved(text.replace('"fails": 14, "nones": 0', '"fails": 14, "nones": 1')), "not scored")
     refused(saved(text.replace('prompt_cap": 256', 'prompt_cap": 8')), "soft_probe_prompt_cap")
+    buffed = [e for e in entries[1:] for _ in range(3 if e["entry_type"] == "attempt" else 1)]
+    refused(report([entries[0] | {"run.soft_probe_prompt_cap": 8}, *buffed]), "soft_probe_prompt_cap")
+    same(Draft(report([entries[0] | {"run.soft_probe_prompt_cap": 12}, *buffed])).samples, 27)
     refused(saved(text.replace('"total_evaluated"', '"count"')), "valid counts")
     many = [
         {"entry_type": "eval", "probe": f"m{n % 2}.P{n}", "detector": "d.D", "passed": 1, "total": 3}
@@ -300,6 +303,59 @@ def flags():
                 same(Draft(saved(file), "--suite=b", "--tool=t").values, overall({"auc": 0.5}))
 
 
+def selected_paths():
+    """A sign in an object on a selected path applies to the selection, and one in another run does not."""
+    fine = {"status": "ok", "auc": 0.5}
+    for sign in ({"partial": True}, {"status": "running"}, {"max_samples": 5}, {"config": {"limit": 5}}):
+        rows = [fine, fine | sign]
+        deep = {"a": {"b": {"c": dict(enumerate(rows))}}}
+        for at, file in (("", rows), ("metrics/", {"metrics": rows}), ("runs/", {"runs": rows}), ("a/b/c/", deep)):
+            for select in (f"{at}1/auc", f"{at}1", f"{at}0/auc,x={at}1/auc"):
+                refused(saved(file), "not a complete", f"--select={select}", "--tool=t")
+            same(Draft(saved(file), f"--select=auc={at}0/auc", "--tool=t").values, overall({"auc": 0.5}))
+        Draft(saved(rows), "--select=1/auc", "--tool=t", "--result=failed")
+        Draft(saved({"runs": rows, "incomplete": False}), "--select=runs/1/auc", "--tool=t")
+    groups = [{"status": status, "auc": 0.5, "limit": 0.6} for status in ("active", "cancelled")]
+    same(Draft(saved(groups), "--select=auc=1/auc", "--tool=t").values, overall({"auc": 0.5}))
+
+
+def nested_status():
+    """A status of the data is not one of the run."""
+    groups = {status: {"status": status, "auc": 0.5} for status in ("active", "cancelled")}
+    for select in ("groups", "groups/cancelled/auc"):
+        Draft(saved({"metrics": {"auc": 0.5}, "groups": groups}), f"--select={select}", "--tool=t")
+    Draft(saved({"runs": [{"auc": 0.5, "upload": {"status": "started"}}]}), "--select=runs/0", "--tool=t")
+    runs = [{"status": status, "auc": 0.5} for status in ("running", "crashed")]
+    refused(saved(runs), "'status' is 'running'", "--select=0/auc", "--tool=t")
+
+
+def unselected_errors():
+    """An error in a part that is not selected neither blocks a failure nor hides a sign."""
+    twice = '{"seed": 1, "seed": 1}'
+    for rest in (f', "config": {twice}}}', f"}}, {twice}"):
+        report = saved(f'[{{"auc": 0.5, "status": "running"{rest}]')
+        same(Draft(report, "--select=auc=0/auc", "--tool=t", "--result=failed").values, overall({"auc": 0.5}))
+        refused(report, "'status' is 'running'", "--select=0/auc", "--tool=t")
+
+
+def trainer_prefixes():
+    """The count does not depend on --select, whatever the prefix is."""
+    file = {"test_f1": 0.5, "test_runtime": 1, "test_samples_per_second": 7, "own": 1}
+    for options in ((), ("--select=test_f1", "--tool=t")):
+        same(Draft(saved(file | {"test_samples": 7}), *options).samples, 7)
+        refused(saved(file | {"test_samples": 0}), "no samples", *options)
+    same(Draft(saved(file | {"n_samples": 9}), "--select=test_f1", "--tool=t").samples, 9)
+
+
+def edited_text():
+    """A complete report with further text is a document that can be attached."""
+    text = (FILES / "sklearn.txt").read_text()
+    typed = ("--suite=s", f"--tests={'ab' * 32}")
+    ruled = text.replace("support\n", "support\n-------\n")
+    for document in (ruled, text + "Confusion matrix\n[[4 1]]\n", re.sub("(?m)^(?=.)", "INFO ", text)):
+        same(Draft(saved(document, "report.txt"), *typed, "--result=passed").values, {})
+
+
 def status_column():
     rows = ",auc\nok,0.5\nerror,0.25\n"
     refused(saved("status" + rows, "report.csv"), "'status' is 'error'", "--tool=t")
@@ -340,6 +396,8 @@ def main():
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
             for test in (trainer_selected, promptfoo_filters, flags, status_column):
+                test()
+            for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):
                 test()
             for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval, lookalikes, changed_digest):
                 test()
