@@ -233,6 +233,55 @@ def overdue_rollout_of_a_live_artifact(script: Script) -> None:
     compare_overdue(exported(script))
 
 
+def recipe_after_a_withdrawn_baseline(script: Script) -> None:
+    """The recipe still compares with that version, but people can approve."""
+    script.set_up()
+    delegate(script)
+    script.do("evaluate", A1, JOB, word="measured", test=HOLDOUT, metrics=(Metric("auc", "", "0.9"),))
+    approval = script.approve(A1)
+    script.generator.upgrade(6)
+    train_by_recipe(script, NO_DROP)
+    script.do("withdraw", A1, environment="production", target=approval)
+    assert not script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
+    script.approve(A2)
+
+
+def invented_date_of_a_base(script: Script) -> None:
+    """Anyone can invent a dated name, so such a base is no input of another team's undated fine-tune."""
+    script.set_up()
+    artifact = hosted("openai:ft:gpt-4o:acme:a:x1", "p1")
+    script.do("register", B1, word="full", artifact=artifact, names=("base/b1",))
+    script.approve(B1)
+    script.do("base register", "base/b2", artifact=hosted(GPT))
+    script.do("base status", "base/b2", REVIEWERS, word="revoked")
+    script.expect(Question(artifact.root, "production", hosted=True), "")
+
+
+def version_that_states_a_hosted_root(script: Script) -> None:
+    """A report about that root still concerns the application without files, and not all that run on the base."""
+    script.set_up()
+    bare, other, copy = host(script, A2, ""), host(script, B1, "p1"), "model/a/version/v3"
+    script.do("register", copy, word="adapter", artifact=hosted(GPT)._replace(hosted=""), names=("base/b2",))
+    for version in (A2, B1, copy):
+        script.approve(version)
+    script.do("monitor", "endpoint/web", ("ops",), root=bare.root, other="safety", word="breach")
+    script.expect(other, "")
+    script.expect(bare, "", "monitoring_breach")
+    script.expect(bare._replace(version=copy, hosted=False), "", "monitoring_breach")
+
+
+def derived_from_a_part_of_the_training_data(script: Script) -> None:
+    script.set_up()
+    for name, files in (("part", "xy"), ("whole", "xyz")):
+        artifact = Artifact(name, frozenset([files]), files=frozenset(files))
+        script.do("dataset register", "dataset/" + name, artifact=artifact)
+    script.do("dataset register", "dataset/holdout", artifact=Artifact("holdout"), names=("dataset/part",))
+    script.register(A2, "dataset/whole")
+    script.do("evaluate", A2, word="passed", test=HOLDOUT, tested_on=("dataset/holdout",))
+    script.approve(A2)
+    script.expect(Question(FILES.root, "production"), "", "tested_on_training_data")
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -250,6 +299,10 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), revocation_stops_no_test_data),
     (6, Policy(), predecessor_of_an_approval_without_results),
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
+    (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
+    (6, Policy(), invented_date_of_a_base),
+    (6, Policy(), version_that_states_a_hosted_root),
+    (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
 ]

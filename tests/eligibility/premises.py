@@ -31,14 +31,22 @@ class Premises(Rules):
         self.circumstances: dict[int, Circumstances] = {}  # of each promotion
         self.assumes_production = False
 
+    def allows_promote(self, step: Step) -> bool | None:
+        self.by_recipe = self.level > 5 and bool(step.other)
+        decision = super().allows_promote(step)
+        self.by_recipe = False
+        return decision
+
     def apply(self, step: Step) -> None:
         if self.level > 5 and step.command == "approve":
             self.reviewed[step.id] = self.tier(self.lineage.subjects[step.subject]), self.facts(step)
         if self.level > 5 and step.command == "promote":
             version = self.lineage.subjects[step.subject]
+            self.by_recipe = bool(step.other)
             in_use = self.versions_in_use(version, step.environment)
             self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
         super().apply(step)
+        self.by_recipe = False
 
     # ---- Votes ----
 
@@ -86,11 +94,17 @@ class Premises(Rules):
     def needed_corrections(self, step: Step, version: Subject) -> Iterator[Record]:
         is_production, kinds = self.is_production(step.environment), self.corrections("environment/" + step.environment)
         is_allowed = self.is_allowed_in_staging if is_production else self.is_allowed_in_production
+        licensing = list(self.licence_corrections(version))
         for position, replaced in enumerate([ENVIRONMENTS[step.environment], *(each.step.word for each in kinds)][:-1]):
-            if (replaced == "production") != is_production and not is_allowed(step, version):
+            if (replaced == "production") != is_production and (
+                (licensing and not is_production) or not is_allowed(step, version)
+            ):
                 yield next(filter(self.trusted, reversed(kinds[position:])), kinds[position])
-        if not is_production:
-            return
+        if is_production:
+            yield from licensing
+
+    def licence_corrections(self, version: Subject) -> Iterator[Record]:
+        """Yield the corrections that replaced a licence which production does not accept."""
         lists = {"base": self.policy.base_licences, "dataset": self.policy.data_licences}
         for _, kind, stating in statements(self, version):
             corrections = self.corrections(stating.name) if stating and lists[kind] else []

@@ -12,6 +12,7 @@
 
 #include "artifact/leftovers.h"
 #include "artifact/weights.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
@@ -161,20 +162,28 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     return err;
 }
 
-const char *gate_unchecked_file(const struct tally_gate_files *files)
+enum tally_err gate_require_covered(const struct tally_gate_files *files,
+                                    struct tally_diag *diag)
 {
-    const struct tally_manifest *manifest = files->manifest;
+    char file[DISK_PATH_MAX];
 
-    if (manifest == NULL || files->copied) return NULL;
-    for (size_t i = 0; i < manifest->ignored_count; i++)
-        if (leftover_runs(manifest->ignored[i]) || leftover_loads(manifest->ignored[i]))
-            return manifest->ignored[i];
-    return NULL;
+    if (files->manifest == NULL || files->copied) return TALLY_OK;
+    for (size_t i = 0; i < files->manifest->ignored_count; i++)
+        if (leftover_is_used(files->directory, files->manifest->ignored[i], file))
+            return fail(diag, TALLY_E_WARNING,
+                        "%.70s/%.70s is not part of the artifact, but a loader may use it; "
+                        "remove it, or load a copy of the checked files",
+                        files->directory, file);
+    return TALLY_OK;
 }
 
 /* ---- the state of a call --------------------------------------------------------------- */
 
 enum { ARTIFACT, BASE, FOLDERS };
+
+/* For each attempt, the folders whose digests are asked as weights_follow() gives them. */
+static const bool follows[][FOLDERS] = {
+    {true, true}, {false, true}, {true, false}, {false, false}};
 
 /* The state of a call in progress. */
 struct checking {
@@ -183,7 +192,7 @@ struct checking {
     struct tally_question question;
     struct tally_hash weights[TALLY_QUESTION_WEIGHTS_MAX]; /* those of `question` */
     const struct tally_question *given;                    /* the caller's question */
-    unsigned unfollowed; /* a bit for each folder whose digests are asked as they were read */
+    size_t attempt;                                        /* a row of `follows` */
     struct gate_folder folders[FOLDERS];
     struct gate_result *result; /* the last answer, or NULL */
 };
@@ -245,7 +254,7 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
 
     struct weight_digests weights = checking->folders[folder].weights;
 
-    if ((checking->unfollowed & 1u << folder) == 0) {
+    if (follows[checking->attempt][folder]) {
         weights = weights_follow(&weights);
         for (uint32_t i = 0; i < weights.count; i++)
             if (count_digest(listed, &weights.digests[i]) == 0) unlisted = true;
@@ -334,7 +343,7 @@ static enum tally_err ask_with_fewer(struct checking *checking, enum tally_err d
  * gate then starts again without them: for either folder, and last for both. */
 static bool may_unfollow(const struct checking *checking, enum tally_err err)
 {
-    if (checking->unfollowed == (1u << FOLDERS) - 1 ||
+    if (checking->attempt + 1 == COUNT(follows) ||
         checking->question.weights_count == checking->given->weights_count)
         return false;
     if (!checking->source.has_nodes) return err == TALLY_E_LEVEL;
@@ -349,7 +358,7 @@ static enum tally_err ask_with_digests(struct checking *checking, struct tally_d
     enum tally_err err = decide(checking, &checking->gate, &checking->question, &why);
 
     if (may_unfollow(checking, err)) {
-        checking->unfollowed++;
+        checking->attempt++;
         reset_digests(checking);
         err = decide(checking, &checking->gate, &checking->question, &why);
     }
@@ -368,7 +377,7 @@ static int folders_read(const struct checking *checking)
 }
 
 /* Each round reads a folder, adds digests or is the last. A folder is read, and its digests
- * are added, twice at most for each value of `unfollowed`. Reading can take minutes, so the yes
+ * are added, twice at most in each attempt. Reading can take minutes, so the yes
  * before it is not used. */
 static enum tally_err ask_until_complete(struct checking *checking, struct tally_diag *diag)
 {
@@ -465,7 +474,6 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
                                    const char *subject)
 {
-    const char *file = gate_unchecked_file(folder->files);
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
@@ -478,12 +486,7 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
                        folder->invented);
         err = add_warning(result, "wrong_weight_digests", text.text);
     }
-    if (err != TALLY_OK || file == NULL) return err;
-    tally_diag_set(
-        &text,
-        "%.70s/%.70s is not part of the artifact, but a loader may use it; remove it, "
-        "or load a copy of the checked files",
-        folder->files->directory, file);
+    if (err != TALLY_OK || gate_require_covered(folder->files, &text) == TALLY_OK) return err;
     return add_warning(result, "unchecked_file", text.text);
 }
 

@@ -786,19 +786,14 @@ static enum tally_err add_concern(struct search *search, const struct provenance
                               .item = item,
                               .reason = adverse_reason(&concerns->provenance, item, finding),
                               .binding = is_binding(search, item, &finding->authority)};
-    struct concern *items;
     bool ended = false;
     enum tally_err err = has_ended(search, &concern, &ended);
 
     if (err == TALLY_OK && !ended) err = compare_behaviour(search, &concern);
     inquiry_note(search->inquiry, finding->index);
     if (err != TALLY_OK || ended) return err;
-    items = arena_grow(search->inquiry->entries->arena, concerns->items, concerns->count,
-                       sizeof *items);
-    if (items == NULL) return TALLY_E_NO_MEMORY;
-    items[concerns->count++] = concern;
-    concerns->items = items;
-    return TALLY_OK;
+    return ARENA_APPEND(search->inquiry->entries->arena, concerns->items, concerns->count,
+                        concern);
 }
 
 /* A finding is stored under each key of its subject. Was it under an earlier key of this item?
@@ -863,13 +858,10 @@ enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_s
 {
     struct search search = {.inquiry = inquiry, .concerns = ret_concerns};
     const struct provenance *provenance = &ret_concerns->provenance;
-    struct registration registration;
-    enum tally_err err = registration_get(inquiry->entries, data_set, &registration);
 
     *ret_concerns = (struct concerns){.count = 0};
-    if (err == TALLY_OK)
-        err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
-                              &registration, NULL, &ret_concerns->provenance);
+    enum tally_err err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
+                                         NULL, NULL, &ret_concerns->provenance);
     search.version = provenance->items;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         if (provenance->items[i].what == ITEM_DATA)

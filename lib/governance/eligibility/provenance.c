@@ -66,8 +66,6 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
                                    .registration = *registration,
                                    .listed_count = registration->keys.count};
     const struct hashes *keys = &item.registration.keys;
-    struct provenance_item *items =
-        arena_grow(arena, provenance->items, provenance->count, sizeof *items);
     enum tally_err err = add_found_keys(walk, &item.registration.keys);
 
     if (err == TALLY_OK) err = add_overlaps(arena, &item.registration);
@@ -75,7 +73,7 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
     if (err == TALLY_OK && is_hosted_version(walk, registration))
         err = hashes_add(arena, &item.registration.keys, &registration->root);
     item.contents = arena_zalloc(arena, keys->count, sizeof *item.contents);
-    if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
+    if (item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
     item.is_source_only = is_from_data(walk);
@@ -85,9 +83,8 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
         err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
     if (err == TALLY_OK && registration->is_application && registration->hosted != NULL)
         legacy_hosted_drop_claims(&item);
-    items[provenance->count++] = item;
-    provenance->items = items;
-    return err;
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(arena, provenance->items, provenance->count, item);
 }
 
 static enum tally_err add_input(struct walk *walk, const char *subject)
@@ -105,6 +102,15 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
     }
     err = registration_get(walk->entries, subject, &registration);
     return err == TALLY_OK ? add_item(walk, subject, &registration) : err;
+}
+
+static enum tally_err add_inputs(struct walk *walk, const struct names *subjects)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < subjects->count && err == TALLY_OK; i++)
+        err = add_input(walk, subjects->items[i]);
+    return err;
 }
 
 /* Does a claim about the weights of an item give an input with a link this strong? */
@@ -128,10 +134,7 @@ static enum tally_err add_origin(struct walk *walk, const struct provenance_item
     enum tally_err err = registration_get(walk->entries, content->first, &first);
 
     if (err != TALLY_OK || first.index > base->registration.index) return err;
-    if (first.kind != 0) return add_input(walk, content->first);
-    for (uint32_t i = 0; i < first.inputs.count && err == TALLY_OK; i++)
-        err = add_input(walk, first.inputs.items[i]);
-    return err;
+    return first.kind != 0 ? add_input(walk, content->first) : add_inputs(walk, &first.inputs);
 }
 
 /* Add the bases that have a hosted version's identifier or the one that it was tuned from,
@@ -156,9 +159,7 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
             err = hosted_base_get(walk->entries, &keys[i], text_bytes(PLACE_REGISTERED), &base);
         if (err == TALLY_OK && base != NULL) err = add_input(walk, base);
     }
-    for (uint32_t i = 0; i < version->located_on.count && err == TALLY_OK; i++)
-        err = add_input(walk, version->located_on.items[i]);
-    return err;
+    return err == TALLY_OK ? add_inputs(walk, &version->located_on) : err;
 }
 
 static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
@@ -167,11 +168,9 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     const struct provenance_item item = walk->provenance->items[position];
     const bool itself = position == 0 || (item.what == ITEM_VERSION && item.carries_subject);
     bool is_location = false; /* the bases that others state for it are former ones */
-    enum tally_err err = TALLY_OK;
 
     walk->user = &item;
-    for (uint32_t i = 0; i < item.registration.inputs.count && err == TALLY_OK; i++)
-        err = add_input(walk, item.registration.inputs.items[i]);
+    enum tally_err err = add_inputs(walk, &item.registration.inputs);
     if (err == TALLY_OK && is_hosted_version(walk, &item.registration)) {
         const struct identifier id = identifier_of(&item.registration);
 
@@ -228,16 +227,21 @@ enum tally_err provenance_read(const struct entries *entries, uint32_t level,
                                const struct found_keys *found,
                                struct provenance *ret_provenance)
 {
-    struct walk walk = {
-        .entries = entries, .level = level, .provenance = ret_provenance, .found = found};
+    struct walk walk = {.entries = entries,
+                        .level = level,
+                        .provenance = ret_provenance,
+                        .found = found,
+                        .count_max = 1};
     enum tally_err err;
 
     *ret_provenance = (struct provenance){.count = 0};
-    err = add_item(&walk, subject, registration);
+    err = registration == NULL ? add_input(&walk, subject)
+                               : add_item(&walk, subject, registration);
     /* Declared inputs are never cut off: leaving one out could give a wrong yes. */
     if (err == TALLY_OK) err = add_all(&walk, LINK_DECLARED, INT32_MAX);
     ret_provenance->declared_count = ret_provenance->count;
-    if (err == TALLY_OK && registration->is_application) mark_carriers(&walk);
+    if (err == TALLY_OK && ret_provenance->items[0].registration.is_application)
+        mark_carriers(&walk);
     if (err == TALLY_OK) err = add_all(&walk, LINK_BY_MAKER, PROVENANCE_BY_MAKER_MAX);
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
 }

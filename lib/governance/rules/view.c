@@ -125,11 +125,8 @@ static enum tally_err add_baselines(struct view_maker *maker, const char *versio
 
         err = read_result(maker, &list, count - 1 - i, &result, &stored);
         if (err != TALLY_OK || result.metrics.count == 0) continue;
-        *baselines =
-            arena_grow(entries->arena, *baselines, view->baselines_count, sizeof result);
-        if (*baselines == NULL) return TALLY_E_NO_MEMORY;
         result.in_use = in_use;
-        (*baselines)[view->baselines_count++] = result;
+        err = ARENA_APPEND(entries->arena, *baselines, view->baselines_count, result);
     }
     view->baselines = *baselines;
     return err;
@@ -172,8 +169,10 @@ static enum tally_err gather_baselines(struct view_maker *maker)
         if (err != TALLY_OK || view->version_in_use == NULL) return err;
         return add_baselines(maker, view->version_in_use, 0, &baselines);
     }
+    /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
     err = in_use_find_all(maker->entries, view->subject, environment,
-                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, &versions);
+                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1,
+                          for_premises && view->by_recipe, &versions);
     if (err != TALLY_OK || versions.count == 0) return err;
     view->version_in_use = versions.items[0];
     if (view->results_count == 0) return TALLY_OK;

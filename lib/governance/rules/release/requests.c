@@ -78,12 +78,15 @@ enum tally_err twins_approved(const struct entries *entries, const char *version
 
     *ret_twins = (struct names){.count = 0};
     while (err == TALLY_OK) {
+        struct stage stage = {.approved = false};
         bool twin = false;
 
         err = in_use_next(entries, IN_USE_APPROVED, version, environment, &other);
         if (err != TALLY_OK || other[0] == '\0') break;
         err = is_twin(entries, &registration, other, &twin);
-        if (twin) err = names_add(entries->arena, ret_twins, other);
+        if (twin) err = stage_get(entries, other, environment, &stage);
+        if (err == TALLY_OK && stage.approved)
+            err = names_add(entries->arena, ret_twins, other);
     }
     return err;
 }
@@ -145,13 +148,10 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
 {
     const struct policy_person *person = &maker->to->persons[position];
     struct principal *principal = &maker->to->person;
-    bool found = false, known = false;
     uint64_t roles = 0;
-    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+    enum tally_err err = compromise_principal_get(maker->entries, &maker->facts->compromises,
+                                                  person->id, principal);
 
-    if (err == TALLY_OK)
-        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
-                                         &known);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &principal->roles[i];
         uint64_t since = 0;
@@ -161,7 +161,7 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
         if (since <= approval->index) roles |= role_bit(maker->policy, role);
     }
     roles &= person->roles; /* drop the roles that have expired */
-    *ret_roles = found && principal->reinstated_index <= approval->index ? roles : 0;
+    *ret_roles = principal->reinstated_index <= approval->index ? roles : 0;
     return err;
 }
 
