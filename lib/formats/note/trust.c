@@ -404,7 +404,8 @@ static bool word_is(struct bytes name, const char *text)
     return bytes_equal(name, text_bytes(text));
 }
 
-/* Users write the two restrictions themselves, so those count with any spacing. */
+/* Users write the two restrictions themselves, so those count with any spacing. With unusual
+ * spacing they must have exactly their values, because other text is an ordinary comment. */
 bool trust_generated_line(struct bytes line)
 {
     line = trust_unindent(line);
@@ -414,11 +415,16 @@ bool trust_generated_line(struct bytes line)
     if (!bytes_skip(&line, text_bytes("#")) || !word_is(trust_take_word(&line), "tally"))
         return false;
     const struct bytes word = trust_take_word(&line), value = trust_take_word(&line);
+    const bool expires = word_is(word, "expires"), checkpoint = word_is(word, "checkpoint");
+    uint64_t number = 0;
 
-    if (word_is(word, "expires") || word_is(word, "checkpoint"))
-        return value.size > 0 && value.data[0] >= '0' && value.data[0] <= '9';
-    return exact &&
-           (word_is(word, "ledger") || word_is(word, "config") || word_is(word, "root"));
+    if (!expires && !checkpoint)
+        return exact &&
+               (word_is(word, "ledger") || word_is(word, "config") || word_is(word, "root"));
+    if (!decimal_parse((const char *)value.data, value.size, INT64_MAX, &number)) return false;
+    if (expires ? number == 0 : trust_take_word(&line).size != 44) return false; /* base64 */
+    line = trust_unindent(line);
+    return line.size == 0 || line.data[0] == '#';
 }
 
 uint8_t trust_find_name(const struct trust *trust, struct bytes name)

@@ -126,6 +126,8 @@ START_TEST(restrictions_have_any_spacing)
     snprintf(start, sizeof start, "#%stally%s", gaps[_i / 3], gaps[_i % 3]);
     snprintf(text, sizeof text,
              "%sexpires 19\n%scheckpoint\t17 " ROOT "\n#  tally expires soon\n"
+             "#  tally expires 30 days after a rotation\n#tally checkpoint 7 failed\n"
+             "#tally expires 2030-01-01\n#tally expires 0\n"
              "#  tally root rotate\n#  tally show 7\nlog $L1\nquorum none\n",
              start, start);
     trust_text_parse(text, &trust);

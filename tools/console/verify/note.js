@@ -78,8 +78,17 @@ function define(trust, name, member, place) {
 // A requirement, or a comment that was probably meant to be one. The same test as trust_requirement_line() in trust.c.
 const REQUIREMENT = /^[ \t]*(?!# tally-(former|recovery|tls) )#.*(tally-require|verified-answers)/is;
 
+// An expiry or a checkpoint with any spacing. The same test as in trust_generated_line() in trust.c.
+function isRestriction([, tally, word, value = '', ...rest]) {
+  const number = tally === 'tally' ? decimal(value) : null;
+  if (number === null) return false;
+  const complete = word === 'expires' ? number > 0n : word === 'checkpoint' && rest.shift()?.length === 44;
+  return complete && (rest.length === 0 || rest[0].startsWith('#'));
+}
+
 async function readLine(trust, line, place) {
   const words = line.split(/[ \t]+/).filter((word) => word !== '');
+  if (words[0] === '#tally') words.splice(0, 1, '#', 'tally');
   const end = words.findIndex((word, i) => i >= 2 && word.startsWith('#') && !trust.members.has(word));
   if (words.length === 0) return;
   if (words[0].startsWith('#')) {
@@ -88,7 +97,9 @@ async function readLine(trust, line, place) {
         malformed(`${place}: unknown requirement; expected '# tally-require verified-answers'`);
       trust.needsProofs = true;
     }
-    if (/^[ \t]*# tally /.test(line) && words.length > 2) readComment(trust, words, place);
+    const isDirective = /^[ \t]*# tally /.test(line) || (words[0] === '#' && isRestriction(words));
+    if (end >= 0) words.length = end;
+    if (isDirective && words.length > 2) readComment(trust, words, place);
     return;
   }
   if (end >= 0) words.length = end;

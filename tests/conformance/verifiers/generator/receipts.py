@@ -161,6 +161,13 @@ def checkpoints() -> Iterator[Case]:
         trust=f"# tally checkpoint 7 {paper.b64(paper.tree_root(Log(7).hashes()))}\n{case.trust}",
     )
 
+    yield case.but(
+        "receipt-split-view-spacing",
+        "split-view",
+        "The line with the other root has unusual spacing.",
+        trust=f"#  tally\tcheckpoint 7 {paper.b64(paper.tree_root(Log(7).hashes()))}\n{case.trust}",
+    )
+
     expiring = case.but(
         "receipt-trust-expires",
         "allowed",
@@ -173,6 +180,18 @@ def checkpoints() -> Iterator[Case]:
         "trust-expired",
         "The trust file expired in June 2025.",
         trust="# tally expires 1750000000\n" + case.trust,
+    )
+    yield expiring.but(
+        "receipt-trust-expired-spacing",
+        "trust-expired",
+        "The line with the expiry has unusual spacing, and ends with a comment.",
+        trust="#tally\texpires  1750000000 # June\n" + case.trust,
+    )
+    yield case.but(
+        "receipt-trust-prose",
+        "allowed",
+        "Comments begin like restrictions with unusual spacing, but have no valid values.",
+        trust="#  tally expires 30 days after a rotation\n#tally checkpoint 7 failed\n" + case.trust,
     )
     yield case.but(
         "receipt-trust-unknown-restriction",
