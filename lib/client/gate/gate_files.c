@@ -407,6 +407,17 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
 
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
+/* Turns the ledger's yes into a no. Its proof is dropped, because it still verifies as a yes. */
+static void overrule(struct gate_result *result, enum tally_err no, const char *reason,
+                     const char *unverified)
+{
+    result->answer.check.answer = no;
+    result->answer.reason = reason;
+    result->answer.valid_until_ms = 0;
+    result->public.proof = (struct tally_bytes){0};
+    gate_result_doubt(result, no, unverified);
+}
+
 /* Versions with one key share their results, so a false key may have borrowed the passes. */
 static enum tally_err judge_behaviour(struct gate_result *result,
                                       const struct gate_folder *folder)
@@ -428,10 +439,7 @@ static enum tally_err judge_behaviour(struct gate_result *result,
                    "artifact's results",
                    answer->check.version);
     answer->check.why = arena_strdup(result->arena, text.text);
-    answer->check.answer = TALLY_E_NOT_APPROVED;
-    answer->reason = "wrong_behaviour";
-    answer->valid_until_ms = 0;
-    gate_result_doubt(result, TALLY_E_NOT_APPROVED, from_files);
+    overrule(result, TALLY_E_NOT_APPROVED, "wrong_behaviour", from_files);
     return answer->check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -442,10 +450,8 @@ static void judge_hosted(struct gate_result *result, const struct tally_hash *di
 
     if (!gate_is_yes(result) || hosted_is_answered(digests, answer->hosted)) return;
     answer->check.why = "the approved version was not registered as this hosted model";
-    answer->check.answer = TALLY_E_NOT_APPROVED;
-    answer->reason = "not_approved";
-    answer->valid_until_ms = 0;
-    gate_result_doubt(result, TALLY_E_NOT_APPROVED, "the node's yes was for another artifact");
+    overrule(result, TALLY_E_NOT_APPROVED, "not_approved",
+             "the node's yes was for another artifact");
 }
 
 /* ---- a strict check -------------------------------------------------------------------- */
@@ -462,12 +468,9 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
     for (size_t i = 0; i < answer->warnings_count; i++) warnings[i] = answer->warnings[i];
     warnings[answer->warnings_count++] = (struct tally_warning){.type = type, .text = kept};
     answer->warnings = warnings;
-    answer->reason = "warning";
-    answer->valid_until_ms = 0;
-    answer->check.answer = TALLY_E_WARNING;
     answer->check.why = "the artifact is approved, but its files fail a strict check";
     answer->check.warning = warnings[0].text;
-    gate_result_doubt(result, TALLY_E_WARNING, from_files);
+    overrule(result, TALLY_E_WARNING, "warning", from_files);
     return TALLY_OK;
 }
 

@@ -85,7 +85,8 @@ struct tally_gate_result {
     /* Why the answer is not verified, or "". */
     const char *unverified;
     /* What the proof shows, or NULL if none was verified. An unverified answer can have one
-     * that covers only a part of the question. */
+     * that covers only a part of the question. If the gate refuses the files of an approved
+     * artifact, this is still the ledger's yes, and `proof` is empty. */
     const struct tally_status *status;
     /* The status proof, or empty. Without `status` it has not been verified. Unless the
      * question sets `check.proof` or the gate has a cache, that of a yes can be for an earlier

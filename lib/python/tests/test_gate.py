@@ -170,6 +170,7 @@ def false_behaviour_copy(people, model, parent):  # noqa: F811
 def test_a_false_behaviour_digest_is_refused(people, ledger, tmp_path):  # noqa: F811
     folder = false_behaviour_copy(people, "borrower", tmp_path)
     for strict in (False, True):
-        assert ledger.check(folder, strict=strict, **PRODUCTION).reason == "wrong_behaviour"
+        answer = ledger.check(folder, strict=strict, proof=True, **PRODUCTION)
+        assert (answer.reason, answer.proof) == ("wrong_behaviour", b"")
     with pytest.raises(errors.NotApprovedError, match="another behaviour digest"):
         ledger.watch(folder, **PRODUCTION)

@@ -19,7 +19,6 @@
 #include "client/build/register/folder.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/gate.h"
-#include "client/gate/result.h"
 #include "command/everyday/question.h"
 #include "log/cluster.h"
 #include "status/answer.h"
@@ -185,19 +184,10 @@ static enum tally_err ask_with_retries(struct check *check)
 
 /* ---- the answer ---- */
 
-/* Did the gate turn the ledger's yes into a no? The result then has the proof of that yes. */
-static bool is_overruled(const struct tally_gate_result *result)
-{
-    const enum tally_err defect = ((const struct gate_result *)result)->defect;
-
-    return defect == TALLY_E_NOT_APPROVED || defect == TALLY_E_WARNING;
-}
-
 static enum tally_err write_proof(struct cli *cli, const struct tally_gate_result *result)
 {
     const char *path = cli_text(cli, "out");
-    const struct tally_bytes proof =
-        is_overruled(result) ? (struct tally_bytes){0} : result->proof;
+    const struct tally_bytes proof = result->proof;
     struct tally_diag diag = {""};
 
     if (path == NULL) return TALLY_OK;
