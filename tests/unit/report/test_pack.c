@@ -384,13 +384,14 @@ static bool has_record(uint64_t index)
 }
 
 /* Returns the index of the last report. */
-static uint64_t monitor(uint8_t artifact, const char *outcome, uint32_t count)
+static uint64_t monitor(const char *endpoint, uint8_t artifact, const char *outcome,
+                        uint32_t count)
 {
     const struct tally_hash root = fixture_hash(artifact);
     char payload[512];
     const struct fixture_spec spec = {.type = EVENT_MONITORING_REPORTED,
                                       .who = FIXTURE_EVERYONE,
-                                      .subject = "endpoint/e",
+                                      .subject = endpoint,
                                       .payload = payload};
     struct bytes events[PACK_RECORDS_MAX / 5];
 
@@ -412,10 +413,13 @@ START_TEST(monitoring_reports)
     const bool many = _i == 2;
 
     setup_level(LEVEL_STATUS_PROOFS);
-    const uint64_t breach = monitor(1, "BREACH", 1), oldest = monitor(1, "WITHIN", 1);
+    const uint64_t breach = monitor("endpoint/e", 1, "BREACH", 1),
+                   oldest = monitor("endpoint/e", 1, "WITHIN", 1);
 
-    for (int i = 0; many && i < 5; i++) (void)monitor(1, "WITHIN", PACK_RECORDS_MAX / 5);
-    const uint64_t newest = monitor(1, "WITHIN", 1), other = monitor(2, "WITHIN", 1);
+    for (int i = 0; many && i < 5; i++)
+        (void)monitor("endpoint/e", 1, "WITHIN", PACK_RECORDS_MAX / 5);
+    const uint64_t newest = monitor("endpoint/e", 1, "WITHIN", 1),
+                   other = monitor("endpoint/e", 2, "WITHIN", 1);
 
     export_log();
     make(_i == 1 ? VERSION " --state=mirror" : VERSION);
@@ -423,6 +427,36 @@ START_TEST(monitoring_reports)
     ck_assert(has_record(oldest) != many);
     ck_assert((strstr(cli_run_err, "the pack omits") != NULL) == many);
     ck_assert_ptr_nonnull(strstr(page(), "monitoring results for"));
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
+    teardown();
+}
+END_TEST
+
+/* The reports alone fit into the pack, but not with the registrations of their endpoints. */
+START_TEST(reports_of_many_endpoints)
+{
+    enum { ENDPOINTS = 200 };
+    char name[32];
+
+    setup_level(LEVEL_STATUS_PROOFS);
+    for (int i = 0; i < ENDPOINTS; i++) {
+        snprintf(name, sizeof name, "endpoint/e%d", i);
+        const struct fixture_spec spec = {.type = EVENT_ENDPOINT_REGISTERED,
+                                          .who = FIXTURE_EVERYONE,
+                                          .subject = name,
+                                          .parent = "production"};
+        const struct bytes event = fixture_event(&run.run.fixture, &spec);
+        const struct bytes batch = fixture_batch(&run.run.fixture, FIXTURE_EVERYONE, &event, 1);
+
+        ledger_run_batches(&run.run, &batch, 1, false);
+        (void)monitor(name, 1, "WITHIN", PACK_RECORDS_MAX / ENDPOINTS - 1);
+    }
+    const uint64_t breach = monitor("endpoint/e", 1, "BREACH", 1);
+
+    export_log();
+    make(VERSION);
+    ck_assert_msg(strstr(cli_run_err, "the pack omits 4800") != NULL, "%s", cli_run_err);
+    ck_assert(has_record(breach));
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     teardown();
 }
@@ -508,6 +542,7 @@ static Suite *make_suite(void)
     tcase_add_test(own, old_level);
     tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
+    tcase_add_test(own, reports_of_many_endpoints);
     tcase_add_loop_test(own, monitoring_reports, 0, 3);
     tcase_add_loop_test(own, too_many_notes, 0, 2);
     tcase_add_test(own, signed_together);

@@ -25,7 +25,6 @@ struct pack_work {
     uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
     uint32_t count;
     uint64_t certain;          /* records so far that a version's pack is certain to contain */
-    MAP_OF(bool) chosen;       /* their numbers */
     MAP_OF(uint64_t) subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */

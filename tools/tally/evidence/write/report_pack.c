@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -128,6 +129,22 @@ static void pack_needs(struct report *report, struct needs *needs)
 
 /* ---- the selection ----------------------------------------------------------------------- */
 
+/* The state of a record. Waiting records are chosen in this order, so that the pack's own subject stays complete if possible. */
+enum note {
+    NOTE_NONE,
+    NOTE_OWN,
+    NOTE_OTHER,
+    NOTE_BREACH,
+    NOTE_REPORT,
+    NOTE_OMITTED,
+    NOTE_CHOSEN
+};
+
+static uint64_t log_size(const struct pack_work *work)
+{
+    return work->report->checkpoint->checkpoint.size;
+}
+
 static enum tally_err work_open(struct report *report)
 {
     struct pack_work *work = calloc(1, sizeof *work);
@@ -136,6 +153,8 @@ static enum tally_err work_open(struct report *report)
     report->work = work;
     if (work == NULL) return TALLY_E_NO_MEMORY;
     work->report = report;
+    work->notes = calloc(log_size(work), 1);
+    if (work->notes == NULL) return TALLY_E_NO_MEMORY;
     work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
     work->environments = json_array();
     work->changes = json_array();
@@ -168,10 +187,8 @@ static void pack_close(struct report *report)
 
 static bool pack_is_chosen(const struct pack_work *work, uint64_t index)
 {
-    char number[24];
-
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    return MAP_GET(&work->chosen, number) != NULL;
+    ASSERT(index < log_size(work));
+    return work->notes[index] == NOTE_CHOSEN;
 }
 
 static enum tally_err refuse_size(struct report *report)
@@ -184,17 +201,14 @@ static enum tally_err refuse_size(struct report *report)
                                         : "list the records with 'tally report bundle'");
 }
 
-/* Adds a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+/* Adds a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE. */
 static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
 {
-    char number[24];
-
     if (pack_is_chosen(work, index)) return TALLY_OK;
     if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
     work->records[work->count++] = index;
-    return MAP_PUT(work->report->arena, &work->chosen, number) != NULL ? TALLY_OK
-                                                                       : TALLY_E_NO_MEMORY;
+    work->notes[index] = NOTE_CHOSEN;
+    return TALLY_OK;
 }
 
 /* ---- the notes --------------------------------------------------------------------------- */
@@ -207,24 +221,15 @@ static enum tally_err pack_choose(struct pack_work *work, uint64_t index)
  * A version's monitoring reports are treated like notes, because their number has no limit.
  * Those on which an answer depends are selected with that answer. */
 
-/* Notes on the pack's own subject come first, so that it stays complete if possible. */
-enum note { NOTE_NONE, NOTE_OWN, NOTE_OTHER, NOTE_BREACH, NOTE_REPORT, NOTE_DECIDED };
 enum {
     NEWEST_MAX = 100, /* notes to keep of those that do not fit */
     RESERVE = 64,     /* records for the keys and policies of the notes */
 };
 
-static uint64_t log_size(const struct pack_work *work)
-{
-    return work->report->checkpoint->checkpoint.size;
-}
-
-/* Like pack_choose(), but the record waits for pack_choose_notes(). */
+/* Like pack_choose(), but the record waits for choose_class(). */
 static enum tally_err pack_defer(struct pack_work *work, uint64_t index, enum note class)
 {
-    if (index >= log_size(work)) return pack_choose(work, index);
-    if (work->notes == NULL) work->notes = calloc(log_size(work), 1);
-    if (work->notes == NULL) return TALLY_E_NO_MEMORY;
+    ASSERT(index < log_size(work));
     if (work->notes[index] == NOTE_NONE) work->notes[index] = (uint8_t)class;
     return TALLY_OK;
 }
@@ -238,37 +243,29 @@ static enum tally_err pack_offer(struct pack_work *work, const struct replay_ite
     return pack_defer(work, item->record.index, own ? NOTE_OWN : NOTE_OTHER);
 }
 
+static uint64_t count_waiting(const struct pack_work *work, enum note first, enum note last)
+{
+    uint64_t count = 0;
+
+    for (uint64_t i = 0; i < log_size(work); i++)
+        count += work->notes[i] >= first && work->notes[i] <= last;
+    return count;
+}
+
+/* Adds the waiting records of a class or, if they do not fit, the newest of them. */
 static enum tally_err choose_class(struct pack_work *work, enum note class)
 {
     const uint32_t left = PACK_RECORDS_MAX - work->count;
     enum tally_err err = TALLY_OK;
-    uint64_t waiting = 0;
-
-    for (uint64_t i = 0; i < log_size(work); i++) {
-        if (work->notes[i] == class && pack_is_chosen(work, i)) work->notes[i] = NOTE_DECIDED;
-        waiting += work->notes[i] == class;
-    }
+    uint64_t waiting = count_waiting(work, class, class);
     const uint64_t newest = left / 2 < NEWEST_MAX ? left / 2 : NEWEST_MAX;
     const uint64_t kept = waiting + RESERVE <= left ? waiting : newest;
 
     for (uint64_t i = 0; waiting > 0 && err == TALLY_OK; i++) {
         if (work->notes[i] != class) continue;
-        work->notes[i] = NOTE_DECIDED;
-        if (waiting-- <= kept)
-            err = pack_choose(work, i);
-        else
-            work->notes_omitted++;
+        work->notes[i] = NOTE_OMITTED;
+        if (waiting-- <= kept) err = pack_choose(work, i);
     }
-    return err;
-}
-
-/* Add the waiting notes or, if they do not fit, the newest of them. Errors: as pack_choose. */
-static enum tally_err pack_choose_notes(struct pack_work *work)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (enum note each = NOTE_OWN; work->notes != NULL && each < NOTE_DECIDED; each++)
-        if (err == TALLY_OK) err = choose_class(work, each);
     return err;
 }
 
@@ -722,13 +719,48 @@ static enum tally_err prove_complete(struct pack_work *work)
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
+/* Adds what supports the records from position `first` on, and the classes up to `last`. */
+static enum tally_err choose_closure(struct pack_work *work, uint32_t first, enum note last)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = first; err == TALLY_OK; i++) {
+        if (i == work->count) err = choose_versions_in_use(work);
+        for (enum note each = NOTE_OWN; err == TALLY_OK && i == work->count && each <= last;
+             each++)
+            err = choose_class(work, each);
+        if (err != TALLY_OK || i == work->count) break;
+        err = report_continues(work->report);
+        if (err == TALLY_OK) err = choose_supporting(work, work->records[i]);
+    }
+    if (err == TALLY_OK) work->notes_omitted = count_waiting(work, NOTE_OWN, NOTE_OMITTED);
+    return err;
+}
+
+/* Monitoring reports never prevent a pack: a class is dropped if its supporting records do not fit. They stay marked as chosen, so this must be the last step of the selection. */
+static enum tally_err choose_reports(struct pack_work *work)
+{
+    uint32_t fitting = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (enum note each = NOTE_BREACH; err == TALLY_OK && each <= NOTE_REPORT; each++) {
+        fitting = work->count;
+        err = choose_closure(work, fitting, each);
+    }
+    if (err != TALLY_E_TOO_LARGE) return err;
+    work->count = fitting;
+    work->report->refusal.text[0] = '\0';
+    return TALLY_OK;
+}
+
 static enum tally_err pack_state(struct report *report)
 {
     struct pack_work *work = report->work;
     enum tally_err err =
         report->subject != NULL ? report_bundle_each(report, choose_member) : TALLY_OK;
 
-    if (err == TALLY_OK && work->count == 0 && work->notes == NULL) {
+    if (err == TALLY_OK && work->count == 0 &&
+        count_waiting(work, NOTE_OWN, NOTE_REPORT) == 0) {
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
 
         if (!known) return TALLY_OK; /* the command reports this */
@@ -741,14 +773,9 @@ static enum tally_err pack_state(struct report *report)
         err = pack_choose(work, work->policies[i]);
     /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)MAP_PUT(report->arena, &work->subjects, pack_subject_of(report));
-    for (uint32_t i = 0; err == TALLY_OK; i++) {
-        if (i == work->count) err = choose_versions_in_use(work);
-        if (err == TALLY_OK && i == work->count) err = pack_choose_notes(work);
-        if (err != TALLY_OK || i == work->count) break;
-        err = report_continues(report);
-        if (err == TALLY_OK) err = choose_supporting(work, work->records[i]);
-    }
+    if (err == TALLY_OK) err = choose_closure(work, 0, NOTE_OTHER);
     if (err == TALLY_OK) err = prove_complete(work);
+    if (err == TALLY_OK) err = choose_reports(work);
     if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
     return err;
 }
