@@ -18,11 +18,11 @@
 
 /* ---- the certificate's files ---- */
 
-const char *credentials_variable(const char *name, char ret_value[PATH_MAX])
+const char *credentials_variable(const char *name, char *ret_value, size_t size)
 {
     const char *value = getenv(name);
 
-    (void)snprintf(ret_value, PATH_MAX, "%s", value == NULL ? "" : value);
+    (void)snprintf(ret_value, size, "%s", value == NULL ? "" : value);
     text_cut_end(ret_value);
     text_unquote(ret_value);
     return ret_value[0] == '\0' ? NULL : ret_value;
@@ -33,9 +33,10 @@ enum tally_err credentials_take(const struct tally_certificate *given,
 {
     char cert[PATH_MAX], key[PATH_MAX];
     const struct tally_certificate files =
-        given != NULL ? *given
-                      : (struct tally_certificate){credentials_variable("TALLY_CERT", cert),
-                                                   credentials_variable("TALLY_CERT_KEY", key)};
+        given != NULL
+            ? *given
+            : (struct tally_certificate){credentials_variable("TALLY_CERT", cert, PATH_MAX),
+                                         credentials_variable("TALLY_CERT_KEY", key, PATH_MAX)};
 
     *ret_credentials = (struct credentials){0};
     if (files.cert_file == NULL && files.key_file == NULL) return TALLY_OK;
@@ -142,8 +143,9 @@ bool tally_expiry_warning(const struct tally_certificate *certificate, const voi
                           size_t trust_size, struct tally_diag *ret_warning)
 {
     char variable[PATH_MAX];
-    const char *path = certificate != NULL ? certificate->cert_file
-                                           : credentials_variable("TALLY_CERT", variable);
+    const char *path = certificate != NULL
+                           ? certificate->cert_file
+                           : credentials_variable("TALLY_CERT", variable, PATH_MAX);
     const struct expiry reader = expiry_notice_read(EXPIRY_READER, path);
     const struct expiry file =
         trust == NULL ? (struct expiry){0} : of_trust(bytes_of(trust, trust_size));

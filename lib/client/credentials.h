@@ -18,7 +18,7 @@ struct credentials {
 };
 
 /* Reads an environment variable as `tally` does. Returns NULL if it is unset or empty. */
-const char *credentials_variable(const char *name, char ret_value[PATH_MAX]);
+const char *credentials_variable(const char *name, char *ret_value, size_t size);
 /* Copies `given`, or $TALLY_CERT and $TALLY_CERT_KEY if it is NULL. The files are not read.
  * Call credentials_free() even after an error. Errors: TALLY_E_INVALID (a key without a
  * certificate), TALLY_E_NO_MEMORY. */

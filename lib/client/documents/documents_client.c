@@ -18,6 +18,7 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/credentials.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/signer.h"
@@ -42,18 +43,6 @@ struct documents_server {
     bool given_up;     /* every further request repeats the client's failure */
     bool out_of_scope; /* of the latest download */
 };
-
-/* Copies a variable without the quotes and spaces that a file of variables can leave. Returns
- * NULL if it is empty. */
-static const char *variable(const char *name, char *to, size_t size)
-{
-    const char *value = getenv(name);
-
-    (void)snprintf(to, size, "%s", value == NULL ? "" : value);
-    text_cut_end(to);
-    text_unquote(to);
-    return to[0] == '\0' ? NULL : to;
-}
 
 /* ---- choosing the store ---------------------------------------------------------------- */
 
@@ -158,10 +147,10 @@ static enum tally_err choose_store(struct documents_client *client, const char *
 
     *ret_store = (struct documents){.configured = true};
     if (ledger_id != NULL) ledger.id = *ledger_id;
-    enum tally_err err =
-        read_trust(client->trust_file != NULL ? client->trust_file
-                                              : variable("TALLY_TRUST", path, sizeof path),
-                   &ledger, diag);
+    enum tally_err err = read_trust(
+        client->trust_file != NULL ? client->trust_file
+                                   : credentials_variable("TALLY_TRUST", path, sizeof path),
+        &ledger, diag);
     if (err == TALLY_E_NOT_FOUND) err = read_trust(client->ca_file, &ledger, diag);
     if (location != NULL) return open_server(client, location, false, &ledger, ret_store, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
@@ -328,7 +317,8 @@ bool credential_verify(const char *text, struct credential *ret_credential)
 static enum tally_err find_token(const struct documents_server *server,
                                  char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
 {
-    if (server->from_trust || variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
+    if (server->from_trust ||
+        credentials_variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
         return http_token_read("TALLY_TOKEN_FILE", &server->url, !server->from_trust, ret_token,
                                diag);
     if (ret_token[strspn(ret_token, HTTP_ALPHANUMERIC "-._~+/=")] == '\0') return TALLY_OK;
@@ -360,8 +350,9 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
     const struct documents_client *client = server->client;
     struct user_key key = {0};
     char named[DISK_PATH_MAX];
-    const char *path = client->key_file != NULL ? client->key_file
-                                                : variable("TALLY_KEY", named, sizeof named);
+    const char *path = client->key_file != NULL
+                           ? client->key_file
+                           : credentials_variable("TALLY_KEY", named, sizeof named);
     enum tally_err err = sign_init();
 
     if (err != TALLY_OK) return err;

@@ -6,9 +6,8 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
-#include "formats/event/event.h"
+#include "client/read/history.h"
 #include "formats/receipt/trust_file.h"
-#include "formats/record/record.h"
 #include "log/cluster.h"
 #include "output/out.h"
 
@@ -159,26 +158,17 @@ struct json_t *publication_json(const struct publication_margin *margin)
 enum tally_err publication_stolen_keys(struct tally_client *client, uint32_t *ret_stolen_keys,
                                        struct tally_diag *diag)
 {
-    const struct tally_log_query query = {.to = 1, .limit = 1};
-    const struct tally_log_result *result = NULL;
+    const struct tally_log_query query = {.to = 1};
+    struct history first = {0};
     struct arena *arena = NULL;
-    struct record record;
-    struct event event;
-    enum tally_err err = cluster_calls->log(client, &query, &result, diag);
+    enum tally_err err = arena_open(0, &arena);
 
-    if (err != TALLY_OK) return err;
-    err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = history_query(cluster_of(client), &query, arena, &first, diag);
     if (err == TALLY_OK &&
-        (result->records_count != 1 ||
-         record_decode(bytes_of(result->records[0].data, result->records[0].size), arena,
-                       &record, NULL) != TALLY_OK ||
-         record.kind != RECORD_EVENT ||
-         event_decode(record.event.event, arena, &event, NULL) != TALLY_OK ||
-         event.type != EVENT_LEDGER_GENESIS))
+        (first.count != 1 || first.events->event.type != EVENT_LEDGER_GENESIS))
         err = fail(diag, TALLY_E_MALFORMED,
                    "the node's first record is not a genesis; try another node");
-    if (err == TALLY_OK) *ret_stolen_keys = event.genesis.stolen_keys;
+    if (err == TALLY_OK) *ret_stolen_keys = first.events->event.genesis.stolen_keys;
     arena_close(arena);
-    cluster_calls->free_result(result);
     return err;
 }

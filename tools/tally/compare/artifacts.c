@@ -169,3 +169,24 @@ struct json_t *compare_tensors(const struct content_tensors *from,
     json_decref(new);
     return tensors;
 }
+
+const char *compare_merge(const json_t *merge, struct arena *arena)
+{
+    const json_t *sources = json_object_get(merge, "sources");
+    const char *text = "";
+
+    for (size_t i = 0; i < json_array_size(sources) && text != NULL; i++) {
+        const json_t *source = json_array_get(sources, i),
+                     *weight = json_object_get(source, "weight");
+        const struct decimal value = {out_number_in(weight, "value"),
+                                      (int32_t)out_number_in(weight, "exponent")};
+        char number[METRIC_NUMBER_SIZE];
+
+        text = arena_printf(arena, "%s %s%s%s,", text, out_text_in(source, "version"),
+                            weight == NULL ? "" : " x ",
+                            weight == NULL ? "" : metric_number_print(value, number));
+    }
+    return text == NULL ? NULL
+                        : arena_printf(arena, "%s of%s recipe %s", out_text_in(merge, "method"),
+                                       text, out_text_in(merge, "recipe_digest"));
+}

@@ -3,7 +3,7 @@
  *
  * THE RESULTS ARE FROZEN. The page of an evidence pack quotes them and is verified byte for
  * byte, so a different result for the same input breaks stored packs. Nothing here has any
- * wording. If the live diff needs another result, give it a function of its own in diff/.
+ * sentences. If the live diff needs another result, give it a function of its own in diff/.
  *
  * Each text is valid UTF-8 without a NUL. The caller releases a result with json_decref(), and
  * a function returns NULL without memory. "?" marks a member that may be absent. Thread-safe.
@@ -109,6 +109,8 @@ bool compare_same_weights(const struct event *a, const struct event *b);
 /* Do two registrations show that their artifacts have weights or data in common? NULL has
  * none. */
 bool compare_overlap(const struct event *a, const struct event *b);
+/* Returns the form in which merges are compared: "linear of VERSION x 0.5, ..., recipe HEX". */
+const char *compare_merge(const struct json_t *merge, struct arena *arena);
 /* Returns {from_count, to_count, other_values, changes: [{name, change, from?: {dtype, shape},
  * to?: {dtype, shape}}]}, or NULL if a file has two tensors of one name. `other_values` counts
  * the tensors that differ in their values alone, which are not listed. */

@@ -339,13 +339,10 @@ enum tally_err diff_choose_store(struct tally_client *client, struct documents_c
                                  const char *place, struct documents *space,
                                  const struct documents **ret_store, struct tally_diag *diag)
 {
-    const struct tally_status_result *status = NULL;
     struct tally_hash ledger_id;
-    enum tally_err err = cluster_calls->status(client, &status, diag);
+    enum tally_err err = cluster_ledger_id(cluster_of(client), &ledger_id, diag);
 
     if (err != TALLY_OK) return err;
-    memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
-    cluster_calls->free_result(status);
     err = documents_choose(remote, place, &ledger_id, space, diag);
     *ret_store = err == TALLY_OK ? space : NULL;
     return space->configured ? err : TALLY_OK;

@@ -248,28 +248,6 @@ static enum tally_err read_started(struct records records, struct run *run)
     return err;
 }
 
-/* "linear of model/m/version/1 x 0.5, ..., recipe 1a2b..." */
-static json_t *merge_text(const json_t *merge, struct arena *arena)
-{
-    const json_t *sources = json_object_get(merge, "sources");
-    const char *text = "";
-
-    for (size_t i = 0; i < json_array_size(sources) && text != NULL; i++) {
-        const json_t *source = json_array_get(sources, i),
-                     *weight = json_object_get(source, "weight");
-        const struct decimal value = {out_number_in(weight, "value"),
-                                      (int32_t)out_number_in(weight, "exponent")};
-        char number[METRIC_NUMBER_SIZE];
-
-        text = arena_printf(arena, "%s %s%s%s,", text, out_text_in(source, "version"),
-                            weight == NULL ? "" : " x ",
-                            weight == NULL ? "" : metric_number_print(value, number));
-    }
-    return text == NULL ? NULL
-                        : json_sprintf("%s of%s recipe %s", out_text_in(merge, "method"), text,
-                                       out_text_in(merge, "recipe_digest"));
-}
-
 static enum tally_err read_run(struct records records, const json_t *dossier, struct run *run)
 {
     struct history_event registered;
@@ -283,7 +261,8 @@ static enum tally_err read_run(struct records records, const json_t *dossier, st
     json_t *payload = event_json_payload(&registered.event, records.arena);
 
     if (json_object_get(payload, "merge") != NULL)
-        run->merge = merge_text(json_object_get(payload, "merge"), records.arena);
+        run->merge =
+            json_string(compare_merge(json_object_get(payload, "merge"), records.arena));
     json_decref(payload);
     err = records_of_run(records, &registered.event, &run->history);
     return err == TALLY_OK ? read_started(records, run) : err;

@@ -17,7 +17,7 @@ static struct expiry find(const struct expiring *expiring, enum expiry_kind kind
     if (path != NULL)
         (void)snprintf(ret_name, PATH_MAX, "%s", path);
     else if (kind == EXPIRY_READER && expiring->reads_nodes)
-        path = credentials_variable("TALLY_CERT", ret_name);
+        path = credentials_variable("TALLY_CERT", ret_name, PATH_MAX);
     return expiry_notice_read(kind, path);
 }
 

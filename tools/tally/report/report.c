@@ -341,16 +341,6 @@ struct report_policy {
     struct policy policy;
 };
 
-/* Stores the owner of a key. A key never has a second owner. */
-static enum tally_err learn_key(void *keys, const char *whose, struct bytes key)
-{
-    struct tally_hash key_id;
-
-    pubkey_id(key, &key_id);
-    out_put(keys, OUT_HEX(key_id.bytes), json_string(whose));
-    return TALLY_OK;
-}
-
 static enum tally_err learn_policy(struct report *report, uint64_t index, uint64_t version,
                                    struct bytes policy)
 {
@@ -382,7 +372,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
     if (event->type == EVENT_POLICY_PUBLISHED)
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
-    if (err == TALLY_OK) err = mirror_each_key(event, learn_key, report->keys);
+    if (err == TALLY_OK) err = mirror_each_key(event, mirror_put_owner, report->keys);
     return err == TALLY_OK ? recoveries_learn(report->recoveries, event) : err;
 }
 

@@ -494,16 +494,13 @@ void submit_close(struct submit *submit)
 
 enum tally_err submit_ledger(struct submit *submit)
 {
-    const struct tally_status_result *status = NULL;
     struct tally_diag diag = {""};
 
     if (submit->has_ledger_id) return TALLY_OK;
-    const enum tally_err err = cluster_calls->status(submit->client, &status, &diag);
-    if (err != TALLY_OK) return cluster_fail(submit->output, err, &diag);
-    memcpy(submit->ledger_id.bytes, status->ledger_id, TALLY_HASH_BYTES);
-    submit->has_ledger_id = true;
-    cluster_calls->free_result(status);
-    return TALLY_OK;
+    const enum tally_err err =
+        cluster_ledger_id(cluster_of(submit->client), &submit->ledger_id, &diag);
+    submit->has_ledger_id = err == TALLY_OK;
+    return err == TALLY_OK ? err : cluster_fail(submit->output, err, &diag);
 }
 
 /* ---- the event ---- */

@@ -97,7 +97,7 @@ static enum tally_err read_list(const struct search *search, const struct event 
         return err;
     }
     if (search->run->context->remote != NULL) return TALLY_E_NOT_FOUND;
-    const char *receipts = credentials_variable("TALLY_RECEIPTS", folder);
+    const char *receipts = credentials_variable("TALLY_RECEIPTS", folder, PATH_MAX);
 
     (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
                    receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));

@@ -305,11 +305,8 @@ static enum tally_err add_listed(void *context, const struct document_id *id)
 {
     struct inventory *listed = context;
 
-    listed->entries =
-        arena_grow(listed->arena, listed->entries, listed->count, sizeof *listed->entries);
-    if (listed->entries == NULL) return TALLY_E_NO_MEMORY;
-    listed->entries[listed->count++] = (struct inventory_entry){.id = *id};
-    return TALLY_OK;
+    return ARENA_APPEND(listed->arena, listed->entries, listed->count,
+                        (struct inventory_entry){.id = *id});
 }
 
 /* Copies all that `from` has after a purge. Only there can the erased documents still show

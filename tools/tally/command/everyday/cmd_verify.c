@@ -175,15 +175,9 @@ static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
 
 enum { DIFFERENCES_MAX = 20 };
 
-struct difference {
-    const char *what, *path;
-};
-
-/* Merges the two lists, which are sorted by path. Returns the number of differences, and stores
- * the first DIFFERENCES_MAX of them in `found`. */
-static size_t find_differences(const struct tally_manifest_file *recorded, size_t count,
-                               const struct tally_manifest *manifest,
-                               struct difference found[DIFFERENCES_MAX])
+/* Merges the two lists, which are sorted by path, and prints the first differences. */
+static void list_differences(struct output *output, const struct tally_manifest_file *recorded,
+                             size_t count, const struct tally_manifest *manifest)
 {
     size_t differences = 0, i = 0, j = 0;
 
@@ -192,23 +186,22 @@ static size_t find_differences(const struct tally_manifest_file *recorded, size_
         const int order = i == count                   ? 1
                           : j == manifest->files_count ? -1
                                                        : strcmp(then->path, now->path);
-        struct difference one = {order < 0 ? "is missing"
-                                           : "is not part of the recorded artifact",
-                                 order < 0 ? then->path : now->path};
+        const char *what = order < 0 ? "is missing" : "is not part of the recorded artifact";
 
         i += order <= 0 ? 1 : 0;
         j += order >= 0 ? 1 : 0;
         if (order == 0) {
             if (memcmp(then->digest.bytes, now->digest.bytes, TALLY_HASH_BYTES) == 0) continue;
-            one.what = now->size < then->size ? "is shorter than the recorded file"
-                       : now->size > then->size
-                           ? "is longer than the recorded file"
-                           : "has different content from the recorded file";
+            what = now->size < then->size   ? "is shorter than the recorded file"
+                   : now->size > then->size ? "is longer than the recorded file"
+                                            : "has different content from the recorded file";
         }
-        if (differences < DIFFERENCES_MAX) found[differences] = one;
-        differences++;
+        if (differences++ < DIFFERENCES_MAX)
+            output_note(output, "%.400s %s", order < 0 ? then->path : now->path, what);
     }
-    return differences;
+    if (differences > DIFFERENCES_MAX)
+        output_note(output, "and %zu more file%s", differences - DIFFERENCES_MAX,
+                    differences == DIFFERENCES_MAX + 1 ? "" : "s");
 }
 
 /* Prints a note for each of the first 20 files that differ between `manifest` and `recorded`,
@@ -219,7 +212,6 @@ static void note_differences(struct output *output, const char *receipt,
                              const struct tally_manifest *manifest)
 {
     const struct tally_manifest_file *files = NULL;
-    struct difference found[DIFFERENCES_MAX];
     struct tally_diag diag = {""};
     struct arena *arena = NULL;
     char path[DISK_PATH_MAX];
@@ -230,13 +222,7 @@ static void note_differences(struct output *output, const char *receipt,
     if (err == TALLY_OK)
         err = file_list_read(path, recorded->files_root.bytes, arena, &files, &count, &diag);
     if (err == TALLY_OK) {
-        const size_t differences = find_differences(files, count, manifest, found);
-
-        for (size_t i = 0; i < differences && i < DIFFERENCES_MAX; i++)
-            output_note(output, "%.400s %s", found[i].path, found[i].what);
-        if (differences > DIFFERENCES_MAX)
-            output_note(output, "and %zu more file%s", differences - DIFFERENCES_MAX,
-                        differences == DIFFERENCES_MAX + 1 ? "" : "s");
+        list_differences(output, files, count, manifest);
     } else {
         output_note(
             output,

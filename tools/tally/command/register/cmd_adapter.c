@@ -13,6 +13,7 @@
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/folder.h"
 #include "crypto/hash.h"
+#include "formats/event/metric.h"
 #include "output/out.h"
 #include "output/output.h"
 
@@ -162,31 +163,7 @@ const struct cli_command command_adapter_root = {
  * It describes a broken file too, and only then fails. The text abbreviates long lists, and
  * --json has them whole. */
 
-enum { SHOWN_MAX = 24, LIST_SIZE = 2048, DECIMAL_SIZE = 64 };
-
-/* Formats a decimal as "0.05" or "32", or as "5e-40" if the exponent is large. */
-static const char *decimal_text(const struct object_number *decimal, char to[DECIMAL_SIZE])
-{
-    char digits[24];
-    const char *sign = decimal->value < 0 ? "-" : "";
-    const int behind = decimal->exponent < 0 ? -decimal->exponent : 0;
-    const uint64_t magnitude =
-        decimal->value < 0 ? 0 - (uint64_t)decimal->value : (uint64_t)decimal->value;
-    const int count = snprintf(digits, sizeof digits, "%llu", (unsigned long long)magnitude);
-
-    if (decimal->exponent > 0 || behind > 18) {
-        (void)snprintf(to, DECIMAL_SIZE, "%s%se%d", sign, digits, (int)decimal->exponent);
-    } else if (behind == 0) {
-        (void)snprintf(to, DECIMAL_SIZE, "%s%s", sign, digits);
-    } else if (behind >= count) {
-        (void)snprintf(to, DECIMAL_SIZE, "%s0.%.*s%s", sign, behind - count,
-                       "000000000000000000", digits);
-    } else {
-        (void)snprintf(to, DECIMAL_SIZE, "%s%.*s.%s", sign, count - behind, digits,
-                       digits + count - behind);
-    }
-    return to;
-}
+enum { SHOWN_MAX = 24, LIST_SIZE = 2048 };
 
 static void print_nonempty(struct output *output, const char *label, const char *text)
 {
@@ -196,9 +173,10 @@ static void print_nonempty(struct output *output, const char *label, const char 
 static void print_decimal(struct output *output, const char *label,
                           const struct object_number *decimal)
 {
-    char buffer[DECIMAL_SIZE];
+    const struct decimal number = {decimal->value, decimal->exponent};
+    char buffer[METRIC_NUMBER_SIZE];
 
-    if (decimal->found) out_line(output, label, "%s", decimal_text(decimal, buffer));
+    if (decimal->found) out_line(output, label, "%s", metric_number_print(number, buffer));
 }
 
 static void print_set(struct output *output, const char *label, const struct object_set *set)

@@ -17,9 +17,9 @@
 #include "base/text/text.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
-#include "crypto/pubkey.h"
 #include "evidence/page/html.h"
 #include "governance/rule_table/rules.h"
+#include "log/mirror/mirror.h"
 #include "output/out.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
@@ -85,36 +85,6 @@ static enum tally_err learn_policy(struct page *page, struct page_event *to)
     return policy_decode(encoded, page->arena, policy, NULL);
 }
 
-static void learn_key(struct page *page, const char *owner, struct bytes key)
-{
-    struct tally_hash id;
-
-    pubkey_id(key, &id);
-    out_put(page->keys, OUT_HEX(id.bytes), json_string(owner));
-}
-
-static void learn_keys(struct page *page, const struct event *event)
-{
-    const struct event_genesis *genesis = &event->genesis;
-
-    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
-        learn_key(page, event->subject, event->key_enrolled.public_key);
-    for (uint32_t i = 0;
-         event->type == EVENT_ROOT_ROTATED && i < event->root_rotated.keys_count; i++)
-        learn_key(page, "root", bytes_of(event->root_rotated.keys[i], EVENT_KEY_BYTES));
-    if (event->type != EVENT_LEDGER_GENESIS) return;
-    for (uint32_t i = 0; i < genesis->root_keys_count; i++)
-        learn_key(page, "root", bytes_of(genesis->root_keys[i], EVENT_KEY_BYTES));
-    for (uint32_t i = 0; i < genesis->principals_count; i++) {
-        const struct event_principal *principal = &genesis->principals[i];
-        char owner[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(owner, sizeof owner, "principal/%s", principal->id);
-        for (uint32_t k = 0; k < principal->keys_count; k++)
-            learn_key(page, owner, bytes_of(principal->public_keys[k], EVENT_KEY_BYTES));
-    }
-}
-
 /* Indexes the hashes by which other records refer to this one. */
 static void learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
@@ -130,7 +100,7 @@ static void learn_hashes(struct page *page, uint32_t position, const struct repl
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
         out_put(page->compromised, OUT_HEX(event->key_revoked.key_id.bytes),
                 json_integer(position));
-    learn_keys(page, event);
+    (void)!mirror_each_key(event, mirror_put_owner, page->keys);
 }
 
 static enum tally_err learn_record(struct page *page, uint32_t position)

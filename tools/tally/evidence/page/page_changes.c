@@ -243,25 +243,10 @@ static const char *allocated(struct page *page, const char *text)
 static const char *merge_of(struct page *page, const struct event *version)
 {
     json_t *payload = event_json_payload(version, page->scratch);
-    const json_t *merge = json_object_get(payload, "merge"),
-                 *sources = json_object_get(merge, "sources");
-    const char *text = "";
+    const json_t *merge = json_object_get(payload, "merge");
+    const char *text =
+        merge == NULL ? NULL : allocated(page, compare_merge(merge, page->scratch));
 
-    JSON_EACH (sources, source) {
-        const json_t *weight = json_object_get(source, "weight");
-        const struct decimal value = {out_number_in(weight, "value"),
-                                      (int32_t)out_number_in(weight, "exponent")};
-        char number[METRIC_NUMBER_SIZE];
-
-        text = allocated(
-            page, arena_printf(page->scratch, "%s %s%s%s,", text,
-                               out_text_in(source, "version"), weight == NULL ? "" : " x ",
-                               weight == NULL ? "" : metric_number_print(value, number)));
-    }
-    text = merge == NULL ? NULL
-                         : allocated(page, arena_printf(page->scratch, "%s of%s recipe %s",
-                                                        out_text_in(merge, "method"), text,
-                                                        out_text_in(merge, "recipe_digest")));
     json_decref(payload);
     return text;
 }

@@ -1,5 +1,6 @@
 #include "log/mirror/terms.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "base/alloc.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_inputs.h"
+#include "output/out.h"
 
 enum {
     ROW_MATCHES = 64,
@@ -69,6 +71,15 @@ static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
         err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
     return err;
+}
+
+enum tally_err mirror_put_owner(void *context, const char *owner, struct bytes key)
+{
+    struct tally_hash id;
+
+    pubkey_id(key, &id);
+    out_put(context, OUT_HEX(id.bytes), json_string(owner));
+    return TALLY_OK;
 }
 
 enum tally_err mirror_each_key(const struct event *event, mirror_key_fn *visit, void *context)
