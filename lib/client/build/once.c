@@ -126,7 +126,7 @@ static enum tally_err check_retracted(struct workflow_run *run)
                             "record %llu has the same result, but it no longer counts; if you "
                             "ran the test again, omit --once",
                             (unsigned long long)run->repeated->index);
-    else if (result->why[0] != '\0')
+    else if (strstr(result->why, "as a failed evaluation") != NULL) /* not a mere warning */
         run->repeated = NULL;
     run->cluster.calls->free_result(result);
     return err;

@@ -99,6 +99,23 @@ START_TEST(a_retracted_pass_is_not_restored)
 }
 END_TEST
 
+/* The dry run has a remark about this pass, which does not make it a failure. */
+START_TEST(a_retracted_pass_with_a_reused_report_is_not_restored)
+{
+    evidence_open_at(LEVEL_NEWEST);
+    team_adapter("reused", 77, "");
+    team_register("m/reused", "reused", "");
+    cli_run_write_text("results.json", "{\"auc\": 0.9312457}");
+    team_do("eve", EVALUATE "--version=m/reused --report=results.json");
+    team_do("eve", ONCE "--report=results.json");
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "already recorded for"));
+    team_do("eve", RETRACT "m/1");
+    team_do("eve", ONCE "--report=results.json");
+    cli_must_print("unchanged");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli once");
@@ -107,6 +124,7 @@ int main(void)
     tcase_add_loop_test(all, a_failure_that_was_cleared_is_recorded_again, 0, 2);
     tcase_add_loop_test(all, a_retracted_failure_is_recorded_again, 0, 6);
     tcase_add_loop_test(all, a_retracted_pass_is_not_restored, 0, 3);
+    tcase_add_test(all, a_retracted_pass_with_a_reused_report_is_not_restored);
     tcase_add_test(all, level_4_refuses_a_result_that_another_has_followed);
     tcase_add_loop_test(all, the_promotion_of_a_failed_version_is_denied, 0, 2);
     tcase_add_test(all, the_ledger_decides_after_an_approval_has_expired);
