@@ -186,25 +186,19 @@ static void take_request(const struct catalog *catalog, const struct tally_appro
 /* The list of all requests is ordered by version, so those of a model are consecutive. */
 static enum tally_err read_requests(const struct catalog *catalog)
 {
-    const struct cluster cluster = catalog->cluster;
+    struct pages pages = {catalog->cluster, .diag = catalog->diag};
     char after[2 * LIMIT_SUBJECT_SIZE] = "";
     const struct tally_approvals_query query = {
         .version = catalog->of_version ? catalog->subject : NULL, .after = after};
 
     if (!catalog->of_version)
         (void)snprintf(after, sizeof after, "%s/version/", catalog->subject);
-    do {
-        const struct tally_approvals_result *page = NULL;
-        const enum tally_err err =
-            cluster.calls->approvals(cluster.client, &query, &page, catalog->diag);
-
-        if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < page->approvals_count; i++)
-            take_request(catalog, &page->approvals[i]);
-        (void)snprintf(after, sizeof after, "%s", page->next);
-        cluster.calls->free_result(page);
-    } while (text_is_below(after, catalog->subject));
-    return TALLY_OK;
+    while (pages_approvals(&pages, query)) {
+        for (size_t i = 0; i < pages.approvals->approvals_count; i++)
+            take_request(catalog, &pages.approvals->approvals[i]);
+        if (!text_is_below(pages.next, catalog->subject)) pages.next[0] = '\0';
+    }
+    return pages.err;
 }
 
 enum tally_err catalog_put_answer(json_t *state, const struct tally_answer *answer)
@@ -243,23 +237,12 @@ static enum tally_err take_item(const struct catalog *catalog, const struct tall
 static enum tally_err read_items(const struct catalog *catalog,
                                  struct tally_serving_query query)
 {
-    const struct cluster cluster = catalog->cluster;
-    char after[2 * LIMIT_SUBJECT_SIZE];
-    enum tally_err err = TALLY_OK;
+    struct pages pages = {catalog->cluster, .diag = catalog->diag};
 
-    (void)snprintf(after, sizeof after, "%s", query.after);
-    query.after = after;
-    do {
-        const struct tally_serving_result *page = NULL;
-
-        err = cluster.calls->serving(cluster.client, &query, &page, catalog->diag);
-        if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < page->items_count && err == TALLY_OK; i++)
-            err = take_item(catalog, &page->items[i]);
-        (void)snprintf(after, sizeof after, "%s", page->next);
-        cluster.calls->free_result(page);
-    } while (err == TALLY_OK && after[0] != '\0');
-    return err;
+    while (pages_serving(&pages, query))
+        for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
+            pages.err = take_item(catalog, &pages.serving->items[i]);
+    return pages.err;
 }
 
 /* The list of models needs only the versions that were ever approved. A node of an earlier

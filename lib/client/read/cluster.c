@@ -1,5 +1,6 @@
 #include "client/read/cluster.h"
 
+#include <stdio.h>
 #include <tally/event.h>
 
 #include "base/fail.h"
@@ -107,6 +108,35 @@ enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
     *ret_level = status->feature_level;
     cluster.calls->free_result(status);
     return TALLY_OK;
+}
+
+/* Frees the previous page, if there is one. Returns whether another page is wanted. */
+static bool advance(struct pages *pages, const void *previous, const char **after)
+{
+    if (previous != NULL || *after == NULL) *after = pages->next;
+    if (previous == NULL) return true;
+    pages->cluster.calls->free_result(previous);
+    return pages->err == TALLY_OK && pages->next[0] != '\0';
+}
+
+bool pages_serving(struct pages *pages, struct tally_serving_query query)
+{
+    if (!advance(pages, pages->serving, &query.after)) return false;
+    pages->err = pages->cluster.calls->serving(pages->cluster.client, &query, &pages->serving,
+                                               pages->diag);
+    if (pages->err != TALLY_OK) return false;
+    (void)snprintf(pages->next, sizeof pages->next, "%s", pages->serving->next);
+    return true;
+}
+
+bool pages_approvals(struct pages *pages, struct tally_approvals_query query)
+{
+    if (!advance(pages, pages->approvals, &query.after)) return false;
+    pages->err = pages->cluster.calls->approvals(pages->cluster.client, &query,
+                                                 &pages->approvals, pages->diag);
+    if (pages->err != TALLY_OK) return false;
+    (void)snprintf(pages->next, sizeof pages->next, "%s", pages->approvals->next);
+    return true;
 }
 
 enum tally_err cluster_foresee(struct cluster cluster, struct bytes event, bool with_effects,

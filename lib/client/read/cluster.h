@@ -10,67 +10,35 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
+#include "base/limits.h"
 #include "client/command_context.h"
 #include "client/terms.h"
 
 /* Tests substitute a ledger in memory for these functions. */
 struct cluster_calls {
-    enum tally_err (*open)(const struct tally_client_options *options,
-                           struct tally_client **ret_client, struct tally_diag *diag);
-    void (*close)(struct tally_client *client);
-    enum tally_err (*append)(struct tally_client *client, const uint8_t *batch,
-                             size_t batch_size, enum tally_ack ack,
-                             const struct tally_append_result **ret_result,
-                             struct tally_diag *diag);
-    enum tally_err (*prove)(struct tally_client *client, uint64_t index,
-                            uint32_t cosignatures_min, uint32_t wait_ms,
-                            const struct tally_prove_result **ret_result,
-                            struct tally_diag *diag);
-    enum tally_err (*status)(struct tally_client *client,
-                             const struct tally_status_result **ret_result,
-                             struct tally_diag *diag);
-    enum tally_err (*subject)(struct tally_client *client, const char *subject,
-                              const struct tally_subject_result **ret_result,
-                              struct tally_diag *diag);
-    enum tally_err (*event)(struct tally_client *client, const uint8_t event_hash[32],
-                            const struct tally_get_result **ret_result,
-                            struct tally_diag *diag);
-    enum tally_err (*log)(struct tally_client *client, const struct tally_log_query *query,
-                          const struct tally_log_result **ret_result, struct tally_diag *diag);
-    enum tally_err (*check)(struct tally_client *client, const struct tally_check_query *query,
-                            const struct tally_check_result **ret_result,
-                            struct tally_diag *diag);
-    enum tally_err (*live)(struct tally_client *client, const struct tally_live_query *query,
-                           const struct tally_live_result **ret_result,
-                           struct tally_diag *diag);
-    enum tally_err (*answer)(struct tally_client *client, const struct tally_question *question,
-                             const struct tally_answer **ret_answer, struct tally_diag *diag);
-    enum tally_err (*serving)(struct tally_client *client,
-                              const struct tally_serving_query *query,
-                              const struct tally_serving_result **ret_result,
-                              struct tally_diag *diag);
-    enum tally_err (*approvals)(struct tally_client *client,
-                                const struct tally_approvals_query *query,
-                                const struct tally_approvals_result **ret_result,
-                                struct tally_diag *diag);
-    enum tally_err (*ask)(struct tally_client *client, const uint8_t *event, size_t event_size,
-                          const struct tally_ask_result **ret_result, struct tally_diag *diag);
-    enum tally_err (*effects)(struct tally_client *client, const uint8_t *event,
-                              size_t event_size, const struct tally_ask_result **ret_result,
-                              struct tally_diag *diag);
-    void (*free_result)(const void *result);
+    __typeof__(tally_client_open) *open;
+    __typeof__(tally_client_close) *close;
+    __typeof__(tally_client_append) *append;
+    __typeof__(tally_client_prove) *prove;
+    __typeof__(tally_client_status) *status;
+    __typeof__(tally_client_subject) *subject;
+    __typeof__(tally_client_get_event) *event;
+    __typeof__(tally_client_log) *log;
+    __typeof__(tally_client_check) *check;
+    __typeof__(tally_client_live) *live;
+    __typeof__(client_answer) *answer;
+    __typeof__(tally_client_serving) *serving;
+    __typeof__(tally_client_approvals) *approvals;
+    __typeof__(tally_client_ask) *ask;
+    __typeof__(tally_client_effects) *effects;
+    __typeof__(tally_client_result_free) *free_result;
     /* Those of client/terms.h. A substitute may leave them NULL. */
-    enum tally_err (*answer_proven)(struct tally_client *client,
-                                    const struct tally_question *question,
-                                    struct proof_terms terms,
-                                    const struct tally_answer **ret_answer,
-                                    struct tally_diag *diag);
-    enum tally_err (*validity)(struct tally_client *client, const struct validity_query *query,
-                               const struct validity_page **ret_page, struct tally_diag *diag);
-    struct client_terms (*terms)(const struct tally_client *client);
-    void (*set_terms)(struct tally_client *client, struct client_terms terms);
-    void (*next_node)(struct tally_client *client);
-    struct trust_memo *(*trust_memo)(struct tally_client *client);
+    __typeof__(client_answer_proven) *answer_proven;
+    __typeof__(client_validity) *validity;
+    __typeof__(client_terms) *terms;
+    __typeof__(client_set_terms) *set_terms;
+    __typeof__(client_next_node) *next_node;
+    __typeof__(client_trust_memo) *trust_memo;
 };
 extern const struct cluster_calls cluster_client_calls; /* the real client */
 
@@ -93,6 +61,19 @@ TALLY_NODISCARD enum tally_err cluster_ledger_id(struct cluster cluster,
  * tally_client_status(). */
 TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
                                              struct tally_diag *diag);
+
+/* An iterator over the pages of a list. Each call frees the previous page, so call it until
+ * it returns false. To stop early, set `err` or empty `next`. */
+struct pages {
+    struct cluster cluster;
+    struct tally_diag *diag;
+    enum tally_err err; /* the client's, or the caller's */
+    const struct tally_serving_result *serving;
+    const struct tally_approvals_result *approvals;
+    char next[2 * LIMIT_SUBJECT_SIZE];
+};
+bool pages_serving(struct pages *pages, struct tally_serving_query query);
+bool pages_approvals(struct pages *pages, struct tally_approvals_query query);
 
 /* Perform the dry run of an event that is about to be sent, with or without its effects. A stop
  * waits at most ten seconds for it. Errors: those of tally_client_ask(). */

@@ -475,21 +475,15 @@ static bool is_sibling(const char *subject, const char *version)
 /* Finds the version that most recently became live in the environment. */
 static enum tally_err find_live(struct search *search)
 {
-    const struct cluster cluster = search->records.cluster;
+    struct pages pages = {search->records.cluster, .diag = search->records.diag};
     struct dossier_usage *usage = search->usage;
-    char after[2 * LIMIT_SUBJECT_SIZE] = "";
-    const struct tally_serving_query query = {
-        .environment = search->environment, .after = after, .without_answers = true};
+    const struct tally_serving_query query = {.environment = search->environment,
+                                              .without_answers = true};
     uint64_t newest = 0;
 
-    do {
-        const struct tally_serving_result *result = NULL;
-        const enum tally_err err =
-            cluster.calls->serving(cluster.client, &query, &result, search->records.diag);
-
-        if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < result->items_count; i++) {
-            const struct tally_serving *item = &result->items[i];
+    while (pages_serving(&pages, query)) {
+        for (size_t i = 0; i < pages.serving->items_count; i++) {
+            const struct tally_serving *item = &pages.serving->items[i];
             const bool is_live = item->how == TALLY_SERVING_LIVE;
 
             if (strcmp(item->version, search->version) == 0)
@@ -502,11 +496,9 @@ static enum tally_err find_live(struct search *search)
             usage->active =
                 json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
         }
-        (void)snprintf(after, sizeof after, "%s", result->next);
-        search->size = result->size;
-        cluster.calls->free_result(result);
-    } while (after[0] != '\0');
-    return TALLY_OK;
+        search->size = pages.serving->size;
+    }
+    return pages.err;
 }
 
 enum tally_err dossier_check(struct records records, const struct event *approved,

@@ -438,27 +438,21 @@ static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
 
 static enum tally_err list_all(struct inbox *inbox)
 {
-    char after[2 * LIMIT_SUBJECT_SIZE] = "";
+    struct pages pages = {cluster_of(inbox->client), .diag = inbox->diag};
     const struct tally_approvals_query query = {
         .version = inbox->query->version,
         .person = inbox->me,
-        .after = after,
         .environment = inbox->query->unrequested ? inbox->query->environment : NULL};
-    enum tally_err err = TALLY_OK;
 
-    do {
-        const struct tally_approvals_result *result = NULL;
+    while (pages_approvals(&pages, query)) {
+        const struct tally_approvals_result *result = pages.approvals;
 
-        err = cluster_calls->approvals(inbox->client, &query, &result, inbox->diag);
-        if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < result->approvals_count && err == TALLY_OK; i++)
-            err = add_request(inbox, &result->approvals[i],
-                              result->metrics == NULL ? NULL : &result->metrics[i]);
+        for (size_t i = 0; i < result->approvals_count && pages.err == TALLY_OK; i++)
+            pages.err = add_request(inbox, &result->approvals[i],
+                                    result->metrics == NULL ? NULL : &result->metrics[i]);
         for (size_t i = 0; i < result->duties_count; i++) add_duty(inbox, &result->duties[i]);
-        (void)snprintf(after, sizeof after, "%s", result->next);
-        cluster_calls->free_result(result);
-    } while (err == TALLY_OK && after[0] != '\0');
-    return err;
+    }
+    return pages.err;
 }
 
 /* ---- the review -------------------------------------------------------------------------- */

@@ -76,22 +76,12 @@ static enum tally_err add_answer(struct listing *listing, const struct tally_ser
 
 static enum tally_err add_serving(struct listing *listing, bool strict)
 {
-    char after[LIMIT_SUBJECT_SIZE + 1] = "";
-    const struct tally_serving_query query = {.after = after, .strict = strict};
+    struct pages pages = {listing->cluster, .diag = listing->diag};
 
-    do {
-        const struct tally_serving_result *page = NULL;
-        enum tally_err err =
-            cluster_calls->serving(listing->cluster.client, &query, &page, listing->diag);
-
-        if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < page->items_count && err == TALLY_OK; i++)
-            err = add_answer(listing, &page->items[i], strict);
-        (void)snprintf(after, sizeof after, "%s", page->next);
-        cluster_calls->free_result(page);
-        if (err != TALLY_OK) return err;
-    } while (after[0] != '\0');
-    return TALLY_OK;
+    while (pages_serving(&pages, (struct tally_serving_query){.strict = strict}))
+        for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
+            pages.err = add_answer(listing, &pages.serving->items[i], strict);
+    return pages.err;
 }
 
 static enum deadline_kind kind_of_duty(uint32_t type)
@@ -102,15 +92,11 @@ static enum deadline_kind kind_of_duty(uint32_t type)
 
 static enum tally_err add_requests_and_duties(struct listing *listing)
 {
-    char after[2 * LIMIT_SUBJECT_SIZE] = "";
-    const struct tally_approvals_query query = {.person = "", .after = after};
+    struct pages pages = {listing->cluster, .diag = listing->diag};
 
-    do {
-        const struct tally_approvals_result *page = NULL;
-        const enum tally_err err =
-            cluster_calls->approvals(listing->cluster.client, &query, &page, listing->diag);
+    while (pages_approvals(&pages, (struct tally_approvals_query){.person = ""})) {
+        const struct tally_approvals_result *page = pages.approvals;
 
-        if (err != TALLY_OK) return err;
         for (size_t i = 0; i < page->approvals_count; i++) {
             const struct tally_approval *request = &page->approvals[i];
 
@@ -121,10 +107,8 @@ static enum tally_err add_requests_and_duties(struct listing *listing)
         for (size_t i = 0; i < page->duties_count; i++)
             add_row(listing, kind_of_duty(page->duties[i].type), page->duties[i].due_ms,
                     page->duties[i].subject, "");
-        (void)snprintf(after, sizeof after, "%s", page->next);
-        cluster_calls->free_result(page);
-    } while (after[0] != '\0');
-    return TALLY_OK;
+    }
+    return pages.err;
 }
 
 /* A lapse has no time, and the status lists it instead. */

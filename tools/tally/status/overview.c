@@ -190,24 +190,20 @@ static void add_duty(const struct tally_duty *duty, json_t *duties)
  * for `me`. Adds due tasks to `duties`. Returns NULL if the query fails. */
 static json_t *count_open(struct tally_client *client, const char *me, json_t *duties)
 {
-    char after[2 * LIMIT_SUBJECT_SIZE] = "";
-    const struct tally_approvals_query query = {.person = me, .after = after};
+    struct pages pages = {.cluster = cluster_of(client)};
     json_int_t count = 0;
 
-    do {
-        const struct tally_approvals_result *result = NULL;
+    while (pages_approvals(&pages, (struct tally_approvals_query){.person = me})) {
+        const struct tally_approvals_result *result = pages.approvals;
 
-        if (cluster_calls->approvals(client, &query, &result, NULL) != TALLY_OK) return NULL;
         for (size_t i = 0; i < result->approvals_count; i++)
             count += (me[0] == '\0' ? result->approvals[i].stuck[0] == '\0'
                                     : result->approvals[i].waits)
                          ? 1
                          : 0;
         for (size_t i = 0; i < result->duties_count; i++) add_duty(&result->duties[i], duties);
-        (void)snprintf(after, sizeof after, "%s", result->next);
-        cluster_calls->free_result(result);
-    } while (after[0] != '\0');
-    return json_integer(count);
+    }
+    return pages.err == TALLY_OK ? json_integer(count) : NULL;
 }
 
 enum tally_err overview_read_serving(struct output *output, struct tally_client *client,

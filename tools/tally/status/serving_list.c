@@ -12,28 +12,20 @@ enum tally_err serving_each(struct output *output, struct tally_client *client,
                             struct tally_serving_query query, serving_visit *visit,
                             void *context)
 {
-    char after[LIMIT_SUBJECT_SIZE + 1] = "";
-    bool partial = false, kept = true;
+    struct tally_diag diag = {""};
+    struct pages pages = {cluster_of(client), .diag = &diag};
+    bool partial = false;
 
-    if (query.after != NULL) (void)snprintf(after, sizeof after, "%s", query.after);
-    query.after = after;
-    do {
-        const struct tally_serving_result *page = NULL;
-        struct tally_diag diag = {""};
-        const enum tally_err err = cluster_calls->serving(client, &query, &page, &diag);
-
-        if (err != TALLY_OK) return cluster_fail(output, err, &diag);
-        for (size_t i = 0; i < page->items_count && kept; i++)
-            kept = visit(context, &page->items[i]);
-        partial |= page->partial;
-        (void)snprintf(after, sizeof after, "%s", page->next);
-        cluster_calls->free_result(page);
-    } while (kept && after[0] != '\0');
+    while (pages_serving(&pages, query)) {
+        for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
+            if (!visit(context, &pages.serving->items[i])) pages.err = TALLY_E_NO_MEMORY;
+        partial |= pages.serving->partial;
+    }
     if (partial)
         output_note(output,
                     "the node that answered lists only live versions; upgrade tallyd on "
                     "every node to include rollouts, observations and aliases");
-    return kept ? TALLY_OK : output_fail(output, TALLY_E_NO_MEMORY, NULL);
+    return pages.err == TALLY_OK ? TALLY_OK : cluster_fail(output, pages.err, &diag);
 }
 
 json_t *serving_answer_json(const struct tally_answer *answer)
