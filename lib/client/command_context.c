@@ -115,14 +115,3 @@ enum tally_err context_failf(const struct command_context *context, enum tally_e
     if (context->say != NULL) context->say(context->context, err, line);
     return err;
 }
-
-void context_note(const struct command_context *context, const char *format, ...)
-{
-    char line[LINE_SIZE];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
-    va_end(arguments);
-    if (context->say != NULL) context->say(context->context, TALLY_OK, line);
-}

@@ -45,8 +45,7 @@ enum tally_err context_fail(const struct command_context *context, enum tally_er
 enum tally_err context_failf(const struct command_context *context, enum tally_err err,
                              const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Report a note or a warning. */
-void context_note(const struct command_context *context, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+#define context_note(context, ...) ((void)context_failf(context, TALLY_OK, __VA_ARGS__))
 
 /* ---- option words ---------------------------------------------------------------------- */
 

@@ -18,16 +18,6 @@
 
 /* ---- the certificate's files ---- */
 
-const char *credentials_variable(const char *name, char *ret_value, size_t size)
-{
-    const char *value = getenv(name);
-
-    (void)snprintf(ret_value, size, "%s", value == NULL ? "" : value);
-    text_cut_end(ret_value);
-    text_unquote(ret_value);
-    return ret_value[0] == '\0' ? NULL : ret_value;
-}
-
 enum tally_err credentials_take(const struct tally_certificate *given,
                                 struct credentials *ret_credentials, struct tally_diag *diag)
 {
@@ -35,8 +25,8 @@ enum tally_err credentials_take(const struct tally_certificate *given,
     const struct tally_certificate files =
         given != NULL
             ? *given
-            : (struct tally_certificate){credentials_variable("TALLY_CERT", cert, PATH_MAX),
-                                         credentials_variable("TALLY_CERT_KEY", key, PATH_MAX)};
+            : (struct tally_certificate){text_variable("TALLY_CERT", cert, PATH_MAX),
+                                         text_variable("TALLY_CERT_KEY", key, PATH_MAX)};
 
     *ret_credentials = (struct credentials){0};
     if (files.cert_file == NULL && files.key_file == NULL) return TALLY_OK;
@@ -143,9 +133,8 @@ bool tally_expiry_warning(const struct tally_certificate *certificate, const voi
                           size_t trust_size, struct tally_diag *ret_warning)
 {
     char variable[PATH_MAX];
-    const char *path = certificate != NULL
-                           ? certificate->cert_file
-                           : credentials_variable("TALLY_CERT", variable, PATH_MAX);
+    const char *path = certificate != NULL ? certificate->cert_file
+                                           : text_variable("TALLY_CERT", variable, PATH_MAX);
     const struct expiry reader = expiry_notice_read(EXPIRY_READER, path);
     const struct expiry file =
         trust == NULL ? (struct expiry){0} : of_trust(bytes_of(trust, trust_size));

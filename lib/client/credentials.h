@@ -17,8 +17,6 @@ struct credentials {
     struct watched_file file; /* `cert` */
 };
 
-/* Reads an environment variable as `tally` does. Returns NULL if it is unset or empty. */
-const char *credentials_variable(const char *name, char *ret_value, size_t size);
 /* Copies `given`, or $TALLY_CERT and $TALLY_CERT_KEY if it is NULL. The files are not read.
  * Call credentials_free() even after an error. Errors: TALLY_E_INVALID (a key without a
  * certificate), TALLY_E_NO_MEMORY. */

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct text text_begin(char *to, size_t size)
@@ -157,4 +158,14 @@ size_t text_distance(const char *a, const char *b, size_t limit)
         }
     }
     return row[b_size] < limit ? row[b_size] : limit;
+}
+
+const char *text_variable(const char *name, char *ret_value, size_t size)
+{
+    const char *value = getenv(name);
+
+    (void)snprintf(ret_value, size, "%s", value == NULL ? "" : value);
+    text_cut_end(ret_value);
+    text_unquote(ret_value);
+    return ret_value[0] == '\0' ? NULL : ret_value;
 }

@@ -44,6 +44,8 @@ bool text_part(const char **at, char *to, size_t size);
 void text_cut_end(char *text);
 /* Remove the quotes that container tools leave around a variable's value, as in A="b". */
 void text_unquote(char *text);
+/* Copy an environment variable, cleaned in both ways. Returns NULL if it is unset or empty. */
+const char *text_variable(const char *name, char *ret_value, size_t size);
 /* Normalise a list of addresses to "a,b". The input may have white space or semicolons as
  * separators, quotes, and surplus commas. */
 void text_tidy_list(char *text);

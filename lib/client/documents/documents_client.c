@@ -18,7 +18,6 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/credentials.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/signer.h"
@@ -147,10 +146,10 @@ static enum tally_err choose_store(struct documents_client *client, const char *
 
     *ret_store = (struct documents){.configured = true};
     if (ledger_id != NULL) ledger.id = *ledger_id;
-    enum tally_err err = read_trust(
-        client->trust_file != NULL ? client->trust_file
-                                   : credentials_variable("TALLY_TRUST", path, sizeof path),
-        &ledger, diag);
+    enum tally_err err =
+        read_trust(client->trust_file != NULL ? client->trust_file
+                                              : text_variable("TALLY_TRUST", path, sizeof path),
+                   &ledger, diag);
     if (err == TALLY_E_NOT_FOUND) err = read_trust(client->ca_file, &ledger, diag);
     if (location != NULL) return open_server(client, location, false, &ledger, ret_store, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
@@ -318,7 +317,7 @@ static enum tally_err find_token(const struct documents_server *server,
                                  char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
 {
     if (server->from_trust ||
-        credentials_variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
+        text_variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
         return http_token_read("TALLY_TOKEN_FILE", &server->url, !server->from_trust, ret_token,
                                diag);
     if (ret_token[strspn(ret_token, HTTP_ALPHANUMERIC "-._~+/=")] == '\0') return TALLY_OK;
@@ -352,7 +351,7 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
     char named[DISK_PATH_MAX];
     const char *path = client->key_file != NULL
                            ? client->key_file
-                           : credentials_variable("TALLY_KEY", named, sizeof named);
+                           : text_variable("TALLY_KEY", named, sizeof named);
     enum tally_err err = sign_init();
 
     if (err != TALLY_OK) return err;

@@ -407,7 +407,8 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
 
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
-/* Turns the ledger's yes into a no. Its proof is dropped, because it still verifies as a yes. */
+/* Turns the ledger's yes into a no. Its proof is dropped, because it still verifies as a
+ * yes. */
 static void overrule(struct gate_result *result, enum tally_err no, const char *reason,
                      const char *unverified)
 {

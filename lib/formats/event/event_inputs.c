@@ -113,3 +113,36 @@ enum tally_err event_inputs(const struct event *event, struct arena *arena,
                   event_payload(event->type), visitor);
     return TALLY_OK;
 }
+
+static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY_BYTES],
+                              uint32_t count, event_key_fn *visit, void *context)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
+    return err;
+}
+
+enum tally_err event_each_key(const struct event *event, event_key_fn *visit, void *context)
+{
+    const struct event_genesis *genesis = &event->genesis;
+
+    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
+        return visit(context, event->subject, event->key_enrolled.public_key);
+    if (event->type == EVENT_ROOT_ROTATED)
+        return each_of("root", event->root_rotated.keys, event->root_rotated.keys_count, visit,
+                       context);
+    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
+    enum tally_err err =
+        each_of("root", genesis->root_keys, genesis->root_keys_count, visit, context);
+
+    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
+        const struct event_principal *from = &genesis->principals[i];
+        char principal[LIMIT_SUBJECT_SIZE + 1];
+
+        (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
+        err = each_of(principal, from->public_keys, from->keys_count, visit, context);
+    }
+    return err;
+}

@@ -1,4 +1,4 @@
-/* event_inputs - Lists the hashes and the subjects that an event refers to. Thread-safe. */
+/* event_inputs - Lists the hashes, subjects and keys that an event refers to. Thread-safe. */
 #ifndef EVENT_EVENT_INPUTS_H
 #define EVENT_EVENT_INPUTS_H
 
@@ -18,5 +18,10 @@ struct event_inputs_visitor {
  * space. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err event_inputs(const struct event *event, struct arena *arena,
                                             const struct event_inputs_visitor *visitor);
+
+/* Visits the public keys that an event introduces. The owner is a principal or "root". */
+typedef enum tally_err event_key_fn(void *context, const char *owner, struct bytes key);
+TALLY_NODISCARD enum tally_err event_each_key(const struct event *event, event_key_fn *visit,
+                                              void *context);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "client/credentials.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"
 #include "submit/signers.h"
@@ -48,7 +47,7 @@ static const char *trust_variable(void)
 {
     static _Thread_local char path[PATH_MAX];
 
-    return credentials_variable("TALLY_TRUST", path, PATH_MAX);
+    return text_variable("TALLY_TRUST", path, PATH_MAX);
 }
 
 struct cluster_options options_cluster(struct cli *cli)
@@ -124,7 +123,7 @@ static bool may_resume(struct cli *cli, const char *path, enum event_type type)
  * folder may hold an earlier attempt, and another event must not be recorded twice. */
 static const char *receipts_folder(struct cli *cli, enum event_type type, char to[PATH_MAX])
 {
-    if (credentials_variable("TALLY_RECEIPTS", to, PATH_MAX) == NULL) return "";
+    if (text_variable("TALLY_RECEIPTS", to, PATH_MAX) == NULL) return "";
     if (mkdir(to, 0777) == 0) (void)!file_sync_directory(to, NULL);
     if (access(to, W_OK | X_OK) == 0 || !may_stop(type)) return to;
     cli_note(cli, "warning: cannot write to %s, so the working directory gets the receipt", to);

@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/credentials.h"
 
 static struct expiry find(const struct expiring *expiring, enum expiry_kind kind,
@@ -17,7 +18,7 @@ static struct expiry find(const struct expiring *expiring, enum expiry_kind kind
     if (path != NULL)
         (void)snprintf(ret_name, PATH_MAX, "%s", path);
     else if (kind == EXPIRY_READER && expiring->reads_nodes)
-        path = credentials_variable("TALLY_CERT", ret_name, PATH_MAX);
+        path = text_variable("TALLY_CERT", ret_name, PATH_MAX);
     return expiry_notice_read(kind, path);
 }
 

@@ -7,6 +7,9 @@
 #include "base/count.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
+#include "crypto/pubkey.h"
+#include "crypto/x509/issuer.h"
+#include "formats/event/event.h"
 #include "governance/rule_table/rules.h"
 
 enum { LINE_SIZE = 4096 };
@@ -108,4 +111,37 @@ struct json_t *out_json_subject(const char *subject, const struct tally_subject_
     if (object != NULL && result->has_manifest_root)
         out_put(object, "manifest_root", out_json_hex(result->manifest_root, 32));
     return object;
+}
+
+void out_put_authorities(json_t *all, const char *field, struct bytes certificates)
+{
+    char label[AUTHORITY_LABEL_SIZE];
+
+    if (!authority_label(certificates, 0, label)) return;
+    (void)json_object_set_new(all, field, json_array());
+    for (size_t n = 0; authority_label(certificates, n, label); n++)
+        (void)json_array_append_new(json_object_get(all, field), json_string(label));
+}
+
+void out_put_readers(json_t *all, const struct event *event)
+{
+    const bool changes = event->type == EVENT_READING_CHANGED;
+    const char *field = changes ? "revoked" : "serials";
+
+    if (!changes && event->type != EVENT_READER_REVOKED) return;
+    const struct bytes serials = event->reading.revoked;
+
+    if (changes) out_put_authorities(all, "authorities", event->reading.authorities);
+    if (serials.size > 0) out_put(all, field, json_array());
+    for (size_t at = 0; at + sizeof(uint64_t) <= serials.size; at += sizeof(uint64_t))
+        out_append(all, field, out_json_hex(serials.data + at, sizeof(uint64_t)));
+}
+
+enum tally_err out_put_owner(void *context, const char *owner, struct bytes key)
+{
+    struct tally_hash id;
+
+    pubkey_id(key, &id);
+    out_put(context, OUT_HEX(id.bytes), json_string(owner));
+    return TALLY_OK;
 }

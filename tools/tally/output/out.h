@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
 #include "base/text/out_values.h"
 #include "output/output.h"
 
@@ -43,5 +44,13 @@ void out_line(struct output *output, const char *label, const char *format, ...)
 /* Prints rows of ASCII strings in aligned columns, with `label` before the first, and releases
  * the list. A row that is itself a string is printed as it is. */
 void out_table(struct output *output, const char *label, struct json_t *rows);
+
+/* An event_key_fn that maps the key's id to its owner in the JSON object `context`. */
+enum tally_err out_put_owner(void *context, const char *owner, struct bytes key);
+struct event;
+/* Replace a payload's encoded authorities and serial numbers with lists. Evidence pages
+ * quote the result, so it must not change. */
+void out_put_authorities(struct json_t *all, const char *field, struct bytes certificates);
+void out_put_readers(struct json_t *all, const struct event *event);
 
 #endif

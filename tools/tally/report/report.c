@@ -17,7 +17,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
-#include "crypto/x509/issuer.h"
+#include "formats/event/event_inputs.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
@@ -258,25 +258,6 @@ json_t *report_payload(const struct replay_item *item)
     return payload;
 }
 
-/* These two replace the bytes of a field, if it is present, with a list. */
-static void list_authorities(json_t *all, const char *field, struct bytes certificates)
-{
-    char label[AUTHORITY_LABEL_SIZE];
-
-    if (!authority_label(certificates, 0, label)) return;
-    (void)json_object_set_new(all, field, json_array());
-    for (size_t n = 0; authority_label(certificates, n, label); n++)
-        (void)json_array_append_new(json_object_get(all, field), json_string(label));
-}
-
-static void list_serials(json_t *all, const char *field, struct bytes serials)
-{
-    if (serials.size > 0) (void)json_object_set_new(all, field, json_array());
-    for (size_t at = 0; at + sizeof(uint64_t) <= serials.size; at += sizeof(uint64_t))
-        (void)json_array_append_new(json_object_get(all, field),
-                                    out_json_hex(serials.data + at, sizeof(uint64_t)));
-}
-
 json_t *report_details(const struct replay_item *item)
 {
     static const char *const names[] = {"artifacts", "refs", "commitments", "reason",
@@ -289,13 +270,8 @@ json_t *report_details(const struct replay_item *item)
     (void)json_object_update(
         all, json_object_get(event, event_payload_name(item->event.type, name)));
     if (item->event.type == EVENT_LEDGER_GENESIS)
-        list_authorities(all, "reader_authorities", item->event.genesis.reader_authorities);
-    if (item->event.type == EVENT_READING_CHANGED) {
-        list_authorities(all, "authorities", item->event.reading.authorities);
-        list_serials(all, "revoked", item->event.reading.revoked);
-    }
-    if (item->event.type == EVENT_READER_REVOKED)
-        list_serials(all, "serials", item->event.reading.revoked);
+        out_put_authorities(all, "reader_authorities", item->event.genesis.reader_authorities);
+    out_put_readers(all, &item->event);
     for (size_t i = 0; i < COUNT(names); i++) {
         json_t *value = json_object_get(event, names[i]);
 
@@ -372,7 +348,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
     if (event->type == EVENT_POLICY_PUBLISHED)
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
-    if (err == TALLY_OK) err = mirror_each_key(event, mirror_put_owner, report->keys);
+    if (err == TALLY_OK) err = event_each_key(event, out_put_owner, report->keys);
     return err == TALLY_OK ? recoveries_learn(report->recoveries, event) : err;
 }
 

@@ -23,7 +23,6 @@
 #include "client/build/register/model_card.h"
 #include "client/build/workflow.h"
 #include "client/build/workflow_documents.h"
-#include "client/credentials.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
@@ -97,7 +96,7 @@ static enum tally_err read_list(const struct search *search, const struct event 
         return err;
     }
     if (search->run->context->remote != NULL) return TALLY_E_NOT_FOUND;
-    const char *receipts = credentials_variable("TALLY_RECEIPTS", folder, PATH_MAX);
+    const char *receipts = text_variable("TALLY_RECEIPTS", folder, PATH_MAX);
 
     (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
                    receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));

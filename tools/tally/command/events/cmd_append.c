@@ -3,7 +3,7 @@
 
 #include "base/limits.h"
 #include "base/os/disk.h"
-#include "client/credentials.h"
+#include "base/text/text.h"
 #include "command/options.h"
 #include "formats/event/draft.h"
 #include "submit/signers.h"
@@ -52,7 +52,7 @@ static enum tally_err run(struct cli *cli)
 
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
     if (loaded == TALLY_OK && !pending_is(file) && !bytes_contain(file, "\"required_signers\""))
-        cli_default(cli, "key", credentials_variable("TALLY_KEY", key, PATH_MAX));
+        cli_default(cli, "key", text_variable("TALLY_KEY", key, PATH_MAX));
     enum tally_err err = options_open_submit(cli, &submit);
 
     if (err == TALLY_OK && loaded != TALLY_OK) err = cli_fail(cli, loaded, &diag);

@@ -18,8 +18,8 @@
 #include "compare/compare.h"
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
+#include "formats/event/event_inputs.h"
 #include "governance/rule_table/rules.h"
-#include "log/mirror/mirror.h"
 #include "output/out.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
@@ -100,7 +100,7 @@ static void learn_hashes(struct page *page, uint32_t position, const struct repl
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
         out_put(page->compromised, OUT_HEX(event->key_revoked.key_id.bytes),
                 json_integer(position));
-    (void)!mirror_each_key(event, mirror_put_owner, page->keys);
+    (void)!event_each_key(event, out_put_owner, page->keys);
 }
 
 static enum tally_err learn_record(struct page *page, uint32_t position)

@@ -9,12 +9,12 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
-#include "crypto/x509/issuer.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "output/out.h"
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 
@@ -377,25 +377,6 @@ static bool is_listed(const struct replay_item *item, const char *key)
     return strcmp(key, "commitments") == 0 && item->record.event.decision.allowed;
 }
 
-/* Replaces the bytes of certificates and of serial numbers with lists. */
-static void list_readers(const struct event *event, json_t *fields)
-{
-    const bool changes = event->type == EVENT_READING_CHANGED;
-    const struct bytes serials = event->reading.revoked;
-    json_t *labels = json_array(), *numbers = json_array();
-    char label[AUTHORITY_LABEL_SIZE];
-
-    for (size_t n = 0; changes && authority_label(event->reading.authorities, n, label); n++)
-        (void)json_array_append_new(labels, json_string(label));
-    for (size_t at = 0; at + sizeof(uint64_t) <= serials.size; at += sizeof(uint64_t))
-        (void)json_array_append_new(numbers, out_json_hex(serials.data + at, sizeof(uint64_t)));
-    if (json_array_size(labels) > 0) (void)json_object_set(fields, "authorities", labels);
-    if (serials.size > 0)
-        (void)json_object_set(fields, changes ? "revoked" : "serials", numbers);
-    json_decref(labels);
-    json_decref(numbers);
-}
-
 /* Returns the fields of the payload, and some of the envelope; NULL without memory. */
 static json_t *fields_of(struct page *page, const struct replay_item *item)
 {
@@ -409,8 +390,7 @@ static json_t *fields_of(struct page *page, const struct replay_item *item)
 
     (void)json_object_update(fields,
                              json_object_get(json, event_payload_name(event->type, name)));
-    if (event->type == EVENT_READING_CHANGED || event->type == EVENT_READER_REVOKED)
-        list_readers(event, fields);
+    out_put_readers(fields, event);
     for (size_t i = 0; i < COUNT(envelope); i++)
         (void)json_object_set(fields, envelope[i], json_object_get(json, envelope[i]));
     json_decref(json);

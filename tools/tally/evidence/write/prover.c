@@ -8,6 +8,7 @@
 #include "base/fail.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
+#include "formats/event/event_inputs.h"
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
 #include "report/report.h"
@@ -139,7 +140,7 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
 
     prover->taken = item->record.index;
     return err == TALLY_OK && report_allowed(item)
-               ? mirror_each_key(&item->event, add_key, prover)
+               ? event_each_key(&item->event, add_key, prover)
                : err;
 }
 

@@ -129,7 +129,8 @@ static void pack_needs(struct report *report, struct needs *needs)
 
 /* ---- the selection ----------------------------------------------------------------------- */
 
-/* The state of a record. Waiting records are chosen in this order, so that the pack's own subject stays complete if possible. */
+/* The state of a record. Waiting records are chosen in this order, so that the pack's own
+ * subject stays complete if possible. */
 enum note {
     NOTE_NONE,
     NOTE_OWN,
@@ -737,7 +738,8 @@ static enum tally_err choose_closure(struct pack_work *work, uint32_t first, enu
     return err;
 }
 
-/* Monitoring reports never prevent a pack: a class is dropped if its supporting records do not fit. They stay marked as chosen, so this must be the last step of the selection. */
+/* Monitoring reports never prevent a pack: a class is dropped if its supporting records do
+ * not fit. They stay marked as chosen, so this must be the last step of the selection. */
 static enum tally_err choose_reports(struct pack_work *work)
 {
     uint32_t fitting = 0;

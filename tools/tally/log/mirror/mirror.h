@@ -117,12 +117,6 @@ enum mirror_index {
     MIRROR_KEY, /* it is allowed, and introduces the key whose id is `hash` */
 };
 
-/* Visits the public keys that an event introduces. The owner is a principal or "root". */
-typedef enum tally_err mirror_key_fn(void *context, const char *owner, struct bytes key);
-TALLY_NODISCARD enum tally_err mirror_each_key(const struct event *event, mirror_key_fn *visit,
-                                               void *context);
-mirror_key_fn mirror_put_owner; /* maps the key's id to its owner in a JSON object */
-
 /* Set `index` and the term that it needs. The other members may be zero. */
 struct mirror_query {
     enum mirror_index index;

@@ -1,6 +1,5 @@
 #include "log/mirror/terms.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +7,6 @@
 #include "base/alloc.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_inputs.h"
-#include "output/out.h"
 
 enum {
     ROW_MATCHES = 64,
@@ -63,48 +61,6 @@ static enum tally_err add_key(void *terms, const char *owner, struct bytes publi
     return TALLY_OK;
 }
 
-static enum tally_err each_of(const char *owner, const uint8_t (*keys)[EVENT_KEY_BYTES],
-                              uint32_t count, mirror_key_fn *visit, void *context)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = visit(context, owner, bytes_of(keys[i], sizeof keys[i]));
-    return err;
-}
-
-enum tally_err mirror_put_owner(void *context, const char *owner, struct bytes key)
-{
-    struct tally_hash id;
-
-    pubkey_id(key, &id);
-    out_put(context, OUT_HEX(id.bytes), json_string(owner));
-    return TALLY_OK;
-}
-
-enum tally_err mirror_each_key(const struct event *event, mirror_key_fn *visit, void *context)
-{
-    const struct event_genesis *genesis = &event->genesis;
-
-    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
-        return visit(context, event->subject, event->key_enrolled.public_key);
-    if (event->type == EVENT_ROOT_ROTATED)
-        return each_of("root", event->root_rotated.keys, event->root_rotated.keys_count, visit,
-                       context);
-    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
-    enum tally_err err =
-        each_of("root", genesis->root_keys, genesis->root_keys_count, visit, context);
-
-    for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
-        const struct event_principal *from = &genesis->principals[i];
-        char principal[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
-        err = each_of(principal, from->public_keys, from->keys_count, visit, context);
-    }
-    return err;
-}
-
 static enum tally_err add_documents(struct terms *terms, const struct event *event)
 {
     const bool erases =
@@ -138,7 +94,7 @@ enum tally_err terms_add(struct terms *terms, const struct replay_item *item,
     enum tally_err err = event_inputs(event, terms->scratch, &inputs);
 
     if (err == TALLY_OK && item->record.event.decision.allowed)
-        err = mirror_each_key(event, add_key, terms);
+        err = event_each_key(event, add_key, terms);
     if (err == TALLY_OK) err = add_documents(terms, event);
     if (terms->no_memory) err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK || arena_used(terms->arena) < PENDING_SIZE) return err;
