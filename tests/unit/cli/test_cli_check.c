@@ -84,7 +84,7 @@ START_TEST(overrides)
     cli_run_write_text("report", "why");
     cli_as("approver", TALLY_E_NOT_FOUND,
            "set aside --subject=model/m/version/2 --file=report");
-    cli_must_say("no finding is open under this subject");
+    cli_must_say("no finding is open here");
     cli_as("evaluator", 0, TEST "--suite=a --result=failed --out=a");
     cli_as("evaluator", 0, TEST "--suite=b --result=passed --out=b");
     (void)cli_run("%s%s --key=approver --cluster=u", line, "one");

@@ -89,6 +89,21 @@ START_TEST(a_retracted_failure_is_recorded_again)
 }
 END_TEST
 
+START_TEST(an_overridden_failure_is_recorded_again)
+{
+    approve_at(LEVEL_NEWEST, AUC);
+    const unsigned long long index = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("eve", "%s", failures[_i]);
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report --event=%llu",
+            index);
+    team_answer("a", "yes");
+    team_do("eve", "%s", failures[_i]);
+    team_answer("a", "evaluation_failed");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_retracted_pass_is_not_restored)
 {
     approve_at(LEVEL_ELIGIBILITY + (uint32_t)_i, AUC);
@@ -123,6 +138,7 @@ int main(void)
 
     tcase_add_loop_test(all, a_failure_that_was_cleared_is_recorded_again, 0, 2);
     tcase_add_loop_test(all, a_retracted_failure_is_recorded_again, 0, 6);
+    tcase_add_loop_test(all, an_overridden_failure_is_recorded_again, 0, 2);
     tcase_add_loop_test(all, a_retracted_pass_is_not_restored, 0, 3);
     tcase_add_test(all, a_retracted_pass_with_a_reused_report_is_not_restored);
     tcase_add_test(all, level_4_refuses_a_result_that_another_has_followed);

@@ -303,8 +303,8 @@ enum tally_err find_objection(struct workflow_run *run)
     if (err != TALLY_OK) return err;
     list_candidates(run, &history, level, votes_since, &choice);
     err = find_choose(run, &choice, "event",
-                      "no finding is open under this subject; 'tally check' names the subject "
-                      "under which a finding was recorded",
+                      "no finding is open here, or it is a missed threshold, which needs "
+                      "--event=RECORD; 'tally check' names a finding's record and subject",
                       &found);
     if (err != TALLY_OK) return err;
     json_t *refs = json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes));
