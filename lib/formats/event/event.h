@@ -360,7 +360,7 @@ struct event {
 #define EVENT_ALIAS_DATA_FILE "data-file"
 /* The kind of the alias that holds a model's behaviour digest. */
 #define EVENT_ALIAS_BEHAVIOUR "behaviour"
-/* The digest that the files of a hosted model would have as a data set. */
+/* The digest that prompts, or the files of a hosted model, would have as a data set. */
 #define EVENT_ALIAS_CONTENTS "contents"
 
 /* Values of correction_recorded.field that make the event an override. The last two begin with

@@ -43,7 +43,7 @@ static inline void prompts_digest(const struct tally_hash *weights,
     hash_tagged("tally/prompts/v1", parts, sizeof parts, ret_digest);
 }
 
-/* The `contents` of its primary digest, which a registration lists as secondary; or zeros. */
+/* The `contents` of its primary digest, listed as secondary or as "contents"; or zeros. */
 static inline struct tally_hash prompts_contents(const struct event *event,
                                                  const struct tally_hash *weights)
 {
@@ -54,6 +54,9 @@ static inline struct tally_hash prompts_contents(const struct event *event,
         prompts_digest(weights, &artifact->digests[i], &digest);
         if (hash_equal(&digest, &artifact->digests[0])) return artifact->digests[i];
     }
+    prompts_digest(weights, &artifact->contents, &digest);
+    if (hash_among(&digest, artifact->digests, artifact->primary_count))
+        return artifact->contents;
     return (struct tally_hash){{0}};
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "artifact/weights.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
@@ -243,8 +244,30 @@ END_TEST
 
 /* ---- local weights ---- */
 
+/* Each of these binary files gets a weight digest of its own. */
+static void write_indexes(const char *folder, int count)
+{
+    for (int i = 0; i < count; i++) {
+        char path[64], bytes[4000] = {1, (char)i};
+
+        (void)snprintf(path, sizeof path, "%s/%d", folder, i);
+        ck_assert_int_eq(mkdir(path, 0755), 0);
+        (void)snprintf(path, sizeof path, "%s/%d/index.faiss", folder, i);
+        FILE *file = fopen(path, "wb");
+
+        ck_assert_ptr_nonnull(file);
+        ck_assert_uint_eq(fwrite(bytes, sizeof bytes, 1, file), 1);
+        ck_assert_int_eq(fclose(file), 0);
+    }
+}
+
 START_TEST(repackaged_weights_do_not_make_another_application)
 {
+    static const int indexes[] = {0, 1, WEIGHTS_DIGESTS_MAX};
+
+    write_indexes("p", indexes[_i]);
+    write_indexes("q", indexes[_i]);
+    write_indexes("documented", indexes[_i]);
     team_whole("one", 1);
     team_whole("repackaged", 1);
     cli_run_write_text("repackaged/README.md", "A model card.");
@@ -313,7 +336,7 @@ int main(void)
     tcase_add_test(current, a_former_base_does_not_stop_the_new_version);
     tcase_add_test(current, a_finding_follows_the_prompts_to_another_base_or_location);
     tcase_add_test(current, a_yes_needs_the_base_of_the_newest_approval);
-    tcase_add_test(current, repackaged_weights_do_not_make_another_application);
+    tcase_add_loop_test(current, repackaged_weights_do_not_make_another_application, 0, 3);
     cli_shared_fixture(older, setup_level_5, team_close);
     tcase_add_test(older, an_older_finding_keeps_its_reach);
     tcase_add_test(older, a_new_registration_makes_an_older_version_independent);

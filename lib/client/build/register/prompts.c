@@ -30,19 +30,6 @@ static enum tally_err check_options(const struct command_context *context)
     return TALLY_OK;
 }
 
-static enum tally_err read_registration(struct workflow_run *run, const char *subject,
-                                        struct history_event *ret_registration)
-{
-    struct found_subject found;
-    const enum tally_err err = find_subject(run->cluster, subject, &found, &run->diag);
-
-    if (err == TALLY_E_NOT_FOUND)
-        return context_failf(run->context, err,
-                             "--prompts-for: %s is not registered; register it first", subject);
-    return err == TALLY_OK ? find_event(run, &found.registered, ret_registration)
-                           : find_checked(run, err);
-}
-
 /* ORG/NAME is a hub id only if ORG is no registered model, whose version it would name. */
 static bool names_hub_base(struct workflow_run *run, const char *text)
 {
@@ -64,6 +51,7 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
                          event_subject_kind(text, NULL) == SUBJECT_BASE;
     struct history_event *found = arena_zalloc(run->arena, 1, sizeof *found);
     char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct found_subject source;
 
     if (found == NULL) return context_fail(context, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = check_options(context);
@@ -74,7 +62,8 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
                   : workflow_subject(context, PROMPTS_OPTION,
                                      is_base ? SUBJECT_BASE : SUBJECT_VERSION, text, subject);
     if (err == TALLY_OK) err = find_require_level(run, LEVEL_EVIDENCE, "--prompts-for");
-    if (err == TALLY_OK) err = read_registration(run, subject, found);
+    if (err == TALLY_OK) err = find_registered(run, subject, &source);
+    if (err == TALLY_OK) err = find_event(run, &source.registered, found);
     if (err != TALLY_OK) return err;
     const struct event *event = &found->event;
 
@@ -132,9 +121,7 @@ enum tally_err prompts_bind(const struct tally_manifest *manifest,
 /* Reads back the weight digests of the event's artifact. */
 static void take_digests(const json_t *artifact, struct weight_digests *digests)
 {
-    const json_t *aliases = json_object_get(artifact, "aliases");
-
-    JSON_EACH (aliases, alias) {
+    JSON_EACH (json_object_get(artifact, "aliases"), alias) {
         if ((out_is(alias, "kind", EVENT_ALIAS_PRIMARY) ||
              out_is(alias, "kind", EVENT_ALIAS_SECONDARY)) &&
             digests->count < WEIGHTS_DIGESTS_MAX &&
@@ -148,7 +135,7 @@ enum tally_err prompts_set_artifact(struct workflow_run *run,
 {
     const struct tally_manifest *manifest = &run->manifest;
     const char *file = prompts_weights_file(manifest);
-    struct weight_digests digests = {.count = 0};
+    struct weight_digests digests = {.count = 0}, contents;
     struct tally_hash root;
 
     if (file != NULL)
@@ -161,11 +148,20 @@ enum tally_err prompts_set_artifact(struct workflow_run *run,
                              "--prompts-for requires the list of the artifact's files");
     take_digests(json_array_get(json_object_get(run->event, "artifacts"), 0), &digests);
     prompts_root(&weights->root, &manifest->root, &root);
-    json_t *artifacts = prompts_bind(manifest, &weights->root, &digests) == TALLY_OK
-                            ? workflow_artifacts(run, "adapter", &digests)
-                            : NULL;
+    if (weights_of_data(manifest, &contents) != TALLY_OK ||
+        prompts_bind(manifest, &weights->root, &digests) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    json_t *artifacts = workflow_artifacts(run, "adapter", &digests);
+    /* The digests of a folder with a binary file lack that of its contents. A pending event of
+     * an earlier release stays without it. */
+    const bool needs_alias =
+        !hash_among(contents.digests, digests.digests, digests.count) &&
+        (run->earlier == NULL || !hash_is_zero(&run->before->artifacts[0].contents));
 
     if (json_object_set_new(run->event, "artifacts", artifacts) != 0 ||
+        (needs_alias &&
+         json_array_append_new(json_object_get(json_array_get(artifacts, 0), "aliases"),
+                               workflow_alias(EVENT_ALIAS_CONTENTS, contents.digests)) != 0) ||
         json_object_set_new(json_array_get(artifacts, 0), "manifest_root",
                             out_json_hex(root.bytes, TALLY_HASH_BYTES)) != 0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
