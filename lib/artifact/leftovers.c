@@ -1,9 +1,11 @@
 #include "artifact/leftovers.h"
 
-#include <fts.h>
+#include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "artifact/file_names.h"
 #include "base/count.h"
@@ -156,39 +158,38 @@ static bool leftover_loads(const char *path)
     return last_names(path, false)[0] != '.' && faults_are_weights(path);
 }
 
-/* Git's branches can have any name, and git-annex stores the targets of the folder's links. */
-static bool is_git_store(const char *path, const char *name)
+/* Search below `path`, and leave the path of the first weights file there. */
+static bool find_weights(char path[DISK_PATH_MAX], bool in_git)
 {
-    return matches(".git", last_names(path, false)) &&
-           (matches("refs", name) || matches("annex", name));
+    const char *name = last_names(path, false);
+    const size_t size = strlen(path), left = DISK_PATH_MAX - size;
+    const struct dirent *entry;
+    struct stat status;
+    bool found = false;
+
+    if (lstat(path, &status) != 0 || !S_ISDIR(status.st_mode)) return leftover_loads(path);
+    /* A branch can have any name, and git-annex stores the targets of the folder's links. */
+    if (in_git && (matches("refs", name) || matches("annex", name))) return false;
+    in_git = in_git || matches(".git", name);
+    DIR *folder = opendir(path);
+
+    if (folder == NULL) return errno != EACCES && errno != ENOENT;
+    while (!found && (entry = readdir(folder)) != NULL)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            found = (size_t)snprintf(path + size, left, "/%s", entry->d_name) >= left ||
+                    find_weights(path, in_git);
+    (void)closedir(folder);
+    return found;
 }
 
 bool leftover_is_used(const char *directory, const char *path, char ret_file[DISK_PATH_MAX])
 {
-    char start[2 * DISK_PATH_MAX + 1], *const roots[] = {start, NULL};
-    FTSENT *entry;
-
-    (void)snprintf(ret_file, DISK_PATH_MAX, "%s", path);
-    if (leftover_runs(path) || leftover_loads(path)) return true;
+    if (snprintf(ret_file, DISK_PATH_MAX, "%s/%s", directory, path) >= DISK_PATH_MAX ||
+        leftover_runs(path) || leftover_loads(path))
+        return true;
     /* The other ignored entries belong to a mounted volume, and hold the checked files. */
-    if (!leftover(path, true, 0) && !leftover(path, false, 0)) return false;
-    (void)snprintf(start, sizeof start, "%s/%s", directory, path);
-    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-
-    if (tree == NULL) return true;
-    while ((entry = fts_read(tree)) != NULL) {
-        if (entry->fts_info == FTS_D || entry->fts_info == FTS_DP) {
-            if (is_git_store(path, entry->fts_name)) (void)fts_set(tree, entry, FTS_SKIP);
-        } else if (leftover_loads(entry->fts_name)) {
-            (void)snprintf(ret_file, DISK_PATH_MAX, "%s%s", path,
-                           entry->fts_path + strlen(start));
-            break;
-        }
-    }
-    const bool found = entry != NULL;
-
-    (void)fts_close(tree);
-    return found;
+    return (leftover(path, true, 0) || leftover(path, false, 0)) &&
+           find_weights(ret_file, false);
 }
 
 const char *leftover_pattern(size_t n)

@@ -21,8 +21,8 @@ bool leftover_always(const char *path);
 /* Is this a leftover that Python may run instead of the source files beside it? */
 bool leftover_runs(const char *path);
 /* May a loader use this ignored entry of `directory`, or a weights file below it? If so,
- * `ret_file` receives that relative path. The search skips unreadable folders and follows no
- * links. The answer is true if the search cannot start. */
+ * `ret_file` receives its path, beginning with `directory`. The search skips unreadable folders
+ * and follows no links. The answer is true if the search fails in another way. */
 bool leftover_is_used(const char *directory, const char *path, char ret_file[DISK_PATH_MAX]);
 
 /* Return pattern number `n` as docs/reference/model-folders.md shows it, or NULL past the last

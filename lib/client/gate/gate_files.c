@@ -171,9 +171,9 @@ enum tally_err gate_require_covered(const struct tally_gate_files *files,
     for (size_t i = 0; i < files->manifest->ignored_count; i++)
         if (leftover_is_used(files->directory, files->manifest->ignored[i], file))
             return fail(diag, TALLY_E_WARNING,
-                        "%.70s/%.70s is not part of the artifact, but a loader may use it; "
+                        "%.70s%.71s is not part of the artifact, but a loader may use it; "
                         "remove it, or load a copy of the checked files",
-                        files->directory, file);
+                        files->directory, file + strnlen(files->directory, sizeof file - 1));
     return TALLY_OK;
 }
 
