@@ -339,7 +339,7 @@ START_TEST(unsigned_documents)
     expect(TALLY_E_INVALID, "bom, whose content is of kind cyclonedx", "--kind=spdx bom");
     expect(TALLY_E_MALFORMED, "is not a signature bundle", "--kind=oms README.md");
     expect(TALLY_E_INVALID, "--kind=poem", "--kind=poem README.md");
-    expect(0, "only its digest is recorded", "--kind=model-card README.md");
+    expect(0, "the document is unsigned", "--kind=model-card README.md");
     check_event("\"kind\":\"ATTESTATION_KIND_MODEL_CARD\"");
     check_event("\"verdict\":\"ATTESTATION_VERDICT_UNSIGNED\"");
     end();

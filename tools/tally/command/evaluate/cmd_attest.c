@@ -74,8 +74,7 @@ static void print_signature(struct output *output, const struct attest_found *fo
     const struct dsse_result *result = &found->result;
 
     if (found->verdict == ATTEST_UNSIGNED) {
-        out_line(output, "signature",
-                 "none: the document is unsigned, and only its digest is recorded");
+        out_line(output, "signature", "none: the document is unsigned");
     } else if (found->verdict == ATTEST_FAILED) {
         out_line(output, "signature", "does not verify with %s: %s", found->trust_option,
                  found->why.text);

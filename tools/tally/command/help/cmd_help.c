@@ -119,9 +119,7 @@ static void print_adverse(FILE *out)
         "release",
         "a pass that clears it; retraction",
         "closing",
-        ("a good report of the same kind about a later period, at the same endpoint (once that "
-         "endpoint serves neither the weights nor their applications: at one that does, and is "
-         "at least as near to production)"),
+        "a good report of the same kind about a later period, normally at the same endpoint",
         "a newer approval",
         "a newer approval of the weights or the application in that environment",
         "a newer approval in that environment for which the rejecter voted",
