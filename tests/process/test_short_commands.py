@@ -154,12 +154,15 @@ def a_resumed_finding_succeeds_only_if_it_holds():
         expect(0, "append kept --ack=committed")
         return line
 
+    expect(0, "register scorer/copy --base=tiny-llama live-adapter")
     test = "evaluate assistant/1 --category=quality --tests=report --suite"
+    of_copy = test.replace("assistant/1", "scorer/copy")
     report = "monitor --endpoint=chat --from=2020-01-01 --report=report --attach --outcome"
     incident = "incident open --severity=serious --kind=harm --about=endpoint/chat --incident"
     close = "incident close --incident=1 --resolution=fixed --report=report"
     for out, stop, unrelated, undo in (
         ("failure", f"{test}=a --result=failed", f"{test}=b --result=passed", f"{test}=a --result=passed"),
+        ("copy", f"{test}=d --result=failed", f"{of_copy}=b --result=passed", f"{of_copy}=d --result=passed"),
         ("breach", f"{report}=breach --kind=drift", f"{report}=within --kind=safety", f"{report}=within --kind=drift"),
         ("incident", f"{incident}=1", f"{incident}=2", close),
     ):

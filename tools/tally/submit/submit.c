@@ -203,6 +203,19 @@ static bool may_undo(const struct event *later, const struct event *stop)
             strcmp(later->judged.suite, stop->judged.suite) == 0);
 }
 
+struct undoing {
+    const struct event *stop;
+    bool found;
+};
+
+static enum tally_err note_undoing(void *context, const struct history_event *later)
+{
+    struct undoing *search = context;
+
+    search->found = search->found || may_undo(&later->event, search->stop);
+    return TALLY_OK;
+}
+
 /* Can a later event have undone the pending one, which is the stop with this index? If the
  * history cannot be read, it can, and the error is returned. */
 static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
@@ -232,17 +245,25 @@ static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
         {EVENT_VERSION_RETIRED, EVENT_CORRECTION_RECORDED},
         {EVENT_VERSION_REVOKED, EVENT_CORRECTION_RECORDED},
     };
-    const struct event *event = &submit->pending.event;
-    struct history later = {0};
+    const struct event *stop = &submit->pending.event;
+    const enum event_type *types = (const enum event_type[]){0};
+    struct undoing search = {.stop = stop};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(undoers); i++)
-        if (undoers[i][0] == event->type && event_is_stop(event))
-            err = history_read_types(cluster_of(submit->client), event->subject, &undoers[i][1],
-                                     submit->arena, &later, diag);
-    *ret_undone = err != TALLY_OK;
-    for (uint32_t i = 0; i < later.count && !*ret_undone; i++)
-        *ret_undone = later.events[i].index > index && may_undo(&later.events[i].event, event);
+        if (undoers[i][0] == stop->type && event_is_stop(stop)) types = &undoers[i][1];
+    for (; *types != 0 && err == TALLY_OK && !search.found; types++) {
+        /* A pass of a copy, under any name, can clear a failure. */
+        const bool anywhere =
+            (*types == EVENT_EVALUATION_RECORDED || *types == EVENT_ATTESTATION_ATTACHED) &&
+            is_stated_stop(*stop);
+        const struct tally_log_query later = {
+            .from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = *types};
+
+        err =
+            history_scan_query(cluster_of(submit->client), &later, note_undoing, &search, diag);
+    }
+    *ret_undone = search.found || err != TALLY_OK;
     return err;
 }
 
