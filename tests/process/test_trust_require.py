@@ -87,7 +87,9 @@ def main() -> None:
         done = run("tally", "trust", "require", f"--trust={typo}")
         check(done.status == 2 and "line 1: unknown requirement" in done.text, done.text)
 
-        check(not any(derive(cluster, plain, "a").values()), "a requirement that level 2 cannot meet")
+        found = derive(cluster, plain, "a")
+        check(found.pop("recover"), "a recovery raises the level, but its file lacks the requirement")
+        check(not any(found.values()), "a requirement that level 2 cannot meet")
         check(all(derive(cluster, strict, "b").values()), "the log's level removed the requirement")
         done = cluster.tally("cluster", "upgrade", "--key=" + cluster.key("admin"),
                              "--out=" + cluster.path("receipt"))

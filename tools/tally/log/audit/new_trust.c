@@ -44,8 +44,10 @@ enum tally_err former_members_take(struct past_configs *past, const struct recor
     struct past_config next = {.replaced = {record->index + 1, record->time_ms},
                                .recovered = past->recovery.time_ms != 0};
 
-    if (allowed && event->type == EVENT_LEDGER_RECOVERED)
+    if (allowed && event->type == EVENT_LEDGER_RECOVERED) {
         past->recovery = (struct trust_end){event->recovered.size, event->recovered.time_ms};
+        past->feature_level = event->recovered.level;
+    }
     if (allowed && event->type == EVENT_LEDGER_UPGRADED)
         past->feature_level = event->upgraded.level;
     if (allowed && event->type == EVENT_ROOT_ROTATED)
