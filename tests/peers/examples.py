@@ -198,6 +198,12 @@ class Example:
 
     def test(self):
         self.new_version()
+        trust = pathlib.Path(os.environ["TALLY_TRUST"])
+        text = trust.read_text()
+        for line in "# tally expires 1", " #tally\texpires  1 # why", "#  tally expires 1\r":
+            trust.write_text(f"{text}{line}\n")
+            self.refuses(f"a trust file with {line!r}", {}, "has expired", signs=False)
+        trust.write_text(text + "#  tally expires 30 days after a rotation\n")
         for what, (change, message) in BAD_DRAFTS.items():
             self.refuses("a draft with " + what, draft_with(change), message, signs=False)
             check(not list(self.proxy.work.glob("*.event")), "a refused draft was stored")

@@ -37,6 +37,8 @@ import (
 
 type object = map[string]any
 
+var expiry = regexp.MustCompile(`(?m)^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t\r]*(?:#|$)`)
+
 func main() {
 	log.SetFlags(0)
 	require(len(os.Args) == 7, "usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR")
@@ -44,8 +46,8 @@ func main() {
 	trust := must(os.ReadFile(os.Getenv("TALLY_TRUST")))
 	ledgerID := must(hex.DecodeString(setting(trust, "# tally ledger")))
 	require(len(ledgerID) == 32, "the trust file has no ledger id")
-	if expires := setting(trust, "# tally expires"); expires != "" {
-		require(time.Now().Unix() < must(strconv.ParseInt(expires, 10, 64)), "the trust file has expired")
+	if expires := expiry.FindSubmatch(trust); expires != nil {
+		require(time.Now().Unix() < must(strconv.ParseInt(string(expires[1]), 10, 64)), "the trust file has expired")
 	}
 	seed := must(hex.DecodeString(setting(must(os.ReadFile(keyFile)), "seed")))
 	require(len(seed) == 32, keyFile+" is not an unencrypted Ed25519 key file")

@@ -17,7 +17,7 @@ export class Trust {
     this.text = readFileSync(file, 'utf8');
     this.ledgerId = Buffer.from(/^# tally ledger (\w+)/m.exec(this.text)?.[1] ?? '', 'hex');
     assert(this.ledgerId.length === 32, 'the trust file has no ledger id');
-    const expires = Number(/^# tally expires (\d+)/m.exec(this.text)?.[1] ?? Infinity);
+    const expires = Number(/^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t]*(?:#|$)/m.exec(this.text)?.[1] ?? Infinity);
     assert(Date.now() / 1000 < expires, 'the trust file has expired');
   }
 

@@ -13,21 +13,25 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import tally.Ledger.ProofExtra;
 
 /** A trust file, and the verification of receipts against it (docs/reference/formats.md). */
 final class Trust {
   private static final byte[] SPKI_PREFIX = Bytes.hex("302a300506032b6570032100");
+  private static final Pattern EXPIRY = Pattern.compile("\\s*#\\s*tally\\s+expires\\s+([1-9]\\d*)\\s*(#.*)?");
 
   private final List<String> lines;
   final byte[] ledgerId;
 
   Trust(Path file) throws IOException {
     lines = Files.readAllLines(file);
-    ledgerId = Bytes.hex(setting("ledger", ""));
+    ledgerId = Bytes.hex(setting("ledger"));
     require(ledgerId.length == 32, "the trust file has no ledger id");
     long now = Instant.now().getEpochSecond();
-    require(now < Long.parseLong(setting("expires", "" + Long.MAX_VALUE)), "the trust file has expired");
+    lines.stream().map(EXPIRY::matcher).filter(Matcher::matches)
+        .forEach(expires -> require(now < Long.parseLong(expires.group(1)), "the trust file has expired"));
   }
 
   static void require(boolean condition, String message) {
@@ -36,10 +40,10 @@ final class Trust {
     }
   }
 
-  private String setting(String name, String fallback) {
+  private String setting(String name) {
     String prefix = "# tally " + name + " ";
     return lines.stream().filter(line -> line.startsWith(prefix))
-        .map(line -> line.substring(prefix.length()).strip()).findFirst().orElse(fallback);
+        .map(line -> line.substring(prefix.length()).strip()).findFirst().orElse("");
   }
 
   /** Returns the encoded record that a receipt proves, or throws. */
