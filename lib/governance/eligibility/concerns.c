@@ -11,7 +11,7 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
-#include "formats/event/retirement.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/exempt_data.h"

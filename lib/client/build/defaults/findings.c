@@ -11,7 +11,7 @@
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "formats/event/retirement.h"
+#include "formats/event/outcome.h"
 #include "governance/policy/licence.h"
 
 enum tally_err find_now(struct workflow_run *run)

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "crypto/hash.h"
-#include "formats/event/retirement.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/policy/policy_monitor.h"

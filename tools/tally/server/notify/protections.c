@@ -6,7 +6,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
-#include "formats/event/retirement.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"

@@ -1,6 +1,6 @@
-/* retirement - Tells a retirement that is an adverse record from a routine one. Pure. */
-#ifndef FORMATS_EVENT_RETIREMENT_H
-#define FORMATS_EVENT_RETIREMENT_H
+/* outcome - Tells a retirement that is an adverse record from a routine one. Pure. */
+#ifndef FORMATS_EVENT_OUTCOME_H
+#define FORMATS_EVENT_OUTCOME_H
 
 #include "formats/event/event.h"
 
