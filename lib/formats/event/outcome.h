@@ -1,8 +1,13 @@
-/* outcome - Tells a retirement that is an adverse record from a routine one. Pure. */
+/* outcome - The outcomes that events state, with the values of proto/event.proto. Pure. */
 #ifndef FORMATS_EVENT_OUTCOME_H
 #define FORMATS_EVENT_OUTCOME_H
 
 #include "formats/event/event.h"
+
+enum { RESULT_PASSED = 1, RESULT_FAILED = 2, RESULT_INCONCLUSIVE = 3 }; /* Result */
+enum { ATTESTATION_VERIFIED = 1, ATTESTATION_FAILED = 3 };              /* AttestationVerdict */
+enum { OUTCOME_BREACH = 3 };                                            /* MonitoringOutcome */
+enum { STATUS_NONE = 0, STATUS_REVOKED = 3 };                           /* BaseStatus */
 
 /* Does the event retire a version for a cause, which is any but `replaced` and `age`? */
 static inline bool event_retires(const struct event *event)

@@ -17,6 +17,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
@@ -557,8 +558,6 @@ static enum tally_err add_voters(struct view_maker *maker)
 
 static bool is_breach(const struct view_maker *maker)
 {
-    enum { OUTCOME_BREACH = 3 };
-
     return maker->event->type == EVENT_MONITORING_REPORTED &&
            (maker->event->monitoring.outcome == OUTCOME_BREACH ||
             policy_monitor(maker->policy, &maker->to->view, NULL) == POLICY_REPORT_BREACH);

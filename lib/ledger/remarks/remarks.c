@@ -13,6 +13,7 @@
 #include "formats/event/event_fields.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/rule_table/rules.h"
@@ -511,7 +512,6 @@ enum tally_err remarks_name_inputs(struct store *store, const struct govern *gov
 /* ---- collecting ---- */
 
 enum { REMARK_SIZE = 960, TRIES = 8 };
-enum { STATUS_REVOKED = 3, OUTCOME_BREACH = 3 }; /* BaseStatus, MonitoringOutcome */
 
 void remarks_add(struct remarks *remarks, const char *format, ...)
 {

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_text.h"
@@ -21,8 +22,6 @@
 #include "governance/rules/artifacts/registrations.h"
 
 /* ---- one record ------------------------------------------------------------------------ */
-
-enum { RESULT_FAILED = 2 }; /* proto/event.proto */
 
 /* A failure is stored under the own keys of its version, and a breach under those of its
  * artifact. */

@@ -18,6 +18,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/state/governance.h"
@@ -242,8 +243,6 @@ static bool deploys(const struct tally_hash *root, const struct event *event)
  * tells whether a result with metrics is one. */
 static bool may_fail(const struct event *event)
 {
-    enum { RESULT_FAILED = 2 };
-
     return event->type == EVENT_EVALUATION_RECORDED &&
            (event->judged.verdict == RESULT_FAILED || event->metrics.count > 0);
 }

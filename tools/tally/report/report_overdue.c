@@ -16,6 +16,7 @@
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
@@ -39,7 +40,6 @@ struct suites {
     struct suite *items;
 };
 
-enum { RESULT_PASSED = 1 }; /* proto/event.proto */
 enum { FAULT_SIZE = LIMIT_SUBJECT_SIZE + 1024 };
 
 #define NO_PASS "the newest evaluation of the suite '%s' did not pass%s%s"

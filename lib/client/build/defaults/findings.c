@@ -68,8 +68,6 @@ enum tally_err find_corrected(struct workflow_run *run)
 
 static bool is_finding(const struct event *event)
 {
-    enum { RESULT_FAILED = 2, NOT_VERIFIED = 3, STATUS_NONE = 0 };
-
     switch (event->type) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_DATASET_CONSENT_WITHDRAWN:
@@ -81,7 +79,7 @@ static bool is_finding(const struct event *event)
     case EVENT_EVALUATION_RECORDED:
         return event->judged.verdict == RESULT_FAILED;
     case EVENT_ATTESTATION_ATTACHED:
-        return event->judged.verdict == NOT_VERIFIED;
+        return event->judged.verdict == ATTESTATION_FAILED;
     default:
         return false;
     }

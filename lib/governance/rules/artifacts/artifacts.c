@@ -8,6 +8,7 @@
 #include "governance/rules/artifacts/artifacts.h"
 
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/artifacts/applications.h"
@@ -260,8 +261,6 @@ const struct tally_hash *artifacts_asserted(const struct event *event)
         return NULL;
     }
 }
-
-enum { STATUS_REVOKED = 3 }; /* BaseStatus */
 
 bool artifacts_revokes(const struct event *event)
 {

@@ -9,6 +9,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/registrations.h"
@@ -203,7 +204,6 @@ struct test evidence_test(const struct event *event)
  * is inconclusive. A risk assessment counts as passed because it was made. */
 uint8_t evidence_verdict(const struct event *event, const struct facts *facts)
 {
-    enum { RESULT_PASSED = 1, RESULT_FAILED = 2, VERIFIED = 1, NOT_VERIFIED = 3 };
     const bool attests = event->type == EVENT_ATTESTATION_ATTACHED;
     const uint32_t verdict = event->judged.verdict;
 
@@ -211,8 +211,9 @@ uint8_t evidence_verdict(const struct event *event, const struct facts *facts)
     if (facts->recheck == RECHECK_MISSED) return POLICY_VERDICT_FAILED;
     if (attests && facts->governance.level >= LEVEL_STATUS_PROOFS && !event_is_compared(event))
         return POLICY_VERDICT_INCONCLUSIVE;
-    if (verdict == (attests ? VERIFIED : RESULT_PASSED)) return POLICY_VERDICT_PASSED;
-    if (verdict == (attests ? NOT_VERIFIED : RESULT_FAILED)) return POLICY_VERDICT_FAILED;
+    if (verdict == (attests ? ATTESTATION_VERIFIED : RESULT_PASSED))
+        return POLICY_VERDICT_PASSED;
+    if (verdict == (attests ? ATTESTATION_FAILED : RESULT_FAILED)) return POLICY_VERDICT_FAILED;
     return POLICY_VERDICT_INCONCLUSIVE;
 }
 

@@ -8,6 +8,7 @@
 #include "formats/event/delegation.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 
 enum meaning {
     ADDED,
@@ -161,8 +162,6 @@ static enum meaning meaning_of(struct page *page, const struct event *event,
  * decisions. */
 static bool decides(const struct event *event, enum meaning meaning)
 {
-    enum { RESULT_FAILED = 2 };
-
     switch (event->type) {
     case EVENT_EVALUATION_RECORDED:
         return event->judged.verdict == RESULT_FAILED;
@@ -232,10 +231,8 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
         pack_use_of(page->pack, to->index) >= PACK_ENDED_FAILURE || decides(event, meaning);
     if (!to->allowed) return TALLY_OK;
     if (event->type == EVENT_ATTESTATION_ATTACHED) {
-        enum { VERDICT_FAILED = 3 }; /* AttestationVerdict */
-
         to->kind = event->judged.kind;
-        to->refuted = event->judged.verdict == VERDICT_FAILED;
+        to->refuted = event->judged.verdict == ATTESTATION_FAILED;
     }
     if (event->type == EVENT_ENVIRONMENT_REGISTERED)
         to->kind = event->environment_registered.kind;

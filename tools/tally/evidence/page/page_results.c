@@ -15,6 +15,7 @@
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "formats/event/threshold.h"
 #include "governance/policy/policy_decide.h"
 #include "governance/state/registration.h"
@@ -334,7 +335,6 @@ static void put_origin(struct page *page, const struct gate *gate)
 static void put_threshold(struct page *page, const struct gate *gate,
                           const struct threshold *threshold, const struct event *event)
 {
-    enum { RESULT_INCONCLUSIVE = 3 }; /* proto/event.proto */
     static const char *const words[][2] = {
         [THRESHOLD_AT_LEAST] = {"at least", ""},
         [THRESHOLD_AT_MOST] = {"at most", ""},

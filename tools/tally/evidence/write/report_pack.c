@@ -17,6 +17,7 @@
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
@@ -306,8 +307,6 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
 
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
-    enum { OUTCOME_BREACH = 3 }; /* proto/event.proto */
-
     if (!report_allowed(item)) return TALLY_OK;
     if (work->report->subject != NULL && !work->registered) learn_change(work, item);
     if (erasure_index_add(&work->erasures, item->record.index, &item->event) != TALLY_OK)

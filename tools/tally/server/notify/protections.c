@@ -12,7 +12,6 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/content.h"
 
-enum { RESULT_FAILED = 2, ATTESTATION_FAILED = 3, OUTCOME_BREACH = 3 }; /* proto/event.proto */
 enum { KEY_SIZE = 16 + LIMIT_SUBJECT_SIZE + OUT_HEX_SIZE };
 
 enum condition {
