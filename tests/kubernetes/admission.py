@@ -58,7 +58,10 @@ VIOLATIONS = (
     (f"{SERVER_MOUNTS}/0/readOnly", False, "with readOnly"),
     (f"{SERVER_MOUNTS}/0/subPath", "other", "tally-gate.volumeMounts"),
     (SERVER_MOUNTS, lambda old: [*old, mount("tally-state", "/state", readOnly=True)], "tally-state"),
-    (SERVER_MOUNTS, lambda old: [*old, mount("store", "/model/more")], "inside the folder"),
+    *(
+        (SERVER_MOUNTS, lambda old, path=path: [*old, mount("store", path)], "inside the folder")
+        for path in ("/model/more", "model/more", "//model/more", "/./model/", "/other/../model/more")
+    ),
     ("/spec/volumes/1", {"name": "model", "persistentVolumeClaim": {"claimName": "shared"}}, "tally/copy-from"),
     ("/spec/volumes/1", {"name": "model", "image": {"reference": BUSYBOX}}, "by digest"),
     ("/spec/volumes/2", {"name": "tally-state", "hostPath": {"path": "/tmp"}}, "tally-gate.volumes"),
@@ -248,6 +251,12 @@ def plugin_pods(release):
     changes = {"args": None, "env/0/value": "staging", "env/1": None, "env/3": None, "volumeMounts": []}
     for path, value in changes.items():
         denied(dry_run(changed(document, f"/spec/containers/0/{path}", value)), "must be checked", path)
+    document["spec"]["volumes"].append({"name": "other", "emptyDir": {}})
+    mounts = document["spec"]["containers"][0]["volumeMounts"]
+    mounts.append(mount("other", "tally//trusted"))
+    admitted(dry_run(document), "a mount beside the trust file")
+    mounts.append(mount("other", "tally//trust"))
+    denied(dry_run(document), "must be checked", "a mount that hides the trust file")
 
 
 def limit_range():

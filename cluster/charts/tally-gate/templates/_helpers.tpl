@@ -9,6 +9,15 @@ matchExpressions:
 {{ eq .Values.mode "warn" | ternary "[Warn, Audit]" "[Deny]" }}
 {{- end }}
 
+{{/*
+A CEL condition for a list of two expressions: can the first mount path be at or below the second? A node accepts
+relative paths, repeated slashes and dots. A path with ".." can be anywhere.
+*/}}
+{{- define "tally-gate.mayBeInside" -}}
+{{- $folder := "%s.split('/').filter(part, !(part in ['', '.'])).map(part, part + '/').join('')" -}}
+('..' in ({{ join " + '/' + " . }}).split('/') || {{ printf $folder (first .) }}.startsWith({{ printf $folder (last .) }}))
+{{- end }}
+
 {{/* The API version of MutatingAdmissionPolicy, or nothing if the chart does not mutate. */}}
 {{- define "tally-gate.mutationVersion" -}}
 {{- if not .Values.mutate -}}

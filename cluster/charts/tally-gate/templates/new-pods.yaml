@@ -36,7 +36,8 @@ spec:
           [['TALLY_ENVIRONMENT', variables.environment], ['TALLY_CLUSTER', '{{ .Values.cluster }}'],
            ['TALLY_TRUST', '/tally/trust/ledger.trust'], ['TALLY_REQUIRE_APPROVED_MODEL', '1']].all(wanted,
             c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]) &&
-          dyn(c.?volumeMounts.orValue([]).filter(m, m.mountPath.startsWith('/tally/trust'))) ==
+          dyn(c.?volumeMounts.orValue([]).filter(m,
+            {{ include "tally-gate.mayBeInside" (list "m.mountPath" "'/tally/trust'") }})) ==
             dyn(variables.mounts.filter(m, m.name == 'tally-trust')))
     # The fields in which the gates and the watchers differ from the required ones. Older API servers drop
     # restartPolicyRules. Other admission plugins add variables and mounts to every container. These must not reach
@@ -118,8 +119,10 @@ spec:
     - expression: >-
         !variables.gated || variables.pod.containers.all(c, c.?volumeMounts.orValue([]).all(m,
           variables.inputs.all(i, m.name != i.volume) || c.volumeMounts.all(other,
-            other == m || !(other.mountPath + '/').startsWith(m.mountPath + (m.mountPath.endsWith('/') ? '' : '/')))))
-      message: a mount inside the folder of the model or the base would add files that were not checked
+            other == m || !{{ include "tally-gate.mayBeInside" (list "other.mountPath" "m.mountPath") }})))
+      message: >-
+        a mount inside the folder of the model or the base would add files that were not checked; mount it elsewhere,
+        and write all mount paths without ".."
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
