@@ -301,6 +301,11 @@ def flags():
             for file in (rows, {"metrics": rows}):
                 refused(saved(file), f"'{flag}' is 'true'", "--suite=a", "--tool=t")
                 same(Draft(saved(file), "--suite=b", "--tool=t").values, overall({"auc": 0.5}))
+    for name, value in ("partial", True), ("completed", False):
+        rows = [{"metric": "auc", "value": 0.5}, {"metric": name, "value": value}]
+        refused(saved(rows), f"'{name}' is '{str(value).lower()}'", "--tool=t")
+        rows[1]["value"] = not value
+        same(Draft(saved(rows), "--tool=t").values, overall({"auc": 0.5}))
 
 
 def selected_paths():

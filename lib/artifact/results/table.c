@@ -746,7 +746,7 @@ static void apply_signs(const struct layout *layout, int column, const char *sui
         const struct table_row *at = &table->rows[row];
         const char *cell = (at->written != NULL ? at->written : at->cells)[column];
         const char *sign =
-            plain_row_sign(layout->reader, cell_at(layout, 0, column), cell, states);
+            plain_row_sign(layout->reader, metric_name(layout, row, column), cell, states);
         struct results_task *task = sign == NULL ? NULL : task_of(layout, row, suite);
 
         if (task != NULL && task->incomplete == NULL) task->incomplete = sign;
@@ -824,6 +824,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
         add_row(&layout, row, suite);
     }
     for (int column = 0; reader->err == TALLY_OK && column < layout.width; column++)
-        if (layout.roles[column] != ROLE_NAMED) apply_signs(&layout, column, suite);
+        if (layout.roles[column] != ROLE_NAMED || column == layout.value)
+            apply_signs(&layout, column, suite);
     check_overall_rows(&layout, suite);
 }
