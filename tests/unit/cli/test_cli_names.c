@@ -169,6 +169,26 @@ START_TEST(the_table_of_signatures_reads_permit_rules)
 }
 END_TEST
 
+START_TEST(the_table_of_signatures_has_room_for_all_roles)
+{
+    char roles[64 * 66] = "admin", policy[4 * sizeof roles];
+
+    for (size_t i = 1, size = strlen(roles); i < 64; i++)
+        size += (size_t)snprintf(roles + size, sizeof roles - size, ", r%063zu", i);
+    (void)snprintf(policy, sizeof policy,
+                   "name: own\nroles: [%s]\nrules:\n"
+                   "- {id: 1100, permit: policies, events: [policy.published],\n"
+                   "   clauses: [{actor_role: [%s]}, {approvals: {role: [%s], count: 2}}]}\n",
+                   roles, roles, roles);
+    cli_run_write_text("own.yaml", policy);
+    ck_assert_msg(cli_run("help --signatures=own.yaml") == 0, "%s", cli_run_err);
+    const char *actors = strstr(cli_run_out, roles);
+
+    ck_assert_ptr_nonnull(actors);
+    ck_assert_ptr_nonnull(strstr(actors + 1, roles));
+}
+END_TEST
+
 #define REPORT "report %s --from-log=log --trust=trust"
 
 static const char *const reports[][2] = {
@@ -222,6 +242,7 @@ int main(void)
     tcase_add_test(all, help_of_register_shows_both_spellings);
     tcase_add_test(all, the_table_of_signatures_omits_aliases);
     tcase_add_test(all, the_table_of_signatures_reads_permit_rules);
+    tcase_add_test(all, the_table_of_signatures_has_room_for_all_roles);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(report, report_story_open, report_story_close);
     tcase_add_loop_test(report, both_spellings_make_the_same_report, 0, (int)COUNT(reports));

@@ -119,7 +119,7 @@ enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_
 
 /* ---- the table of signatures in the reference ------------------------------------------ */
 
-enum { TEXT_SIZE = 512 };
+enum { ROLES_SIZE = POLICY_NAMES_MAX * (LIMIT_NAME_SIZE + 2), TEXT_SIZE = ROLES_SIZE + 32 };
 
 /* Commands that record one event but are not generated from the workflow table. */
 static const struct {
@@ -139,15 +139,15 @@ static bool is_about(const struct policy_rule *rule, uint32_t event)
 
 /* Add "a, b" for the roles in a set that `to` does not name yet. */
 static void add_roles(const struct policy *policy, uint64_t roles, uint64_t *done,
-                      char to[TEXT_SIZE])
+                      char to[ROLES_SIZE])
 {
     size_t size = strlen(to);
 
     for (uint32_t i = 0; i < policy->roles_count; i++) {
         if ((roles & ~*done) >> i & 1) {
-            size += (size_t)snprintf(to + size, TEXT_SIZE - size, "%s%s", size == 0 ? "" : ", ",
-                                     policy->roles[i]);
-            ASSERT(size < TEXT_SIZE);
+            size += (size_t)snprintf(to + size, ROLES_SIZE - size, "%s%s",
+                                     size == 0 ? "" : ", ", policy->roles[i]);
+            ASSERT(size < ROLES_SIZE);
         }
     }
     *done |= roles;
@@ -184,7 +184,7 @@ static const char *signatures(const struct policy *policy, uint32_t event, char 
 {
     const bool moves = event == policy_event_of(EVENT_STAGE_TRANSITIONED);
     const struct policy_approvals *most = NULL;
-    char roles[TEXT_SIZE] = "";
+    char roles[ROLES_SIZE] = "";
     uint64_t done = 0;
 
     for (uint32_t i = 0; i < policy->rules_count; i++) {
@@ -202,8 +202,8 @@ static const char *signatures(const struct policy *policy, uint32_t event, char 
     }
     if (most == NULL) return "1";
     add_roles(policy, most->roles, &done, roles);
-    (void)snprintf(to, TEXT_SIZE, "%s%u: %.400s", counts_actor(most) ? "" : "1, and ",
-                   most->count, roles);
+    (void)snprintf(to, TEXT_SIZE, "%s%u: %s", counts_actor(most) ? "" : "1, and ", most->count,
+                   roles);
     return to;
 }
 
