@@ -203,6 +203,9 @@ class Example:
         for line in "# tally expires 1", " #tally\texpires  1 # why", "#  tally expires 1\r":
             trust.write_text(f"{text}{line}\n")
             self.refuses(f"a trust file with {line!r}", {}, "has expired", signs=False)
+        for value in "0", "01", "2030-01-01", "1 day":
+            trust.write_text(f"{text}# tally expires {value}\n")
+            self.refuses(f"the malformed expiry {value!r}", {}, "", signs=False)
         trust.write_text(text + "#  tally expires 30 days after a rotation\n")
         for what, (change, message) in BAD_DRAFTS.items():
             self.refuses("a draft with " + what, draft_with(change), message, signs=False)

@@ -37,7 +37,8 @@ import (
 
 type object = map[string]any
 
-var expiry = regexp.MustCompile(`(?m)^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t\r]*(?:#|$)`)
+// With unusual spacing, only a well-formed line is an expiry; other text is a comment.
+var expiry = regexp.MustCompile(`(?m)^# tally expires (\w+)|^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t\r]*(?:#|$)`)
 
 func main() {
 	log.SetFlags(0)
@@ -46,8 +47,8 @@ func main() {
 	trust := must(os.ReadFile(os.Getenv("TALLY_TRUST")))
 	ledgerID := must(hex.DecodeString(setting(trust, "# tally ledger")))
 	require(len(ledgerID) == 32, "the trust file has no ledger id")
-	if expires := expiry.FindSubmatch(trust); expires != nil {
-		require(time.Now().Unix() < must(strconv.ParseInt(string(expires[1]), 10, 64)), "the trust file has expired")
+	if expires := expiry.FindStringSubmatch(string(trust)); expires != nil {
+		require(time.Now().Unix() < must(strconv.ParseInt(expires[1]+expires[2], 10, 64)), "the trust file has expired")
 	}
 	seed := must(hex.DecodeString(setting(must(os.ReadFile(keyFile)), "seed")))
 	require(len(seed) == 32, keyFile+" is not an unencrypted Ed25519 key file")

@@ -9,6 +9,9 @@ export const base64 = (text: string) => Buffer.from(text, 'base64');
 export const sha256 = (...parts: (string | Uint8Array)[]) =>
   parts.reduce((hash, part) => hash.update(part), createHash('sha256')).digest();
 
+// With unusual spacing, only a well-formed line is an expiry; other text is a comment.
+const EXPIRY = /^# tally expires (\d+)|^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t]*(?:#|$)/m;
+
 export class Trust {
   readonly ledgerId: Buffer;
   private readonly text: string;
@@ -17,7 +20,8 @@ export class Trust {
     this.text = readFileSync(file, 'utf8');
     this.ledgerId = Buffer.from(/^# tally ledger (\w+)/m.exec(this.text)?.[1] ?? '', 'hex');
     assert(this.ledgerId.length === 32, 'the trust file has no ledger id');
-    const expires = Number(/^[ \t]*#[ \t]*tally[ \t]+expires[ \t]+([1-9]\d*)[ \t]*(?:#|$)/m.exec(this.text)?.[1] ?? Infinity);
+    const expiry = EXPIRY.exec(this.text);
+    const expires = Number(expiry?.[1] ?? expiry?.[2] ?? Infinity);
     assert(Date.now() / 1000 < expires, 'the trust file has expired');
   }
 

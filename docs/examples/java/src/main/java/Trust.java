@@ -20,7 +20,9 @@ import tally.Ledger.ProofExtra;
 /** A trust file, and the verification of receipts against it (docs/reference/formats.md). */
 final class Trust {
   private static final byte[] SPKI_PREFIX = Bytes.hex("302a300506032b6570032100");
-  private static final Pattern EXPIRY = Pattern.compile("\\s*#\\s*tally\\s+expires\\s+([1-9]\\d*)\\s*(#.*)?");
+  // With unusual spacing, only a well-formed line is an expiry; other text is a comment.
+  private static final Pattern EXPIRY =
+      Pattern.compile("# tally expires ([^#]*).*|\\s*#\\s*tally\\s+expires\\s+([1-9]\\d*)\\s*(#.*)?");
 
   private final List<String> lines;
   final byte[] ledgerId;
@@ -30,8 +32,8 @@ final class Trust {
     ledgerId = Bytes.hex(setting("ledger"));
     require(ledgerId.length == 32, "the trust file has no ledger id");
     long now = Instant.now().getEpochSecond();
-    lines.stream().map(EXPIRY::matcher).filter(Matcher::matches)
-        .forEach(expires -> require(now < Long.parseLong(expires.group(1)), "the trust file has expired"));
+    lines.stream().map(EXPIRY::matcher).filter(Matcher::matches).map(line -> line.replaceFirst("$1$2").strip())
+        .forEach(expires -> require(now < Long.parseLong(expires), "the trust file has expired"));
   }
 
   static void require(boolean condition, String message) {
