@@ -454,7 +454,7 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
 
 /* ---- monitoring reports and rollbacks -------------------------------------------------- */
 
-/* Values of DeploymentFault and MonitoringOutcome in event.proto. */
+/* Values of DeploymentFault in event.proto. */
 enum { FAULT_CAPACITY = 3, FAULT_CANCELLED = 4 };
 /* How far a reporter's clock may be ahead of the ledger's. */
 enum { CLOCK_TOLERANCE_MS = 5 * 60 * 1000 };
