@@ -198,8 +198,9 @@ class Example:
 
     def test(self):
         self.new_version()
-        trust = pathlib.Path(os.environ["TALLY_TRUST"])
-        text = trust.read_text()
+        text = pathlib.Path(self.cluster.env["TALLY_TRUST"]).read_text()
+        trust = self.proxy.work / "own.trust"  # the gateway would refuse these lines in its own file
+        os.environ["TALLY_TRUST"] = str(trust)
         for line in "# tally expires 1", " #tally\texpires  1 # why", "#  tally expires 1\r":
             trust.write_text(f"{text}{line}\n")
             self.refuses(f"a trust file with {line!r}", {}, "has expired", signs=False)
