@@ -11,6 +11,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_serving.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 
 static void must_show(const char *line, const char *text)
 {
@@ -178,6 +179,65 @@ START_TEST(a_list_takes_pages_and_an_older_node_gives_the_same)
 }
 END_TEST
 
+#define QUARANTINE "dataset quarantine --dataset=d --cause=privacy"
+#define WITHDRAW   "dataset withdraw --dataset=d --scope=all --effective=-1h"
+
+static const struct {
+    const char *finding, *subject, *options, *before, *after;
+} overrides[] = {
+    {QUARANTINE, "dataset/d", "", "in quarantine", "fine"},
+    {QUARANTINE, "dataset/d", "--for=m/1", "in quarantine", "in quarantine"},
+    {WITHDRAW, "dataset/d", "", "consent withdrawn", "consent withdrawn"},
+    {WITHDRAW, "dataset/d", "--entirely", "consent withdrawn", "fine"},
+    {"base status --base=b --status=revoked", "base/b", "", "revoked", "fine"},
+    {"base status --base=b --status=deprecated", "base/b", "", "deprecated", "fine"},
+    {"quarantine m/1 --cause=safety", "model/m/version/1", "", "in quarantine", "fine"},
+    {"revoke m/1 --cause=safety", "model/m/version/1", "", "revoked", "retired"},
+};
+
+static void open_with_inputs(uint32_t level)
+{
+    open_with_version(level);
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "--merges=m/1 --trained-on=dataset/d");
+    cli_run_write_text("why", "It was a mistake.");
+}
+
+static void must_show_input(const char *subject, const char *state)
+{
+    char text[128];
+
+    (void)snprintf(text, sizeof text, "%s, %s", subject, state);
+    must_show("show m/2", text);
+}
+
+START_TEST(an_input_shows_only_findings_that_have_not_ended)
+{
+    open_with_inputs(LEVEL_NEWEST);
+    team_do("ria+rob", "%s", overrides[_i].finding);
+    must_show_input(overrides[_i].subject, overrides[_i].before);
+    team_do("ria+rob", "override --subject=%s --file=why %s", overrides[_i].subject,
+            overrides[_i].options);
+    must_show_input(overrides[_i].subject, overrides[_i].after);
+    team_close();
+}
+END_TEST
+
+START_TEST(an_override_with_a_compromised_key_ends_nothing)
+{
+    open_with_inputs((uint32_t)_i);
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("ria", QUARANTINE);
+    team_do("ria+rob", "override --subject=dataset/d --file=why");
+    must_show_input("dataset/d", "fine");
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu", since);
+    must_show_input("dataset/d", "in quarantine");
+    team_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_show");
@@ -191,6 +251,10 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
     tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);
+    tcase_add_loop_test(cases, an_input_shows_only_findings_that_have_not_ended, 0,
+                        sizeof overrides / sizeof overrides[0]);
+    tcase_add_loop_test(cases, an_override_with_a_compromised_key_ends_nothing,
+                        LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
     suite_add_tcase(suite, cases);
     return suite;
 }

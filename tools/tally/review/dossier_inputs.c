@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/build/defaults/defaults.h"
 #include "client/read/catalog.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
@@ -20,7 +21,8 @@
 
 enum { INPUTS_MAX = 512 };
 
-/* The latest status of a base model, a data set or a source version under this subject. */
+/* The latest status of a base model, a data set or a source version under this subject. An
+ * override ends neither the deprecation nor the retirement of a version. */
 static const char *state_of(const struct history *history, struct arena *arena)
 {
     const char *state = history->count == 0 ? "not registered" : "fine";
@@ -29,17 +31,17 @@ static const char *state_of(const struct history *history, struct arena *arena)
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i].event;
 
-        if (event->type == EVENT_BASE_MODEL_STATUS)
+        if (event->type == EVENT_BASE_MODEL_STATUS && !find_has_ended(history, event))
             state = event_value_text(event->bytes, "status", arena);
         if (event->type == EVENT_VERSION_DEPRECATED) state = "deprecated";
         if (event->type == EVENT_VERSION_RETIRED) state = "retired";
-        if (event->type == EVENT_VERSION_REVOKED) state = "revoked";
-        if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) state = "consent withdrawn";
+        if (event->type == EVENT_VERSION_REVOKED)
+            state = find_has_ended(history, event) ? "retired" : "revoked";
+        if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN && !find_has_ended(history, event))
+            state = "consent withdrawn";
         if (event->type == EVENT_DATASET_QUARANTINED ||
             event->type == EVENT_VERSION_QUARANTINED)
-            in_quarantine = true;
-        if (event->type == EVENT_DATASET_RELEASED || event->type == EVENT_VERSION_RELEASED)
-            in_quarantine = false;
+            in_quarantine |= !find_has_ended(history, event);
     }
     return in_quarantine ? "in quarantine" : state;
 }

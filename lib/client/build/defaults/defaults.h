@@ -69,6 +69,8 @@ enum tally_err find_now(struct workflow_run *run);
 /* The kind of an override, from --for and --entirely; and the finding that it names. */
 enum tally_err take_override(struct workflow_run *run);
 enum tally_err find_objection(struct workflow_run *run);
+/* Does an event of the history end this finding entirely? Compromised keys are not detected. */
+bool find_has_ended(const struct history *history, const struct event *finding);
 /* A withdrawal or a quarantine in the history of one data set that has not ended, or NULL. */
 const struct history_event *find_open_data_finding(const struct history *history);
 /* The field that --licence or --kind corrects; and the registration of the subject. */

@@ -139,6 +139,11 @@ static enum remainder left_of(const struct history *history, const struct event 
     return left;
 }
 
+bool find_has_ended(const struct history *history, const struct event *finding)
+{
+    return left_of(history, finding, LEVEL_ELIGIBILITY) == NOTHING_LEFT;
+}
+
 const struct history_event *find_open_data_finding(const struct history *history)
 {
     for (uint32_t i = 0; i < history->count; i++) {
@@ -146,7 +151,7 @@ const struct history_event *find_open_data_finding(const struct history *history
 
         if ((event->type == EVENT_DATASET_QUARANTINED ||
              event->type == EVENT_DATASET_CONSENT_WITHDRAWN) &&
-            left_of(history, event, LEVEL_ELIGIBILITY) != NOTHING_LEFT)
+            !find_has_ended(history, event))
             return &history->events[i];
     }
     return NULL;
