@@ -295,6 +295,7 @@ struct config {
     struct config_yaml *yaml; /* NULL if the file is not a valid YAML document */
     char path[PATH_SIZE];
     uint32_t faults_count, faults_lost;
+    bool refused_list;
     struct fault faults[FAULTS_MAX];              /* sorted by location */
     char report[FAULTS_MAX * (FAULT_SIZE + 320)]; /* the last result of config_faults() */
 };
@@ -522,16 +523,20 @@ static void read_bool(struct config *config, const struct config_yaml_node *node
 static bool list_valid(struct config *config, const struct config_yaml_node *node,
                        const struct config_field *field)
 {
-    if (node->kind != CONFIG_YAML_LIST) {
+    if (node->kind != CONFIG_YAML_LIST)
         wrong_type(config, node, field);
-        return false;
-    }
-    if (node->count < field->min || node->count > field->max) {
+    else if (node->count < field->min || node->count > field->max)
         config_fault(config, node->location, "'%s' must have %u to %u entries, not %u",
                      field->key, field->min, field->max, node->count);
-        return false;
-    }
-    return true;
+    else
+        return true;
+    config->refused_list = true;
+    return false;
+}
+
+bool config_refused_list(const struct config *config)
+{
+    return config->refused_list;
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */

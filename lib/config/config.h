@@ -100,6 +100,8 @@ void config_close(struct config *config); /* NULL is accepted */
  * TALLY_E_MALFORMED (the config has faults), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err config_read(struct config *config,
                                            const struct config_table *table, void *to);
+/* Did a list have the wrong type or length? It then looks empty to the caller's own checks. */
+bool config_refused_list(const struct config *config);
 /* Add a fault that a table cannot express. Duplicates are dropped. */
 void config_fault(struct config *config, struct config_location location, const char *format,
                   ...) __attribute__((format(printf, 3, 4)));

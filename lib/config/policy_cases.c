@@ -672,6 +672,7 @@ static enum tally_err read_file(struct config *config, const struct config_table
     struct raw_cases raw;
 
     if (config_read(config, table, &raw) == TALLY_E_NO_MEMORY) return TALLY_E_NO_MEMORY;
+    if (config_refused_list(config)) return TALLY_E_MALFORMED;
     enum tally_err err = put_persons(&work, &raw.persons);
     if (err == TALLY_OK) err = put_cases(&work, &raw, &cases);
     if (err != TALLY_OK) return err;

@@ -287,7 +287,7 @@ enum tally_err policy_config_read(struct config *config, struct arena *arena,
     struct raw_policy raw;
 
     enum tally_err err = config_read(config, &policy_table, &raw);
-    if (err == TALLY_E_NO_MEMORY) return err;
+    if (err == TALLY_E_NO_MEMORY || config_refused_list(config)) return err;
     err = put_names(&work, &raw.roles, "role", &work.roles);
     if (err == TALLY_OK)
         err = put_names(&work, &raw.environments, "environment", &work.environments);

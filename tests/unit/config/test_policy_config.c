@@ -177,6 +177,12 @@ static const struct {
     {HEAD "  - {id: 1100, permit: a, environments: [productoin], tiers: [low, high]}\n",
      "p.yaml:5:42: the environment 'productoin' is not declared; did you mean 'production'?\n"
      "p.yaml:5:62: the tiers must form a contiguous range; add 'medium', or write two rules\n"},
+    {HEAD "  - {id: 1100, permit: a, subjects: [a, b, c, d, e, f, g, h, i]}\n",
+     "p.yaml:5:37: 'subjects' must have 0 to 8 entries, not 9\n"},
+    {HEAD "  - {id: 1100, permit: a, tiers: low}\n",
+     "p.yaml:5:34: 'tiers' must be a list of strings\n"},
+    {HEAD "  - {id: 1100, require: a, clauses: {delay: 1d}}\n",
+     "p.yaml:5:37: 'clauses' must be a list of mappings\n"},
     {HEAD "  - {id: 1100, permit: a, kinds: [lora], subjects: [Model/x], actors: []}\n",
      "p.yaml:5:35: unknown value 'lora'; valid values: adapter, full, merge, quantised\n"
      "p.yaml:5:53: 'Model/x': expected a subject or its leading segments, such as "

@@ -215,7 +215,7 @@ static const struct cli_option help_options[] = {
 };
 static const struct cli_exit help_exits[] = {
     {TALLY_E_INVALID, "--all or --markdown is combined with another option or an argument"},
-    {TALLY_E_MALFORMED, "the policy is invalid; every error is listed as file:line:column"},
+    {TALLY_E_MALFORMED, "the policy is invalid; errors are listed as file:line:column"},
     {TALLY_E_NOT_FOUND, "the command, rule or file does not exist"},
 };
 const struct cli_command command_help = {

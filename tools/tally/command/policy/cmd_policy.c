@@ -54,7 +54,7 @@ static const struct cli_option compile_options[] = {
     CLI_JSON,
 };
 static const struct cli_exit compile_exits[] = {
-    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; errors are listed as file:line:column"},
     {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
     {TALLY_E_CONFLICT, "FILE already exists"},
 };
@@ -283,7 +283,7 @@ static const struct cli_option test_options[] = {
 static const struct cli_exit test_exits[] = {
     {TALLY_E_INVALID,
      "a case did not give the expected result; or, with --every-rule, a rule is not covered"},
-    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; errors are listed as file:line:column"},
     {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
 };
 const struct cli_command command_policy_test = {
@@ -431,7 +431,7 @@ static const struct cli_option explain_options[] = {
 };
 static const struct cli_exit explain_exits[] = {
     {TALLY_E_INVALID, "the options conflict"},
-    {TALLY_E_MALFORMED, "a YAML file is invalid (every error is listed as file:line:column), "
+    {TALLY_E_MALFORMED, "a YAML file is invalid (errors are listed as file:line:column), "
                         "or EVENT.json is malformed"},
     {TALLY_E_NOT_FOUND, "the file, the case or the record does not exist"},
     {TALLY_E_UNKNOWN_KEY,

@@ -750,7 +750,7 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the policy has problems, which are printed as file:line:column, or "
                       "--report cannot be recorded as a measured result"},
-    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; errors are listed as file:line:column"},
     {TALLY_E_NOT_FOUND, "a file does not exist"},
     {TALLY_E_DENIED, "the result of --report would not pass, or no threshold applies to it"},
 };

@@ -136,7 +136,7 @@ static const struct cli_option new_options[] = {
 };
 static const struct cli_exit new_exits[] = {
     {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},
-    {TALLY_E_MALFORMED, "the YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_MALFORMED, "the YAML file is invalid; errors are listed as file:line:column"},
     {TALLY_E_NOT_FOUND, "the YAML file does not exist"},
     {TALLY_E_CONFLICT, "the output file already exists"},
 };
