@@ -201,6 +201,12 @@ static void forget_keys(const struct made *made)
 static enum tally_err make_key(struct setup *setup, const char *name)
 {
     struct tally_diag diag = {""};
+
+    for (size_t i = 0; i < setup->made.count; i++)
+        if (strcmp(setup->made.names[i], name) == 0)
+            return cli_failf(setup->cli, TALLY_E_CONFLICT, "--people: '%s' %s", name,
+                             i == 0 ? "is the name of the root key; choose another name"
+                                    : "appears twice; join a person's roles with '+'");
     const enum tally_err err = keyfile_user_create(name, name, &diag);
 
     if (err == TALLY_E_CONFLICT && strcmp(name, "root") != 0)
