@@ -748,7 +748,7 @@ static const struct workflow rows[] = {
      .summary = "open an emergency, which bypasses the policy for a limited time",
      .text = "The emergency applies to one environment, and only to the actions that --actions "
              "lists. From feature level 6 on, it covers only versions that are approved or "
-             "serving there, and only while you keep the role with which you opened it.",
+             "in use there, and only while you keep the role with which you opened it.",
      .example = "--incident=2026-17 --environment=production --actions=roll-back,quarantine "
                 "--expires=4h --uses-max=2 --review-due=3d"},
     {.name = "breakglass close",

@@ -198,7 +198,7 @@ START_TEST(a_quarantine_stays_in_its_environment)
     open_emergency("ops", "1", "staging");
     const uint64_t block = ledger_cluster.run.chain.index;
 
-    team_denied("ops", "approved or serving in its environment", QUARANTINE " --emergency=1");
+    team_denied("ops", "approved or in use in its environment", QUARANTINE " --emergency=1");
     ck_assert_uint_gt(ledger_cluster.run.chain.index, block); /* the attempt is recorded */
     approve_for_staging();
     team_do("ops", QUARANTINE " --emergency=1");

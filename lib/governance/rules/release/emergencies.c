@@ -117,7 +117,7 @@ static uint32_t action_of(const struct event *event)
     }
 }
 
-/* Is the version approved or serving in the environment? */
+/* Is the version approved or in use in the environment? */
 static enum tally_err is_there(const struct entries *entries, const char *version,
                                struct bytes environment, bool *ret_there)
 {
@@ -165,7 +165,7 @@ static enum tally_err gather_use(const struct govern *govern, const struct event
         facts->failure_text = "the emergency does not list this action";
     else if (!there)
         facts->failure_text =
-            "the emergency covers only what is approved or serving in its environment";
+            "the emergency covers only what is approved or in use in its environment";
     else
         emergency->used = true;
     emergency->counted = emergency->used || (is_limited && open);
