@@ -95,6 +95,41 @@ START_TEST(a_log_key_named_meanwhile_does_not_fail_a_change)
 }
 END_TEST
 
+static void commit_late(void)
+{
+    if (++statuses == 3) commit_pending();
+}
+
+START_TEST(a_command_waits_for_a_pending_change)
+{
+    struct ledger_member member = member_run_newcomer(3);
+    char line[MEMBER_LINE_SIZE + 4] = "add ";
+    const struct {
+        const char *first, *second, *prints;
+        uint32_t appends;
+    } rows[] = {
+        {line, line, "already a learner", 2},
+        {"remove new-2", "remove new-2", "not a member", 2},
+        {"move new-2 --address=a", "move new-2 --address=a", "already has", 2},
+        {line, "remove new-3", "not a member", 3},
+    };
+
+    memcpy(member.tls_key, fixture_hash(803).bytes, SIGN_PUBLIC_BYTES);
+    member_line_put(&member, line + 4);
+    ledger_cluster.after_status = name_log_key;
+    add(2);
+    for (int i = 0; i < 2; i++) {
+        ck_assert_msg(cli_run("cluster %s --key=admin --cluster=u --ack=committed --no-wait",
+                              i == 0 ? rows[_i].first : rows[_i].second) == 0,
+                      "%s", cli_run_err);
+        statuses = 0;
+        ledger_cluster.after_status = commit_late;
+    }
+    cli_must_print(rows[_i].prints);
+    ck_assert_uint_eq(ledger_cluster.appends, rows[_i].appends);
+}
+END_TEST
+
 START_TEST(a_custom_policy_is_not_dropped)
 {
     ledger_cluster.after_status = name_log_key;
@@ -245,6 +280,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_log_key_named_meanwhile_does_not_fail_a_change);
     tcase_add_loop_test(all, a_new_member_needs_usable_urls, 0, 2);
     tcase_add_test(all, a_custom_policy_is_not_dropped);
+    tcase_add_loop_test(all, a_command_waits_for_a_pending_change, 0, 4);
     tcase_add_test(all, a_member_moves);
     tcase_add_test(all, a_move_to_an_unusable_address_is_refused);
     tcase_add_test(all, a_move_changes_only_urls);

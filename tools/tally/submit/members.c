@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "client/read/history.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 
@@ -63,6 +64,22 @@ static void note_no_log_key(struct submit *submit)
                 "check 'tally cluster status' before you update trust files");
 }
 
+static enum tally_err note_version(void *version, const struct history_event *change)
+{
+    *(uint64_t *)version = change->event.member_changed->config_version;
+    return TALLY_OK;
+}
+
+/* Is a successor of the Config recorded? An unreadable log must not prevent a change. */
+static bool awaits_change(const struct submit *submit, const struct ledger_config *config)
+{
+    uint64_t newest = 0;
+
+    return history_scan_type(cluster_of(submit->client), EVENT_LEDGER_MEMBER_CHANGED,
+                             note_version, &newest, NULL) == TALLY_OK &&
+           newest > config->version;
+}
+
 enum tally_err members_ask_stable(struct submit *submit, struct members *ret_members)
 {
     const uint64_t timeout_ms = submit->options.cluster.timeout_ms;
@@ -71,15 +88,16 @@ enum tally_err members_ask_stable(struct submit *submit, struct members *ret_mem
     do {
         const enum tally_err err = members_ask(submit, ret_members);
 
-        if (err != TALLY_OK || !awaits_log_key(ret_members->status, &ret_members->config))
+        if (err != TALLY_OK || (!awaits_log_key(ret_members->status, &ret_members->config) &&
+                                !awaits_change(submit, &ret_members->config)))
             return err;
         members_free(ret_members);
         members_pause();
     } while (clock_monotonic_ms() < until);
     return output_failf(submit->output, TALLY_E_TIMEOUT,
-                        "the membership change was not submitted, because the cluster has not "
-                        "agreed on its log key after %llu s; check with 'tally cluster status' "
-                        "that enough members are running to publish checkpoints",
+                        "nothing was submitted, because an earlier change of the members or of "
+                        "the log key is not complete after %llu s; check with 'tally cluster "
+                        "status' that enough members are running to publish checkpoints",
                         (unsigned long long)timeout_ms / 1000);
 }
 

@@ -22,8 +22,8 @@ struct members {
 
 /* Fetches the membership. Errors: those of tally_client_status(), TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err members_ask(struct submit *submit, struct members *ret_members);
-/* Fetches a membership that only another administrator's event can change. While the Config
- * names no log key, the leader is about to replace it, so this waits for that successor. Use it
+/* Fetches a membership that only another administrator's event can change. It waits while a
+ * recorded change is pending, or the leader has yet to name a log key in the Config. Use it
  * to prepare an event that contains the Config's version. Errors: those of members_ask(), and
  * TALLY_E_TIMEOUT after --timeout. */
 TALLY_NODISCARD enum tally_err members_ask_stable(struct submit *submit,
