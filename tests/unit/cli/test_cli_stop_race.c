@@ -4,6 +4,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "formats/event/event.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "support/check_main.h"
@@ -231,6 +232,34 @@ START_TEST(a_stop_with_a_named_receipt_reports_an_unreadable_history)
 }
 END_TEST
 
+/* Returns one page that is not the last, and then fails. */
+static enum tally_err one_page(struct tally_client *client, const struct tally_log_query *query,
+                               const struct tally_log_result **ret_result,
+                               struct tally_diag *diag)
+{
+    const enum tally_err err = real->log(client, query, ret_result, diag);
+
+    if (query->type == EVENT_VERSION_RELEASED && query->from > 0) {
+        ((struct tally_log_result *)*ret_result)->size++;
+        calls.log = no_log;
+    }
+    return err;
+}
+
+START_TEST(the_search_for_an_undoing_ends_at_the_first_match)
+{
+    static const char line[] = "quarantine m/1 --cause=safety --key=ria --cluster=u --out=r";
+
+    forget(line);
+    cli_run_write_text("why", "It is safe.");
+    team_do("rob+ria", "release m/1 --report=why");
+    calls.log = one_page;
+    ck_assert_msg(cli_run("%s", line) == TALLY_E_CONFLICT, "%s", cli_run_err);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "nothing was stopped now"));
+    ck_assert(calls.log == no_log);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_stop_race");
@@ -247,6 +276,7 @@ static Suite *make_suite(void)
                         3);
     tcase_add_test(cases, a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated);
     tcase_add_test(cases, a_stop_with_a_named_receipt_reports_an_unreadable_history);
+    tcase_add_test(cases, the_search_for_an_undoing_ends_at_the_first_match);
     suite_add_tcase(suite, cases);
     return suite;
 }

@@ -212,8 +212,8 @@ static enum tally_err note_undoing(void *context, const struct history_event *la
 {
     struct undoing *search = context;
 
-    search->found = search->found || may_undo(&later->event, search->stop);
-    return TALLY_OK;
+    search->found = may_undo(&later->event, search->stop);
+    return search->found ? TALLY_E_CONFLICT : TALLY_OK; /* an error ends the scan */
 }
 
 /* Can a later event have undone the pending one, which is the stop with this index? If the
@@ -252,7 +252,7 @@ static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
 
     for (size_t i = 0; i < COUNT(undoers); i++)
         if (undoers[i][0] == stop->type && event_is_stop(stop)) types = &undoers[i][1];
-    for (; *types != 0 && err == TALLY_OK && !search.found; types++) {
+    for (; *types != 0 && err == TALLY_OK; types++) {
         /* A pass of a copy, under any name, can clear a failure. */
         const bool anywhere =
             (*types == EVENT_EVALUATION_RECORDED || *types == EVENT_ATTESTATION_ATTACHED) &&
@@ -263,8 +263,8 @@ static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
         err =
             history_scan_query(cluster_of(submit->client), &later, note_undoing, &search, diag);
     }
-    *ret_undone = search.found || err != TALLY_OK;
-    return err;
+    *ret_undone = err != TALLY_OK;
+    return search.found ? TALLY_OK : err;
 }
 
 /* Makes the command start again with another OUT. */
