@@ -190,7 +190,8 @@ static const struct {
     {WITHDRAW, "dataset/d", "", "consent withdrawn", "consent withdrawn"},
     {WITHDRAW, "dataset/d", "--entirely", "consent withdrawn", "fine"},
     {"base status --base=b --status=revoked", "base/b", "", "revoked", "fine"},
-    {"base status --base=b --status=deprecated", "base/b", "", "deprecated", "fine"},
+    {"base status --base=b --status=deprecated", "base/b", "", "deprecated",
+     "deprecated unless its override is valid"},
     {"quarantine m/1 --cause=safety", "model/m/version/1", "", "in quarantine", "fine"},
     {"revoke m/1 --cause=safety", "model/m/version/1", "", "revoked", "retired"},
 };
@@ -223,17 +224,31 @@ START_TEST(an_input_shows_only_findings_that_have_not_ended)
 }
 END_TEST
 
+enum { OVERRIDES = sizeof overrides / sizeof overrides[0] };
+
+static void must_keep(const char *subject, const char *state)
+{
+    char line[128];
+
+    must_show_input(subject, state);
+    (void)snprintf(line, sizeof line, "get --fresh --subject=%s", subject);
+    must_show(line, state);
+}
+
 START_TEST(an_override_with_a_compromised_key_ends_nothing)
 {
-    open_with_inputs((uint32_t)_i);
+    const int row = _i % OVERRIDES, level = _i / OVERRIDES;
+
+    open_with_inputs((uint32_t)level);
     const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
 
-    team_do("ria", QUARANTINE);
-    team_do("ria+rob", "override --subject=dataset/d --file=why");
-    must_show_input("dataset/d", "fine");
+    team_do("ria+rob", "%s", overrides[row].finding);
+    team_do("ria+rob", "override --subject=%s --file=why %s", overrides[row].subject,
+            level < LEVEL_ELIGIBILITY ? "" : overrides[row].options);
     team_do("admin+everyone",
-            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu", since);
-    must_show_input("dataset/d", "in quarantine");
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu",
+            since + 1);
+    must_keep(overrides[row].subject, overrides[row].before);
     team_close();
 }
 END_TEST
@@ -251,10 +266,9 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
     tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);
-    tcase_add_loop_test(cases, an_input_shows_only_findings_that_have_not_ended, 0,
-                        sizeof overrides / sizeof overrides[0]);
+    tcase_add_loop_test(cases, an_input_shows_only_findings_that_have_not_ended, 0, OVERRIDES);
     tcase_add_loop_test(cases, an_override_with_a_compromised_key_ends_nothing,
-                        LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
+                        LEVEL_STATUS_PROOFS * OVERRIDES, (LEVEL_NEWEST + 1) * OVERRIDES);
     suite_add_tcase(suite, cases);
     return suite;
 }

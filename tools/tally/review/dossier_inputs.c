@@ -21,29 +21,40 @@
 
 enum { INPUTS_MAX = 512 };
 
-/* The latest status of a base model, a data set or a source version under this subject. An
- * override ends neither the deprecation nor the retirement of a version. */
-static const char *state_of(const struct history *history, struct arena *arena)
+/* The latest status of a base model, a data set or a source version under this subject. Only
+ * the node knows whether an override is valid. `checked` means that it reports the subject's
+ * findings, which it never does for a deprecation. No override returns a version to service. */
+static const char *state_of(const struct history *history, bool checked, struct arena *arena)
 {
-    const char *state = history->count == 0 ? "not registered" : "fine";
-    bool in_quarantine = false;
+    const char *state = history->count == 0 ? "not registered" : "fine", *doubt = NULL;
 
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i].event;
+        const char *finding = NULL;
 
-        if (event->type == EVENT_BASE_MODEL_STATUS && !find_has_ended(history, event))
-            state = event_value_text(event->bytes, "status", arena);
         if (event->type == EVENT_VERSION_DEPRECATED) state = "deprecated";
-        if (event->type == EVENT_VERSION_RETIRED) state = "retired";
-        if (event->type == EVENT_VERSION_REVOKED)
-            state = find_has_ended(history, event) ? "retired" : "revoked";
-        if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN && !find_has_ended(history, event))
-            state = "consent withdrawn";
-        if (event->type == EVENT_DATASET_QUARANTINED ||
-            event->type == EVENT_VERSION_QUARANTINED)
-            in_quarantine |= !find_has_ended(history, event);
+        if (event->type == EVENT_VERSION_RETIRED || event->type == EVENT_VERSION_REVOKED)
+            state = "retired";
+        if (event->type == EVENT_BASE_MODEL_STATUS)
+            finding = event_value_text(event->bytes, "status", arena);
+        if (event->type == EVENT_VERSION_REVOKED) finding = "revoked";
+        if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) finding = "consent withdrawn";
+        if ((event->type == EVENT_DATASET_QUARANTINED ||
+             event->type == EVENT_VERSION_QUARANTINED) &&
+            !history_is_answered(history, &event->hash, EVENT_DATASET_RELEASED) &&
+            !history_is_answered(history, &event->hash, EVENT_VERSION_RELEASED))
+            finding = "in quarantine";
+        if (finding == NULL) continue;
+        if (!find_has_ended(history, event))
+            state = finding;
+        else if (!checked || text_same(finding, "deprecated"))
+            doubt = finding;
+        if (text_same(state, "in quarantine")) return state;
     }
-    return in_quarantine ? "in quarantine" : state;
+    if (doubt == NULL || text_same(doubt, state)) return state;
+    return text_same(state, "fine")
+               ? arena_printf(arena, "%s unless its override is valid", doubt)
+               : arena_printf(arena, "%s, and %s unless its override is valid", state, doubt);
 }
 
 void dossier_add_state(struct tally_client *client, struct arena *arena, json_t *object)
@@ -55,7 +66,7 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
 
     if (kind != SUBJECT_VERSION && kind != SUBJECT_BASE && kind != SUBJECT_DATASET) return;
     enum tally_err err = history_read(cluster_of(client), subject, 0, arena, &history, NULL);
-    const char *own = err == TALLY_OK ? state_of(&history, arena) : NULL;
+    const char *own = err == TALLY_OK ? state_of(&history, false, arena) : NULL;
 
     if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
     if (kind != SUBJECT_VERSION)
@@ -76,7 +87,7 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
     json_decref(list);
 }
 
-/* Returns the state that a finding with this reason gives an input, or NULL. */
+/* Returns the state that a finding with this reason gives an input. */
 static const char *state_for(const char *reason)
 {
     static const char *const states[][2] = {{"input_revoked", "revoked"},
@@ -87,12 +98,13 @@ static const char *state_for(const char *reason)
 
     for (size_t i = 0; i < COUNT(states); i++)
         if (strcmp(states[i][0], reason) == 0) return states[i][1];
-    return reason[0] == '\0' ? NULL : reason;
+    return reason;
 }
 
 /* A breadth-first search, so that an input is described by its shortest connection. */
 struct walk {
     struct dossier_work *work;
+    const struct tally_approvals_result *known;
     json_t *found; /* the inputs, in the order in which they were found */
     size_t visited;
     const char *how, *from; /* of the inputs that are being added; NULL: they are direct */
@@ -164,7 +176,15 @@ static enum tally_err visit_new(struct walk *walk)
         err =
             records_of_subject(dossier_records(walk->work), walk->from, &history, &registered);
         if (err != TALLY_OK) break;
-        out_set_text(input, "state", state_of(&history, walk->work->arena));
+        const char *reason = NULL;
+
+        for (size_t i = 0; i < walk->known->inputs_count; i++)
+            if (text_same(walk->known->inputs[i].subject, walk->from))
+                reason = walk->known->inputs[i].reason;
+        out_set_text(input, "state",
+                     text_or_null(reason) != NULL
+                         ? state_for(reason)
+                         : state_of(&history, reason != NULL, walk->work->arena));
         if (registered == NULL) continue;
         if (registered->type == EVENT_VERSION_REGISTERED) {
             walk->how = "source";
@@ -186,17 +206,13 @@ static enum tally_err add_attributed(struct walk *walk, const char *subject)
     return visit_new(walk);
 }
 
-/* Only the node knows the attributed inputs, and the findings under other names. An older node
- * lists no inputs, but its licences name the bases and the data sets. */
+/* Only the node knows the attributed inputs. An older node lists no inputs, but its licences name the bases and the data sets. */
 static enum tally_err add_known(struct walk *walk, const struct tally_approvals_result *known)
 {
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < known->inputs_count && err == TALLY_OK; i++) {
+    for (size_t i = 0; i < known->inputs_count && err == TALLY_OK; i++)
         err = add_attributed(walk, known->inputs[i].subject);
-        out_set_text(out_find(walk->found, "subject", known->inputs[i].subject), "state",
-                     state_for(known->inputs[i].reason));
-    }
     for (size_t i = 0; known->inputs_count == 0 && i < known->licences_count; i++)
         if (err == TALLY_OK) err = add_attributed(walk, known->licences[i].input);
     if (known->inputs_count == 0 && known->licences_count > 0)
@@ -210,7 +226,7 @@ static enum tally_err add_known(struct walk *walk, const struct tally_approvals_
 enum tally_err dossier_inputs_add(struct dossier_work *work, const struct event *registered,
                                   const struct tally_approvals_result *known)
 {
-    struct walk walk = {.work = work, .found = json_array()};
+    struct walk walk = {.work = work, .known = known, .found = json_array()};
     enum tally_err err = walk.found == NULL ? TALLY_E_NO_MEMORY : add_named(&walk, registered);
 
     if (err == TALLY_OK) err = visit_new(&walk);
