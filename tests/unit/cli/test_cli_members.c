@@ -97,7 +97,14 @@ END_TEST
 
 static void commit_late(void)
 {
-    if (++statuses == 3) commit_pending();
+    struct bytes config = {0};
+    uint64_t index = 0;
+
+    if (++statuses >= 3 &&
+        ledger_read_pending(run->store, run->fixture.arena, &config, &index, NULL) ==
+            TALLY_OK &&
+        config.size > 0)
+        commit_pending();
 }
 
 START_TEST(a_command_waits_for_a_pending_change)
@@ -119,14 +126,47 @@ START_TEST(a_command_waits_for_a_pending_change)
     ledger_cluster.after_status = name_log_key;
     add(2);
     for (int i = 0; i < 2; i++) {
-        ck_assert_msg(cli_run("cluster %s --key=admin --cluster=u --ack=committed --no-wait",
-                              i == 0 ? rows[_i].first : rows[_i].second) == 0,
+        ck_assert_msg(cli_run("cluster %s --key=admin --cluster=u --ack=committed %s",
+                              i == 0 ? rows[_i].first : rows[_i].second,
+                              i == 0 ? "--no-wait" : "") == 0,
                       "%s", cli_run_err);
         statuses = 0;
         ledger_cluster.after_status = commit_late;
     }
     cli_must_print(rows[_i].prints);
     ck_assert_uint_eq(ledger_cluster.appends, rows[_i].appends);
+}
+END_TEST
+
+/* The removal of new-2 is pending, and never takes effect. */
+START_TEST(some_commands_do_not_wait_for_a_pending_change)
+{
+    static const struct {
+        const char *words;
+        int status;
+    } rows[] = {
+        {"remove new-2 --no-wait", TALLY_E_DENIED},
+        {"remove new-2 --dry-run", TALLY_E_DENIED},
+        {"remove new-3", TALLY_E_DENIED},
+        {"remove unknown", TALLY_OK},
+        {"move new-2 --address=a --no-wait", TALLY_E_TIMEOUT},
+        {NULL, TALLY_E_TIMEOUT}, /* adds it again */
+    };
+    static const char options[] = "--key=admin --cluster=u --ack=committed --timeout=1";
+    struct ledger_member member = member_run_newcomer(2);
+    char line[MEMBER_LINE_SIZE + 16] = "add --no-wait ";
+
+    memcpy(member.tls_key, fixture_hash(802).bytes, SIGN_PUBLIC_BYTES);
+    member_line_put(&member, line + strlen(line));
+    ledger_cluster.after_status = name_log_key;
+    add(2);
+    add(3);
+    change("move new-2 --address=a");
+    ck_assert_int_eq(cli_run("cluster remove new-2 --no-wait %s", options), 0);
+    statuses = 0;
+    ck_assert_int_eq(cli_run("cluster %s %s", rows[_i].words ? rows[_i].words : line, options),
+                     rows[_i].status);
+    ck_assert_uint_le(statuses, 3);
 }
 END_TEST
 
@@ -281,6 +321,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_new_member_needs_usable_urls, 0, 2);
     tcase_add_test(all, a_custom_policy_is_not_dropped);
     tcase_add_loop_test(all, a_command_waits_for_a_pending_change, 0, 4);
+    tcase_add_loop_test(all, some_commands_do_not_wait_for_a_pending_change, 0, 6);
     tcase_add_test(all, a_member_moves);
     tcase_add_test(all, a_move_to_an_unusable_address_is_refused);
     tcase_add_test(all, a_move_changes_only_urls);

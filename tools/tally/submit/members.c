@@ -64,34 +64,34 @@ static void note_no_log_key(struct submit *submit)
                 "check 'tally cluster status' before you update trust files");
 }
 
-static enum tally_err note_version(void *version, const struct history_event *change)
+static enum tally_err note_change(void *context, const struct history_event *item)
 {
-    *(uint64_t *)version = change->event.member_changed->config_version;
+    struct members *members = context;
+
+    if (item->event.member_changed->config_version > members->config.version &&
+        strcmp(item->event.member_changed->member.name, members->name) == 0)
+        members->pending = true;
     return TALLY_OK;
 }
 
-/* Is a successor of the Config recorded? An unreadable log must not prevent a change. */
-static bool awaits_change(const struct submit *submit, const struct ledger_config *config)
-{
-    uint64_t newest = 0;
-
-    return history_scan_type(cluster_of(submit->client), EVENT_LEDGER_MEMBER_CHANGED,
-                             note_version, &newest, NULL) == TALLY_OK &&
-           newest > config->version;
-}
-
-enum tally_err members_ask_stable(struct submit *submit, struct members *ret_members)
+enum tally_err members_ask_stable(struct submit *submit, struct members *members)
 {
     const uint64_t timeout_ms = submit->options.cluster.timeout_ms;
     const uint64_t until = clock_monotonic_ms() + timeout_ms;
+    const bool waits = !submit->options.no_wait && !submit->options.dry_run;
 
     do {
-        const enum tally_err err = members_ask(submit, ret_members);
+        enum tally_err err = members_ask(submit, members);
 
-        if (err != TALLY_OK || (!awaits_log_key(ret_members->status, &ret_members->config) &&
-                                !awaits_change(submit, &ret_members->config)))
-            return err;
-        members_free(ret_members);
+        if (err != TALLY_OK) return err;
+        members->pending = false;
+        err = history_scan_type(cluster_of(submit->client), EVENT_LEDGER_MEMBER_CHANGED,
+                                note_change, members, NULL);
+        /* An unreadable log must not prevent a change. */
+        if (!awaits_log_key(members->status, &members->config) &&
+            (err != TALLY_OK || !members->pending || !waits))
+            return TALLY_OK;
+        members_free(members);
         members_pause();
     } while (clock_monotonic_ms() < until);
     return output_failf(submit->output, TALLY_E_TIMEOUT,

@@ -211,7 +211,7 @@ static enum tally_err change_run(struct cli *cli, const char *member,
 {
     char receipt[DISK_PATH_MAX], subject[LIMIT_SUBJECT_SIZE + 1];
     struct tally_diag diag = {""};
-    struct change change = {.cli = cli};
+    struct change change = {.cli = cli, .now.name = member};
 
     (void)snprintf(subject, sizeof subject, "member/%s", member);
     options_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, 0, receipt);
@@ -233,6 +233,13 @@ static enum tally_err change_run(struct cli *cli, const char *member,
 
 enum { READERS_TIMEOUT_MS = 2000 };
 
+static enum tally_err fail_pending(const struct change *change)
+{
+    return cli_failf(change->cli, TALLY_E_TIMEOUT,
+                     "an earlier change of %s is not complete; run the command again later",
+                     change->now.name);
+}
+
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
 static enum tally_err say(const struct change *change, const char *what,
@@ -242,6 +249,7 @@ static enum tally_err say(const struct change *change, const char *what,
     struct cli *cli = change->cli;
     struct publication_margin margin;
 
+    if (already && change->now.pending) return fail_pending(change);
     change_margin(change, &margin);
     if (margin.warning[0] == '\0' && !already &&
         (margin.voters == 2 || margin.voters < ledger_config_voters(&change->now.config)) &&
@@ -633,7 +641,7 @@ static enum tally_err move(struct change *change)
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) == 0 &&
         strcmp(moved.client_url, member->client_url) == 0)
-        return say_moved(change, member, 0, false);
+        return change->now.pending ? fail_pending(change) : say_moved(change, member, 0, false);
     if (change->now.status->feature_level < LEVEL_ELIGIBILITY)
         return cli_failf(
             cli, TALLY_E_LEVEL,
