@@ -101,18 +101,16 @@ enum tally_err members_ask_stable(struct submit *submit, struct members *members
                         (unsigned long long)timeout_ms / 1000);
 }
 
-enum tally_err members_find(struct submit *submit, struct members *members, const char *name,
-                            struct ledger_member **ret_member)
+const struct ledger_member *members_find(struct submit *submit, const struct members *members)
 {
-    const struct ledger_member *found = ledger_config_named(&members->config, name);
+    const struct ledger_member *found = ledger_config_named(&members->config, members->name);
 
     if (found == NULL)
-        return output_failf(
+        (void)output_failf(
             submit->output, TALLY_E_NOT_FOUND,
             "the ledger has no member named '%s'; 'tally cluster status' lists the members",
-            name);
-    *ret_member = &members->config.members[found - members->config.members];
-    return TALLY_OK;
+            members->name);
+    return found;
 }
 
 /* Asks a member at the client URL that the ledger records for it, if there is one. */

@@ -18,7 +18,7 @@ enum {
 struct members {
     const struct tally_status_result *status; /* freed by members_free() */
     struct ledger_config config;
-    const char *name; /* the member to change; set it before members_ask_stable() */
+    const char *name; /* the member that the command is about; set by the caller */
     bool pending;     /* a recorded change of that member is not in `config` yet */
 };
 
@@ -31,10 +31,8 @@ TALLY_NODISCARD enum tally_err members_ask_stable(struct submit *submit,
                                                   struct members *members);
 void members_free(struct members *members);
 
-/* Finds the member with this name. Error: TALLY_E_NOT_FOUND. */
-TALLY_NODISCARD enum tally_err members_find(struct submit *submit, struct members *members,
-                                            const char *name,
-                                            struct ledger_member **ret_member);
+/* Returns the member called `name`, or reports TALLY_E_NOT_FOUND and returns NULL. */
+const struct ledger_member *members_find(struct submit *submit, const struct members *members);
 
 /* Sleeps for one polling interval. */
 void members_pause(void);

@@ -417,20 +417,19 @@ static enum tally_err add(struct change *change)
 static enum tally_err promote(struct change *change)
 {
     struct submit *submit = &change->submit;
-    struct ledger_member *member = NULL;
-    enum tally_err err = members_find(submit, &change->now, change->cli->arguments[0], &member);
+    const struct ledger_member *member = members_find(submit, &change->now);
 
-    if (err != TALLY_OK) return err;
+    if (member == NULL) return TALLY_E_NOT_FOUND;
     if (member->voter) return say(change, "a voter", member, 0);
-    err = members_wait_learner(submit, member);
+    enum tally_err err = members_wait_learner(submit, member);
     /* The membership may have changed during the wait. */
     if (err == TALLY_OK) err = change_refresh(change);
-    if (err == TALLY_OK)
-        err = members_find(submit, &change->now, change->cli->arguments[0], &member);
+    if (err == TALLY_OK) member = members_find(submit, &change->now);
+    if (member == NULL) return TALLY_E_NOT_FOUND;
     if (err == TALLY_OK) err = check_readers(change, member->name, false);
     if (err != TALLY_OK) return err;
+    in_next(change, member)->voter = true;
     member = in_next(change, member);
-    member->voter = true;
     err = change_carry_out(change, "MEMBER_ACTION_PROMOTE", member);
     return err == TALLY_OK ? say(change, "a voter", member, submit->index) : err;
 }
@@ -630,13 +629,11 @@ static enum tally_err say_moved(const struct change *change, const struct ledger
 static enum tally_err move(struct change *change)
 {
     struct cli *cli = change->cli;
-    struct ledger_member *member = NULL, moved;
-    enum tally_err err =
-        members_find(&change->submit, &change->now, cli->arguments[0], &member);
+    const struct ledger_member *member = members_find(&change->submit, &change->now);
 
-    if (err != TALLY_OK) return err;
-    moved = *member;
-    err = take_url(cli, "peer-url", moved.peer_url);
+    if (member == NULL) return TALLY_E_NOT_FOUND;
+    struct ledger_member moved = *member;
+    enum tally_err err = take_url(cli, "peer-url", moved.peer_url);
     if (err == TALLY_OK) err = take_url(cli, "client-url", moved.client_url);
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) == 0 &&

@@ -57,17 +57,16 @@ static enum tally_err leads_now(struct cli *cli, const struct ledger_member *mem
 static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct members *now)
 {
     const uint64_t until = clock_monotonic_ms() + (uint64_t)TRANSFER_S * 1000;
-    struct ledger_member *member = NULL;
+    const struct ledger_member *member = members_find(submit, now);
     struct tally_diag diag = {""};
-    enum tally_err err = members_find(submit, now, cli->arguments[0], &member);
 
-    while (err == TALLY_OK && clock_monotonic_ms() < until) {
+    if (member == NULL) return TALLY_E_NOT_FOUND;
+    while (clock_monotonic_ms() < until) {
         const struct tally_status_result *status = NULL;
-        bool leads;
+        const enum tally_err err = tally_client_status(submit->client, &status, &diag);
 
-        err = tally_client_status(submit->client, &status, &diag);
         if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-        leads = status->leader_id == member->id;
+        const bool leads = status->leader_id == member->id;
         tally_client_result_free(status);
         if (leads) return leads_now(cli, member);
         struct order order = {
@@ -76,7 +75,6 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
         if (order.err != TALLY_OK) return cluster_fail(cli->output, order.err, &order.diag);
         members_pause();
     }
-    if (err != TALLY_OK) return err;
     return cli_failf(cli, TALLY_E_TIMEOUT,
                      "%s has not become the leader after %d s; check that it is a voter, is "
                      "running and has caught up",
@@ -87,7 +85,7 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
 static enum tally_err run_transfer(struct cli *cli)
 {
     struct submit submit = {.output = cli->output, .options.cluster = options_cluster(cli)};
-    struct members now = {0};
+    struct members now = {.name = cli->arguments[0]};
 
     if (arena_open(TRANSFER_ARENA_SIZE, &submit.arena) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
