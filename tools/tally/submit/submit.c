@@ -203,23 +203,16 @@ static bool may_undo(const struct event *later, const struct event *stop)
             strcmp(later->judged.suite, stop->judged.suite) == 0);
 }
 
-struct undoing {
-    const struct event *stop;
-    bool found;
-};
-
-static enum tally_err note_undoing(void *context, const struct history_event *later)
+/* Ends the scan with TALLY_E_CONFLICT, which a read of the log does not return. */
+static enum tally_err note_undoing(void *stop, const struct history_event *later)
 {
-    struct undoing *search = context;
-
-    search->found = may_undo(&later->event, search->stop);
-    return search->found ? TALLY_E_CONFLICT : TALLY_OK; /* an error ends the scan */
+    return may_undo(&later->event, stop) ? TALLY_E_CONFLICT : TALLY_OK;
 }
 
 /* Can a later event have undone the pending one, which is the stop with this index? If the
  * history cannot be read, it can, and the error is returned. */
-static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
-                                   bool *ret_undone, struct tally_diag *diag)
+static enum tally_err find_undoing(struct submit *submit, uint64_t index, bool *ret_undone,
+                                   struct tally_diag *diag)
 {
     static const enum event_type undoers[][5] = {
         {EVENT_APPROVAL_REJECTED, EVENT_APPROVAL_REQUESTED, EVENT_CORRECTION_RECORDED},
@@ -245,9 +238,8 @@ static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
         {EVENT_VERSION_RETIRED, EVENT_CORRECTION_RECORDED},
         {EVENT_VERSION_REVOKED, EVENT_CORRECTION_RECORDED},
     };
-    const struct event *stop = &submit->pending.event;
+    struct event *stop = &submit->pending.event;
     const enum event_type *types = (const enum event_type[]){0};
-    struct undoing search = {.stop = stop};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(undoers); i++)
@@ -260,11 +252,10 @@ static enum tally_err find_undoing(const struct submit *submit, uint64_t index,
         const struct tally_log_query later = {
             .from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = *types};
 
-        err =
-            history_scan_query(cluster_of(submit->client), &later, note_undoing, &search, diag);
+        err = history_scan_query(cluster_of(submit->client), &later, note_undoing, stop, diag);
     }
     *ret_undone = err != TALLY_OK;
-    return search.found ? TALLY_OK : err;
+    return err == TALLY_E_CONFLICT ? TALLY_OK : err;
 }
 
 /* Makes the command start again with another OUT. */
