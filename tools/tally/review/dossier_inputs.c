@@ -206,7 +206,8 @@ static enum tally_err add_attributed(struct walk *walk, const char *subject)
     return visit_new(walk);
 }
 
-/* Only the node knows the attributed inputs. An older node lists no inputs, but its licences name the bases and the data sets. */
+/* Only the node knows the attributed inputs. An older node lists no inputs, but its licences
+ * name the bases and the data sets. */
 static enum tally_err add_known(struct walk *walk, const struct tally_approvals_result *known)
 {
     enum tally_err err = TALLY_OK;
