@@ -112,17 +112,25 @@ static bool parser_open(yaml_parser_t *parser, struct bytes text)
     return true;
 }
 
-/* For an invalid character libyaml reports only a byte offset, so compute the line. */
-static void reader_fault(struct scan *scan, const yaml_parser_t *parser, struct bytes text)
+/* Adds the parser's error, if any, as a fault. For an invalid character libyaml reports only a
+ * byte offset, so the line is computed. Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err parser_close(struct scan *scan, yaml_parser_t *parser, struct bytes text)
 {
-    yaml_mark_t mark = {0};
+    const yaml_error_type_t error = parser->error;
+    const char *problem = parser->problem;
+    yaml_mark_t mark = parser->problem_mark;
 
-    for (size_t i = 0; i < parser->problem_offset && i < text.size; i++)
-        mark.line += text.data[i] == '\n' ? 1 : 0;
-    scan_fault(scan, mark,
-               bytes_utf8(text.data, text.size)
-                   ? parser->problem
-                   : "the text is not valid UTF-8; save the file as UTF-8");
+    if (error == YAML_READER_ERROR) {
+        mark = (yaml_mark_t){0};
+        for (size_t i = 0; i < parser->problem_offset && i < text.size; i++)
+            mark.line += text.data[i] == '\n' ? 1 : 0;
+        if (!bytes_utf8(text.data, text.size))
+            problem = "the text is not valid UTF-8; save the file as UTF-8";
+    }
+    if (error != YAML_NO_ERROR && error != YAML_MEMORY_ERROR)
+        scan_fault(scan, mark, problem != NULL ? problem : "the text is not valid YAML");
+    yaml_parser_delete(parser);
+    return error == YAML_MEMORY_ERROR ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* The document API reports neither aliases nor further documents, so scan the parser's events
@@ -133,23 +141,11 @@ static enum tally_err scan_text(struct scan *scan, struct bytes text)
     yaml_event_t event;
 
     if (!parser_open(&parser, text)) return TALLY_E_NO_MEMORY;
-    while (!scan->ended) {
-        if (yaml_parser_parse(&parser, &event) == 0) {
-            if (parser.error == YAML_MEMORY_ERROR) break;
-            if (parser.error == YAML_READER_ERROR)
-                reader_fault(scan, &parser, text);
-            else
-                scan_fault(scan, parser.problem_mark,
-                           parser.problem != NULL ? parser.problem
-                                                  : "the text is not valid YAML");
-            break;
-        }
+    while (!scan->ended && yaml_parser_parse(&parser, &event) != 0) {
         scan_event(scan, &event);
         yaml_event_delete(&event);
     }
-    const bool no_memory = parser.error == YAML_MEMORY_ERROR;
-    yaml_parser_delete(&parser);
-    return no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+    return parser_close(scan, &parser, text);
 }
 
 /* Reject mappings that have more keys than any table. */
@@ -189,14 +185,10 @@ enum tally_err config_yaml_load(struct config *config, struct bytes text,
         return TALLY_E_NO_MEMORY;
     }
     const bool loaded = yaml_parser_load(&parser, &yaml->document) != 0;
-    const bool no_memory = parser.error == YAML_MEMORY_ERROR;
-    if (!loaded && !no_memory)
-        config_fault(config, location_of(parser.problem_mark), "%s",
-                     parser.problem != NULL ? parser.problem : "the text is not valid YAML");
-    yaml_parser_delete(&parser);
+    const enum tally_err err = parser_close(&scan, &parser, text);
     if (!loaded) {
         free(yaml);
-        return no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+        return scan.faults > 0 ? err : TALLY_E_NO_MEMORY;
     }
     check_sizes(config, &yaml->document, &scan.faults);
     if (scan.faults > 0) {
