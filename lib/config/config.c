@@ -191,11 +191,10 @@ enum tally_err config_yaml_load(struct config *config, struct bytes text,
         return scan.faults > 0 ? err : TALLY_E_NO_MEMORY;
     }
     check_sizes(config, &yaml->document, &scan.faults);
-    if (scan.faults > 0) {
+    if (scan.faults > 0)
         config_yaml_free(yaml);
-        return TALLY_OK;
-    }
-    *ret_yaml = yaml;
+    else
+        *ret_yaml = yaml;
     return TALLY_OK;
 }
 
@@ -502,13 +501,10 @@ static void read_bool(struct config *config, const struct config_yaml_node *node
                       const struct config_field *field, struct config_number *to)
 {
     const bool plain = node->kind == CONFIG_YAML_SCALAR && !node->quoted;
-    const bool is_true = plain && strcmp(node->text, "true") == 0;
 
-    if (!is_true && (!plain || strcmp(node->text, "false") != 0)) {
+    to->value = plain && strcmp(node->text, "true") == 0;
+    if (to->value == 0 && (!plain || strcmp(node->text, "false") != 0))
         wrong_type(config, node, field);
-        return;
-    }
-    to->value = is_true ? 1 : 0;
 }
 
 /* Check that the node is a list of an allowed length, and add a fault if it is not. */
