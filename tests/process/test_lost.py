@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Goal: the procedures in docs/operations/backup-and-recovery.md work as described. Method: the
 commands of the page, typed by machines.py, after a disk was lost, then a majority, then everything.
-The recovered cluster then gains a member and is recovered a second time."""
+The recovered cluster then gains a member and is recovered a second time. Former members halt,
+whether they restart or keep running."""
 import json
 import os
 import re
@@ -176,12 +177,32 @@ def recover_again(machines: Machines) -> None:
     machines.type("n9", "tally export twice --trust=second/ledger.trust && parity twice second/ledger.trust 3")
     check([one["acknowledged"] for one in recoveries] == [True, False], recoveries)
     check_documents(machines, recoveries)
-    for name in ("n6", "n7"):
+    check_halted(machines, "n6", "n7")
+
+
+def check_halted(machines: Machines, *names: str) -> None:
+    for name in names:
         check(machines.nodes[name].wait(timeout=120) != 0, "%s did not halt" % name)
         machines.type(name, "grep -q 'recovered this ledger' %s.data/halted" % name)
 
 
+def recover_beside_a_majority(machines: Machines) -> None:
+    """n1 and n2 keep running, with their sessions to n3, while a recovered node takes its address."""
+    type_all(machines, "Create a ledger on three machines", "setup.md")
+    machines.type("n1", "tally snapshot save snapshot")
+    machines.end("n3", signal.SIGKILL)
+    machines.type("n3", "rm -r n3.*")
+    machines.type("n3", "tallyd setup --name=n3 --site=berlin --address=10.0.2.1")
+    machines.type("n1", "tally cluster recover --snapshot=snapshot --key=root --out=recovered LINE3")
+    machines.type("n1", "scp recovered/ledger.genesis 10.0.2.1:")
+    machines.type("n3", "tallyd run --config=n3.yaml")
+    machines.type("n1", "tally cluster status")
+    check_halted(machines, "n1", "n2")
+
+
 def main() -> None:
+    with Machines() as machines:
+        recover_beside_a_majority(machines)
     with Machines() as machines:
         lose_everything(machines)
         recover(machines)

@@ -12,6 +12,7 @@
 
 #include "base/fail.h"
 #include "client/perform.h"
+#include "client/reach.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "formats/record/genesis.h"
@@ -255,6 +256,7 @@ static bool is_replaced(const struct run *run, struct bytes proof,
 void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
 {
     enum { PAGES_MAX = 16 }; /* bounds the work that a lying node can cause */
+    enum { STEP_MS = 20 };
     struct rpc_request request = {.kind = RPC_CONFIGS, .config_version = 1};
     struct tally_client *client = NULL;
     struct result *result = NULL;
@@ -263,6 +265,10 @@ void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
     size_t count = 1;
 
     if (run_client_open(&run->keys, url, timeout_ms, &client) != TALLY_OK) return;
+    /* A node that is down must delay neither a shutdown nor the search for a missing proof. */
+    for (uint32_t ms = 0; count > 0 && reach_probe(client_reach(client), 0) != REACH_UP;
+         ms += STEP_MS)
+        if (ms >= timeout_ms || !run_rest(run, STEP_MS) || serve_chain_pending(run)) count = 0;
     for (int page = 0; page < PAGES_MAX && count > 0 && !replaced; page++) {
         if (client_perform(client, &request, 0, &result, NULL) != TALLY_OK) break;
         const struct tally_bytes *proofs = result->response.configs.proofs;

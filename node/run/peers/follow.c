@@ -42,7 +42,7 @@ struct follower {
         *next;               /* the newest proven Config, and a buffer for the next */
     uint64_t lacks_since_ms; /* 0: nothing is missing */
     uint64_t ask_at_ms;
-    uint64_t recovery_at_ms; /* when to ask for a recovery; 0: every member is connected */
+    uint64_t recovery_at_ms; /* when to ask for a recovery; 0: no member is silent */
     bool answered;           /* the last request got a response */
     /* Only for the follower that fetches earlier proofs, which replaces no stored proof. */
     bool fills;
@@ -212,16 +212,15 @@ static bool ask(struct follower *follower, const char *url)
     return further;
 }
 
-/* Append the client URLs of the members that are connected, or of those that are not. */
-static uint32_t list_members(struct run *run, bool connected, char (*urls)[LIMIT_URL_SIZE + 1],
-                             uint32_t count)
+/* Append the client URLs of the members for which `test` returns `wanted`. */
+static uint32_t list_members(struct run *run, bool (*test)(struct peer_net *, uint32_t),
+                             bool wanted, char (*urls)[LIMIT_URL_SIZE + 1], uint32_t count)
 {
     pthread_mutex_lock(&run->directory.lock);
     for (uint32_t i = 0; i < run->directory.count && count < URLS_MAX; i++) {
         const struct run_peer_slot *slot = &run->directory.slots[i];
 
-        if (slot->client_url[0] != '\0' &&
-            peer_net_connected(run->peers, slot->id) == connected)
+        if (slot->client_url[0] != '\0' && test(run->peers, slot->id) == wanted)
             memcpy(urls[count++], slot->client_url, LIMIT_URL_SIZE + 1);
     }
     pthread_mutex_unlock(&run->directory.lock);
@@ -234,7 +233,7 @@ static bool ask_around(struct follower *follower, uint64_t own)
 {
     static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* only this thread uses it */
     struct run *run = follower->run;
-    const uint32_t connected = list_members(run, true, urls, 0);
+    const uint32_t connected = list_members(run, peer_net_connected, true, urls, 0);
     const uint64_t before = follower->known->version;
     uint32_t count = connected;
     bool answered = true;
@@ -242,7 +241,7 @@ static bool ask_around(struct follower *follower, uint64_t own)
     for (uint32_t i = 0; i < run->config->peers_count && count < URLS_MAX; i++)
         (void)snprintf(urls[count++], LIMIT_URL_SIZE + 1, "%s",
                        run->config->peers[i].client_url.text);
-    count = list_members(run, false, urls, count);
+    count = list_members(run, peer_net_connected, false, urls, count);
     for (uint32_t i = 0; i < count && run_rest(run, 0); i++) {
         while (ask(follower, urls[i])) {
         }
@@ -419,7 +418,7 @@ static bool is_complete(struct run *run)
 
     pthread_mutex_lock(&run->directory.lock);
     for (uint32_t i = 0; i < run->directory.count && complete; i++)
-        complete = peer_net_connected(run->peers, run->directory.slots[i].id);
+        complete = peer_net_heard(run->peers, run->directory.slots[i].id);
     pthread_mutex_unlock(&run->directory.lock);
     return complete && is_heard(run);
 }
@@ -437,7 +436,7 @@ static void look_for_recovery(struct follower *follower)
     } else if (follower->recovery_at_ms == 0) {
         follower->recovery_at_ms = now_ms + LOOK_MS;
     } else if (now_ms >= follower->recovery_at_ms) {
-        const uint32_t count = list_members(run, false, urls, 0);
+        const uint32_t count = list_members(run, peer_net_heard, false, urls, 0);
 
         for (uint32_t i = 0; i < run->config->peers_count && run_rest(run, 0); i++)
             run_recovered_ask(run, run->config->peers[i].client_url.text, ASK_MS);
