@@ -159,11 +159,9 @@ void serve_configs(struct run *run, struct served_request *request)
 /* Advance to the next Config if `proof` proves it. */
 static bool follow(struct follower *follower, struct bytes proof)
 {
-    struct publish_config *known = follower->known;
-
-    if (publish_config_follow(known, proof, follower->next, NULL) != TALLY_OK) return false;
-    follower->known = follower->next;
-    follower->next = known;
+    if (publish_config_follow(follower->known, proof, follower->next, NULL) != TALLY_OK)
+        return false;
+    *follower->known = *follower->next;
     return true;
 }
 
@@ -327,12 +325,8 @@ static void begin_with_own(struct follower *follower, bool former)
     if (ledger_read_identity(run->store, arena, &identity, NULL) == TALLY_OK) {
         if (former && ledger_read_former(run->store, arena, &before, NULL) == TALLY_OK)
             identity.config = before;
-        if (publish_config_load(&identity, NULL, 0, follower->next, NULL) == TALLY_OK) {
-            struct publish_config *known = follower->known;
-
-            follower->known = follower->next;
-            follower->next = known;
-        }
+        if (publish_config_load(&identity, NULL, 0, follower->next, NULL) == TALLY_OK)
+            *follower->known = *follower->next;
     }
     arena_close(arena);
 }
