@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "client/read/history.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 
@@ -63,38 +64,53 @@ static void note_no_log_key(struct submit *submit)
                 "check 'tally cluster status' before you update trust files");
 }
 
-enum tally_err members_ask_stable(struct submit *submit, struct members *ret_members)
+static enum tally_err note_change(void *context, const struct history_event *item)
+{
+    struct members *members = context;
+
+    if (item->event.member_changed->config_version > members->config.version &&
+        strcmp(item->event.member_changed->member.name, members->name) == 0)
+        members->pending = true;
+    return TALLY_OK;
+}
+
+enum tally_err members_ask_stable(struct submit *submit, struct members *members)
 {
     const uint64_t timeout_ms = submit->options.cluster.timeout_ms;
     const uint64_t until = clock_monotonic_ms() + timeout_ms;
+    const bool waits = !submit->options.no_wait && !submit->options.dry_run;
 
     do {
-        const enum tally_err err = members_ask(submit, ret_members);
+        enum tally_err err = members_ask(submit, members);
 
-        if (err != TALLY_OK || !awaits_log_key(ret_members->status, &ret_members->config))
-            return err;
-        members_free(ret_members);
+        if (err != TALLY_OK) return err;
+        members->pending = false;
+        err = history_scan_type(cluster_of(submit->client), EVENT_LEDGER_MEMBER_CHANGED,
+                                note_change, members, NULL);
+        /* An unreadable log must not prevent a change. */
+        if (!awaits_log_key(members->status, &members->config) &&
+            (err != TALLY_OK || !members->pending || !waits))
+            return TALLY_OK;
+        members_free(members);
         members_pause();
     } while (clock_monotonic_ms() < until);
     return output_failf(submit->output, TALLY_E_TIMEOUT,
-                        "the membership change was not submitted, because the cluster has not "
-                        "agreed on its log key after %llu s; check with 'tally cluster status' "
-                        "that enough members are running to publish checkpoints",
+                        "nothing was submitted, because an earlier change of the members or of "
+                        "the log key is not complete after %llu s; check with 'tally cluster "
+                        "status' that enough members are running to publish checkpoints",
                         (unsigned long long)timeout_ms / 1000);
 }
 
-enum tally_err members_find(struct submit *submit, struct members *members, const char *name,
-                            struct ledger_member **ret_member)
+const struct ledger_member *members_find(struct submit *submit, const struct members *members)
 {
-    const struct ledger_member *found = ledger_config_named(&members->config, name);
+    const struct ledger_member *found = ledger_config_named(&members->config, members->name);
 
     if (found == NULL)
-        return output_failf(
+        (void)output_failf(
             submit->output, TALLY_E_NOT_FOUND,
             "the ledger has no member named '%s'; 'tally cluster status' lists the members",
-            name);
-    *ret_member = &members->config.members[found - members->config.members];
-    return TALLY_OK;
+            members->name);
+    return found;
 }
 
 /* Asks a member at the client URL that the ledger records for it, if there is one. */

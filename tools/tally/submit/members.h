@@ -18,22 +18,21 @@ enum {
 struct members {
     const struct tally_status_result *status; /* freed by members_free() */
     struct ledger_config config;
+    const char *name; /* the member that the command is about; set by the caller */
+    bool pending;     /* a recorded change of that member is not in `config` yet */
 };
 
 /* Fetches the membership. Errors: those of tally_client_status(), TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err members_ask(struct submit *submit, struct members *ret_members);
-/* Fetches a membership that only another administrator's event can change. While the Config
- * names no log key, the leader is about to replace it, so this waits for that successor. Use it
- * to prepare an event that contains the Config's version. Errors: those of members_ask(), and
- * TALLY_E_TIMEOUT after --timeout. */
+/* Fetches a membership that only another administrator's event can change. It waits until the
+ * Config names a log key and, except with --no-wait or --dry-run, while `pending` is true.
+ * Errors: those of members_ask(), and TALLY_E_TIMEOUT after --timeout. */
 TALLY_NODISCARD enum tally_err members_ask_stable(struct submit *submit,
-                                                  struct members *ret_members);
+                                                  struct members *members);
 void members_free(struct members *members);
 
-/* Finds the member with this name. Error: TALLY_E_NOT_FOUND. */
-TALLY_NODISCARD enum tally_err members_find(struct submit *submit, struct members *members,
-                                            const char *name,
-                                            struct ledger_member **ret_member);
+/* Returns the member called `name`, or reports TALLY_E_NOT_FOUND and returns NULL. */
+const struct ledger_member *members_find(struct submit *submit, const struct members *members);
 
 /* Sleeps for one polling interval. */
 void members_pause(void);

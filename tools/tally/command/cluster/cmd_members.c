@@ -211,7 +211,7 @@ static enum tally_err change_run(struct cli *cli, const char *member,
 {
     char receipt[DISK_PATH_MAX], subject[LIMIT_SUBJECT_SIZE + 1];
     struct tally_diag diag = {""};
-    struct change change = {.cli = cli};
+    struct change change = {.cli = cli, .now.name = member};
 
     (void)snprintf(subject, sizeof subject, "member/%s", member);
     options_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, 0, receipt);
@@ -233,6 +233,13 @@ static enum tally_err change_run(struct cli *cli, const char *member,
 
 enum { READERS_TIMEOUT_MS = 2000 };
 
+static enum tally_err fail_pending(const struct change *change)
+{
+    return cli_failf(change->cli, TALLY_E_TIMEOUT,
+                     "an earlier change of %s is not complete; run the command again later",
+                     change->now.name);
+}
+
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
 static enum tally_err say(const struct change *change, const char *what,
@@ -242,6 +249,7 @@ static enum tally_err say(const struct change *change, const char *what,
     struct cli *cli = change->cli;
     struct publication_margin margin;
 
+    if (already && change->now.pending) return fail_pending(change);
     change_margin(change, &margin);
     if (margin.warning[0] == '\0' && !already &&
         (margin.voters == 2 || margin.voters < ledger_config_voters(&change->now.config)) &&
@@ -409,20 +417,19 @@ static enum tally_err add(struct change *change)
 static enum tally_err promote(struct change *change)
 {
     struct submit *submit = &change->submit;
-    struct ledger_member *member = NULL;
-    enum tally_err err = members_find(submit, &change->now, change->cli->arguments[0], &member);
+    const struct ledger_member *member = members_find(submit, &change->now);
 
-    if (err != TALLY_OK) return err;
+    if (member == NULL) return TALLY_E_NOT_FOUND;
     if (member->voter) return say(change, "a voter", member, 0);
-    err = members_wait_learner(submit, member);
+    enum tally_err err = members_wait_learner(submit, member);
     /* The membership may have changed during the wait. */
     if (err == TALLY_OK) err = change_refresh(change);
-    if (err == TALLY_OK)
-        err = members_find(submit, &change->now, change->cli->arguments[0], &member);
+    if (err == TALLY_OK) member = members_find(submit, &change->now);
+    if (member == NULL) return TALLY_E_NOT_FOUND;
     if (err == TALLY_OK) err = check_readers(change, member->name, false);
     if (err != TALLY_OK) return err;
+    in_next(change, member)->voter = true;
     member = in_next(change, member);
-    member->voter = true;
     err = change_carry_out(change, "MEMBER_ACTION_PROMOTE", member);
     return err == TALLY_OK ? say(change, "a voter", member, submit->index) : err;
 }
@@ -622,18 +629,16 @@ static enum tally_err say_moved(const struct change *change, const struct ledger
 static enum tally_err move(struct change *change)
 {
     struct cli *cli = change->cli;
-    struct ledger_member *member = NULL, moved;
-    enum tally_err err =
-        members_find(&change->submit, &change->now, cli->arguments[0], &member);
+    const struct ledger_member *member = members_find(&change->submit, &change->now);
 
-    if (err != TALLY_OK) return err;
-    moved = *member;
-    err = take_url(cli, "peer-url", moved.peer_url);
+    if (member == NULL) return TALLY_E_NOT_FOUND;
+    struct ledger_member moved = *member;
+    enum tally_err err = take_url(cli, "peer-url", moved.peer_url);
     if (err == TALLY_OK) err = take_url(cli, "client-url", moved.client_url);
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) == 0 &&
         strcmp(moved.client_url, member->client_url) == 0)
-        return say_moved(change, member, 0, false);
+        return change->now.pending ? fail_pending(change) : say_moved(change, member, 0, false);
     if (change->now.status->feature_level < LEVEL_ELIGIBILITY)
         return cli_failf(
             cli, TALLY_E_LEVEL,
