@@ -18,6 +18,8 @@
 #include "store/budget.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 #include "support/ledger/ledger_history.h"
 #include "support/ledger/log_dir.h"
 #include "support/ledger/paper_ledger.h"
@@ -398,8 +400,10 @@ static uint64_t continue_on(struct ledger_run *lost, uint32_t node)
     ledger_run_batches(lost, NULL, 0, true);
     ck_assert_int_eq(ledger_flush(lost->ledger, NULL), TALLY_OK);
     const uint64_t size = ledger_size(lost->ledger);
-    cli_run_close(); /* start in an empty folder */
-    cli_run_open();
+    if (access("log", F_OK) == 0) { /* start in an empty folder */
+        cli_run_close();
+        cli_run_open();
+    }
     save(fixture, lost->store);
     ck_assert_msg(cli_run(RECOVER "--key=root %s", line_of(node)) == 0, "%s", cli_run_err);
     ck_assert_msg(import(fixture) == TALLY_OK, "%s", diag.text);
@@ -507,10 +511,29 @@ START_TEST(every_yes_warns_until_the_acknowledgement)
 }
 END_TEST
 
+/* A vote ends a rejection only from level 6 on, which a recovery reaches or keeps. */
+START_TEST(override_knows_the_level_before_a_recovery)
+{
+    team_open((uint32_t)_i);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_do("ann", "request --environment=production --version=m/1");
+    team_do("val", "reject --version=m/1 --cause=safety");
+    team_approve("m/1");
+    if (_i == LEVEL_APPLICATIONS) team_do("ann", "deprecate --version=m/1 --cause=age");
+    (void)continue_on(&ledger_cluster.run, 7);
+    team_answer("a", _i == LEVEL_APPLICATIONS ? "yes unacknowledged_recovery deprecated"
+                                              : "yes unacknowledged_recovery rejected");
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report");
+    team_answer("a", "yes unacknowledged_recovery");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli recover");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *team = tcase_create("team");
 
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, every_kind_of_record);
@@ -523,5 +546,7 @@ int main(void)
     tcase_add_test(all, a_running_ledger_never_records_it);
     tcase_add_loop_test(all, every_yes_warns_until_the_acknowledgement, 1, LEVEL_NEWEST + 1);
     suite_add_tcase(suite, all);
+    tcase_add_loop_test(team, override_knows_the_level_before_a_recovery, 5, 7);
+    suite_add_tcase(suite, team);
     return check_main(suite);
 }

@@ -180,15 +180,26 @@ static bool ends_rejection(const struct history *history, const struct history_e
 static enum tally_err find_votes_since(struct workflow_run *run, const struct history *history,
                                        uint32_t level, uint64_t *ret_index)
 {
-    struct history upgrades = {.count = 0};
+    static const enum event_type types[] = {EVENT_LEDGER_GENESIS, EVENT_LEDGER_UPGRADED,
+                                            EVENT_LEDGER_RECOVERED, 0};
+    struct history levels;
 
     *ret_index = UINT64_MAX;
     if (level < LEVEL_APPLICATIONS || history_newest(history, EVENT_APPROVAL_REJECTED) == NULL)
         return TALLY_OK;
-    const enum tally_err err = find_history(run, NULL, EVENT_LEDGER_UPGRADED, &upgrades);
+    const enum tally_err err =
+        history_read_types(run->cluster, NULL, types, run->arena, &levels, &run->diag);
 
-    *ret_index = upgrades.count == 0 ? 0 : upgrades.events[upgrades.count - 1].index;
-    return err;
+    for (uint32_t i = 0; i < levels.count && err == TALLY_OK && *ret_index == UINT64_MAX; i++) {
+        const struct event *event = &levels.events[i].event;
+        const uint32_t reached =
+            event->type == EVENT_LEDGER_GENESIS    ? event->genesis.feature_level
+            : event->type == EVENT_LEDGER_UPGRADED ? event->upgraded.level
+                                                   : event->recovered.level;
+
+        if (reached >= LEVEL_APPLICATIONS) *ret_index = levels.events[i].index;
+    }
+    return find_checked(run, err);
 }
 
 /* Lists the events that match the options. Findings take precedence over other events. */
