@@ -163,9 +163,20 @@ class Evidence(State):
             if self.level < 6 or data in lineage.trained_on(version):
                 if shares or derived or (self.level >= 6 and sources & self.contents(data) & data.files):
                     return True
-            elif shares and not derived and any(self.converts(each, data) for each in training):
-                return True
+            elif shares and any(self.converts(each, data) for each in training):
+                if not derived or self.overlaps_outside_splits(result, data, tested):
+                    return True
         return False
+
+    def overlaps_outside_splits(self, result: Record, source: Subject, tested: set[str]) -> bool:
+        """Do the test data have a part of the source that is in no test set derived from that source?"""
+        sets, contents = self.tested_sets(result), self.contents(source)
+        parts = contents.difference(*(each.own for each in source.shares))
+        splits = [each for each in sets if any(one.own & parts for one in sources_of(each) if one not in sets)]
+        others = [each for each in sets if each not in splits and source.index < result.step.id]
+        files = tested.union(*(each.files for each in others))
+        files = files.difference(*(each.contains | each.files for each in splits))
+        return bool(files & contents) or any(is_named_by(source, each) for each in others)
 
     def contents(self, data: Subject) -> frozenset[str]:
         """Return what a data set contains, with what it has in common with others."""

@@ -96,8 +96,9 @@ class EvidenceGenerator(Generator):
         tested_on = self.pick(((), (data.name,))) if self.chance(0.25) else ("dataset/holdout",)
         training = [each for each in self.model.lineage.attested_inputs(version) if each.kind == "dataset"]
         if self.model.level > 5 and training and self.chance(0.06):
-            split = self.register_split(self.pick(training), "dataset/t")
-            tested_on = (split,) if split else tested_on
+            source = self.pick(training)
+            splits = [self.register_split(source, "dataset/t") for _ in range(self.pick((1, 2)))]
+            tested_on = tuple(filter(None, splits)) or tested_on
         if test == HOLDOUT and self.chance(0.15):
             digest = self.pick((data.root, min(data.contains), max(data.files or data.contains), "tests2"))
             test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))

@@ -282,6 +282,20 @@ def derived_from_a_part_of_the_training_data(script: Script) -> None:
     script.expect(Question(FILES.root, "production"), "", "tested_on_training_data")
 
 
+def split_beside_another_part_of_converted_data(script: Script) -> None:
+    script.set_up()
+    for name, files in (("download", "wxyz"), ("train", "ab"), ("held", "wx"), ("raw", "yz")):
+        names = ("dataset/download",) if name in ("train", "held") else ()
+        artifact = Artifact(name, frozenset([files]), files=frozenset(files))
+        script.do("dataset register", "dataset/" + name, artifact=artifact, names=names)
+    script.register(A2, "dataset/train")
+    script.approve(A2)
+    script.do("evaluate", A2, word="passed", test=HOLDOUT, tested_on=("dataset/held",))
+    script.expect(Question(FILES.root, "production"), "")
+    script.do("evaluate", A2, word="passed", test=HOLDOUT, tested_on=("dataset/held", "dataset/raw"))
+    script.expect(Question(FILES.root, "production"), "", "tested_on_training_data")
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -303,6 +317,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), invented_date_of_a_base),
     (6, Policy(), version_that_states_a_hosted_root),
     (6, Policy(), derived_from_a_part_of_the_training_data),
+    (6, Policy(), split_beside_another_part_of_converted_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
 ]

@@ -19,6 +19,23 @@ static bool is_derived(const struct test_data *tested, const struct registration
     return false;
 }
 
+/* A test set that is derived from a source of the training data is another split. */
+static bool overlaps_outside_splits(const struct test_data *tested,
+                                    const struct registration *source)
+{
+    const struct tally_hash *keys = source->keys.items;
+    uint64_t splits = 0;
+
+    for (uint32_t i = 0; i < source->keys.count; i++)
+        if (!hashes_have(&source->overlaps, &keys[i]))
+            splits |= test_data_mask(tested, &keys[i], true);
+    for (uint32_t i = 0; i < source->keys.count; i++)
+        if (test_data_has(tested, &keys[i]) &&
+            (test_data_mask(tested, &keys[i], false) & splits) == 0)
+            return true;
+    return false;
+}
+
 /* Is one of the training data sets made from the source without having a file of it? It may
  * then have the data of any file. */
 static bool is_converted(const struct provenance *provenance,
@@ -49,9 +66,7 @@ static bool is_measured_on(uint32_t level, const struct provenance *provenance,
             return true;
     if (level < LEVEL_APPLICATIONS || !item->is_source_only)
         return has_one_of(tested, data->keys) || is_derived(tested, data);
-    /* Test data that are derived from a source of the training data are another split. */
-    return has_one_of(tested, data->keys) && !is_derived(tested, data) &&
-           is_converted(provenance, item);
+    return overlaps_outside_splits(tested, data) && is_converted(provenance, item);
 }
 
 const char *training_data_of(uint32_t level, const struct provenance *provenance,

@@ -2,7 +2,7 @@
 
 #include "governance/state/results.h"
 
-enum { NAMED = 1, HAS_SETS = 2, SETS_APART = 4 };
+enum { NAMED = 1, HAS_SETS = 2, SETS_APART = 4, MASK_SIZE_SHIFT = 3 };
 
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
@@ -11,11 +11,27 @@ static uint64_t prefix_of(const struct tally_hash *hash)
     return bytes_get_u64(&reader);
 }
 
+/* Returns the count if the prefix is absent. */
+static uint32_t find(const struct test_data *data, uint64_t prefix)
+{
+    uint32_t at = 0;
+
+    while (at < data->count && data->prefixes[at] != prefix) at++;
+    return at;
+}
+
 static bool has(const struct test_data *data, uint64_t prefix)
 {
-    for (uint32_t i = 0; i < data->count; i++)
-        if (data->prefixes[i] == prefix) return true;
-    return data->truncated;
+    return data->truncated || find(data, prefix) < data->count;
+}
+
+static void mark(struct test_data *data, uint32_t set, uint64_t prefix)
+{
+    const uint32_t at = find(data, prefix);
+
+    if (data->masks == NULL || at == data->count || set >= 64) return;
+    data->masks[at] |= UINT64_C(1) << set;
+    if (data->mask_size <= set / 8) data->mask_size = (uint8_t)(set / 8 + 1);
 }
 
 static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t prefix,
@@ -46,17 +62,36 @@ bool test_data_has_source(const struct test_data *data, const struct tally_hash 
     return has(data, ~prefix_of(key));
 }
 
-enum tally_err test_data_add_source(struct arena *arena, struct test_data *data,
+enum tally_err test_data_add_source(struct arena *arena, struct test_data *data, uint32_t set,
                                     const struct tally_hash *key)
 {
-    return add(arena, data, ~prefix_of(key), TEST_DATA_WITH_SOURCES_MAX);
+    const enum tally_err err = add(arena, data, ~prefix_of(key), TEST_DATA_WITH_SOURCES_MAX);
+
+    if (data->masks == NULL)
+        data->masks = arena_zalloc(arena, TEST_DATA_WITH_SOURCES_MAX, sizeof *data->masks);
+    mark(data, set, ~prefix_of(key));
+    return data->masks == NULL ? TALLY_E_NO_MEMORY : err;
+}
+
+void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys)
+{
+    for (uint32_t i = 0; i < keys.count; i++) mark(data, set, prefix_of(&keys.items[i]));
+}
+
+uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key, bool source)
+{
+    const uint32_t at = find(data, source ? ~prefix_of(key) : prefix_of(key));
+
+    return data->masks != NULL && at < data->count ? data->masks[at] : 0;
 }
 
 void value_test_data(struct value_reader *reader, struct test_data *ret_data)
 {
     const uint8_t flags = bytes_get_u8(&reader->bytes);
 
-    if (flags > (NAMED | HAS_SETS | SETS_APART)) reader->bytes.bad = true;
+    ret_data->mask_size = flags >> MASK_SIZE_SHIFT;
+    ret_data->masks = NULL;
+    if (ret_data->mask_size > sizeof *ret_data->masks) reader->bytes.bad = true;
     ret_data->named = (flags & NAMED) != 0;
     ret_data->sets_apart = (flags & SETS_APART) != 0;
     if ((flags & HAS_SETS) != 0) value_names(reader, &ret_data->sets);
@@ -64,16 +99,26 @@ void value_test_data(struct value_reader *reader, struct test_data *ret_data)
     ret_data->prefixes = value_list(reader, sizeof *ret_data->prefixes, &ret_data->count);
     for (uint32_t i = 0; i < ret_data->count; i++)
         ret_data->prefixes[i] = bytes_get_u64(&reader->bytes);
+    if (ret_data->mask_size == 0 || ret_data->count == 0) return;
+    ret_data->masks = arena_zalloc(reader->arena, ret_data->count, sizeof *ret_data->masks);
+    if (ret_data->masks == NULL) reader->out_of_memory = reader->bytes.bad = true;
+    for (uint32_t i = 0; i < ret_data->count && !reader->bytes.bad; i++)
+        for (uint32_t k = 0; k < ret_data->mask_size; k++)
+            ret_data->masks[i] |= (uint64_t)bytes_get_u8(&reader->bytes) << 8 * k;
 }
 
 void value_put_test_data(struct bytes_writer *writer, const struct test_data *data)
 {
     bytes_put_u8(writer, (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0) |
-                             (data->sets_apart ? SETS_APART : 0));
+                             (data->sets_apart ? SETS_APART : 0) |
+                             (uint8_t)(data->mask_size << MASK_SIZE_SHIFT));
     if (data->sets.count > 0) value_put_names(writer, &data->sets);
     bytes_put_u8(writer, data->truncated ? 1 : 0);
     value_put_count(writer, data->count);
     for (uint32_t i = 0; i < data->count; i++) bytes_put_u64(writer, data->prefixes[i]);
+    for (uint32_t i = 0; i < data->count; i++)
+        for (uint32_t k = 0; k < data->mask_size; k++)
+            bytes_put_u8(writer, (uint8_t)(data->masks[i] >> 8 * k));
 }
 
 static void decode_list(struct value_reader *reader, void *ret)

@@ -26,6 +26,10 @@ struct test_data {
     uint32_t count;
     /* Of manifest roots and content keys (content.h), the test digest first. */
     uint64_t *prefixes;
+    /* For each prefix, bit n: set n has this content or source. Only the first 64 sets have a
+     * bit. Each mask is stored in `mask_size` bytes; 0 and NULL if there is no source. */
+    uint64_t *masks;
+    uint8_t mask_size;
     struct names sets; /* the data sets that it was measured on; from feature level 6 on */
     bool sets_apart;   /* they are in the model's entry instead */
 };
@@ -33,10 +37,15 @@ struct test_data {
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
                                              const struct tally_hash *hash);
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash);
-/* The same for an own key of a data set that the test data are derived from. */
+/* The same for an own key of a data set that the test set with this number is derived from. */
 TALLY_NODISCARD enum tally_err test_data_add_source(struct arena *arena, struct test_data *data,
-                                                    const struct tally_hash *key);
+                                                    uint32_t set, const struct tally_hash *key);
 bool test_data_has_source(const struct test_data *data, const struct tally_hash *key);
+/* Record that this set has those of the keys that were added. Add its sources first. */
+void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys);
+/* The mask of the sets that have this key as content, or as a source. */
+uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key,
+                        bool source);
 void value_test_data(struct value_reader *reader, struct test_data *ret_data);
 void value_put_test_data(struct bytes_writer *writer, const struct test_data *data);
 

@@ -358,6 +358,30 @@ START_TEST(a_split_is_training_data_only_through_its_data)
 }
 END_TEST
 
+START_TEST(a_split_exempts_only_its_own_files)
+{
+    data_set("download", 1, 20, "");
+    data_set("train", 30, 31, "--derived-from=download");
+    data_set("held", 1, 2, "--derived-from=download");
+    data_set("raw", 3, 4, "--derived-from=d");
+    data_set("file", 5, 5, "");
+    data_set("reworded", 40, 41, "--derived-from=file");
+    for (unsigned i = 1; i <= 9; i++)
+        data_set((char[]){'s', (char)('0' + i), '\0'}, 10 + i, 10 + i,
+                 "--derived-from=download");
+    approve_trained_on("train");
+    evaluate_with("--tests=report --tested-on=held,raw", true);
+    evaluate_with("--tests=report --tested-on=held,d", false);
+    evaluate_with("--tests=report --tested-on=raw,reworded", true);
+    evaluate_with("--tests=held", false);
+    evaluate_with("--tests=raw --tested-on=held", true);
+    evaluate_with("--tests=held/1.csv --tested-on=held", false);
+    evaluate_with("--tests=download/6.csv --tested-on=held", true);
+    evaluate_with("--tests=report --tested-on=s1,s2,s3,s4,s5,s6,s7,s8,s9", false);
+    evaluate_with("--tests=report --tested-on=s1,s2,s3,s4,s5,s6,s7,s8,raw", true);
+}
+END_TEST
+
 START_TEST(data_derived_from_a_contained_set_are_training_data)
 {
     data_set("earlier", 1, 2, "");
@@ -584,6 +608,7 @@ int main(void)
     tcase_add_test(all, a_compromised_correction_only_restricts);
     tcase_add_test(all, a_stricter_kind_warns_only_if_the_policy_would_deny);
     tcase_add_test(all, the_policy_sees_the_corrected_kind);
+    tcase_add_test(all, a_split_exempts_only_its_own_files);
     tcase_add_loop_test(all, a_split_is_training_data_only_through_its_data, 0, COUNT(splits));
     tcase_add_test(all, naming_a_split_does_not_hide_a_download_that_was_used);
     tcase_add_test(all, findings_follow_synthetic_data_to_their_generator);

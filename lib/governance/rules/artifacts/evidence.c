@@ -103,7 +103,8 @@ static enum tally_err add_identified(const struct entries *entries,
  * have the lists of files, so this is decided here. A full list may omit files. */
 static enum tally_err add_containers(const struct entries *entries,
                                      const struct provenance *trained, const char *path,
-                                     const struct registration *source, struct test_data *data)
+                                     const struct registration *source, uint32_t number,
+                                     struct test_data *data)
 {
     enum { FULL_LIST = 64 };
     struct hashes files;
@@ -124,39 +125,46 @@ static enum tally_err add_containers(const struct entries *entries,
         }
         if (!contains || count == 0 || count >= FULL_LIST) continue;
         for (uint32_t k = 0; k < own.count && err == TALLY_OK; k++)
-            err = test_data_add_source(entries->arena, data, &own.items[k]);
+            err = test_data_add_source(entries->arena, data, number, &own.items[k]);
     }
     return err;
 }
 
 /* What a model generated is not derived from its training data, so only data sets lead on. */
 static enum tally_err add_sources(const struct entries *entries, uint32_t level,
-                                  const char *version, struct test_data *data)
+                                  const char *version, struct provenance *trained,
+                                  uint32_t number, struct test_data *data)
 {
-    struct provenance trained = {.count = 0};
+    struct registration tested;
     struct names sets = {.count = 0};
-    enum tally_err err = names_add_all(entries->arena, &sets, &data->sets);
+    enum tally_err err = registration_get(entries, data->sets.items[number], &tested);
 
+    if (err == TALLY_OK) err = names_add_all(entries->arena, &sets, &tested.inputs);
     for (uint32_t i = 0; i < sets.count && err == TALLY_OK && !data->truncated; i++) {
         struct registration set;
 
         if (event_subject_kind(sets.items[i], NULL) != SUBJECT_DATASET) continue;
         err = registration_get(entries, sets.items[i], &set);
         if (err == TALLY_OK) err = names_add_all(entries->arena, &sets, &set.inputs);
-        if (i < data->sets.count) continue;
+        if (names_have(&data->sets, sets.items[i])) continue;
         for (uint32_t k = 0; err == TALLY_OK && k < set.own_count; k++)
-            err = test_data_add_source(entries->arena, data, &set.keys.items[k]);
+            err = test_data_add_source(entries->arena, data, number, &set.keys.items[k]);
         if (err != TALLY_OK || set.shared.count == 0) continue;
-        if (trained.count == 0)
-            err = provenance_read(entries, level, version, NULL, NULL, &trained);
-        if (err == TALLY_OK) err = add_containers(entries, &trained, sets.items[i], &set, data);
+        if (trained->count == 0)
+            err = provenance_read(entries, level, version, NULL, NULL, trained);
+        if (err == TALLY_OK)
+            err = add_containers(entries, trained, sets.items[i], &set, number, data);
     }
+    if (err == TALLY_OK) test_data_mark(data, number, tested.keys);
+    if (err == TALLY_OK) test_data_mark(data, number, tested.shared);
     return err;
 }
 
 enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
                               uint32_t level, struct test_data *ret_data)
 {
+    struct provenance trained = {.count = 0}; /* read when it is first needed */
+
     *ret_data = (struct test_data){.count = 0};
     if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
     enum tally_err err = add_tests(entries, &event->judged.suite_digest, ret_data);
@@ -167,7 +175,9 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     for (uint32_t i = 0; i < ret_data->sets.count && err == TALLY_OK; i++)
         err = add_shared(entries, level, ret_data->sets.items[i], ret_data);
     if (level < LEVEL_APPLICATIONS) ret_data->sets.count = 0; /* they are not stored there */
-    return err == TALLY_OK ? add_sources(entries, level, event->subject, ret_data) : err;
+    for (uint32_t i = 0; i < ret_data->sets.count && err == TALLY_OK; i++)
+        err = add_sources(entries, level, event->subject, &trained, i, ret_data);
+    return err;
 }
 
 /* ---- kinds and verdicts ---------------------------------------------------------------- */
