@@ -339,8 +339,13 @@ class Generator(ApplicationRegistrations):
         return self.pick((0, self.model.now + DAY, self.model.now + 9 * DAY))
 
     def change_approver(self) -> None:
-        if self.model.roles["vera"]:
-            self.do("role revoke", "principal/vera", word="approver")
+        expiry = self.model.expiries.get(("vera", "approver", ""))
+        if expiry and self.model.level > 5 and self.chance(0.5):
+            self.do("wait", "", by=(), time=expiry)
+            self.do("role grant", "principal/vera", word="approver", other="model")
+            return
+        for role, scope in sorted(self.model.roles["vera"]):
+            self.do("role revoke", "principal/vera", word=role, other=scope)
         if self.chance(0.8):
             self.do("role grant", "principal/vera", word="approver", time=self.role_expiry())
 

@@ -168,9 +168,9 @@ class State:
             self.expiries[key] = step.time
 
     def has_held(self, person: str, wanted: tuple[str, ...], subject: str, since: int) -> bool:
-        """Has the person had one of these roles without interruption since a step?"""
-        past = (roles for step, roles in self.past_roles if step >= since)
-        return all(holds(roles, person, wanted, subject) for roles in (self.roles, *past))
+        """Has the person had one of these roles, with one scope, without interruption since a step?"""
+        past = (roles[person] for step, roles in self.past_roles if step >= since)
+        return holds({person: self.roles[person].intersection(*past)}, person, wanted, subject)
 
     def rotations(self, person: str, before: int) -> int:
         """Return how often a person's key was rotated before a step."""

@@ -380,6 +380,44 @@ START_TEST(an_approval_depends_on_the_grants_that_its_clauses_need)
 }
 END_TEST
 
+/* val votes with a role that expires after two days. */
+static void vote_with_expiring_role(uint32_t level)
+{
+    begin(level, ONE_VOTE);
+    team_do("admin+everyone", "role grant --principal=val --role=approver --expires=4d");
+    team_do("ann", "request --environment=production --version=m/1");
+    team_do("val", "approve --version=m/1");
+}
+
+START_TEST(another_scope_revives_no_vote)
+{
+    vote_with_expiring_role(_i);
+    team_wait(3 * TEAM_DAY_MS);
+    team_do("admin+everyone", "role grant --principal=val --role=approver --scope=model/m");
+    if (_i == LEVEL_APPLICATIONS) {
+        team_denied("ann", "gate", PROMOTE);
+        team_do("val", "approve --version=m/1");
+    }
+    team_do("ann", PROMOTE);
+    team_answer("a", "yes");
+}
+END_TEST
+
+/* A grant with another scope is no renewal, so the vote does not count through it. */
+START_TEST(an_approval_depends_on_the_renewal_of_a_role)
+{
+    vote_with_expiring_role(_i == 0 ? LEVEL_EVIDENCE : LEVEL_APPLICATIONS);
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("admin+rob", "role grant --principal=val --role=approver %s",
+            _i == 2 ? "--scope=model/m" : "--expires=30d");
+    if (_i != 2) team_wait(3 * TEAM_DAY_MS);
+    team_do("ann", PROMOTE);
+    team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    team_answer("a", _i == 1 ? "key_compromised" : "yes");
+}
+END_TEST
+
 #define PERMIT_DATA(id, list)                                                                  \
     "{id: " id ", permit: p" id                                                                \
     ", events: [stage.transitioned], clauses: [{licences: {data: [" list "]}}]}"
@@ -459,6 +497,8 @@ int main(void)
                         LEVEL_APPLICATIONS + 1);
     tcase_add_loop_test(all, a_later_compromise_of_a_successor_keeps_the_earlier_one,
                         LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
+    tcase_add_loop_test(all, another_scope_revives_no_vote, 5, 7);
+    tcase_add_loop_test(all, an_approval_depends_on_the_renewal_of_a_role, 0, 3);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,
                         2 * COUNT(granted));
     tcase_add_loop_test(all, an_approval_depends_on_corrections_that_matter_together, 0,

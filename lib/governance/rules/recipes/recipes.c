@@ -778,8 +778,8 @@ static enum tally_err check_approvers(struct match *match,
     if (recipe->counted == 0) MATCH_FAULT(match, RULE_RECIPE_UNAPPROVED, "%s", why);
     for (uint32_t i = 0; i < recipe->entry.approvals_count && err == TALLY_OK; i++)
         if ((recipe->counted >> i & 1) != 0)
-            err = authorisation_add_record(match->entries, match->facts,
-                                           recipe->entry.approvals[i].index);
+            err = authorisation_add_vote(match->govern, match->event, match->facts,
+                                         &recipe->entry.approvals[i]);
     return err;
 }
 
