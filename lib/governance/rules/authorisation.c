@@ -1,9 +1,6 @@
 #include "governance/rules/authorisation.h"
 
-#include <stdio.h>
-
 #include "formats/event/level.h"
-#include "governance/authority/lapse.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/artifacts/evidence.h"
@@ -51,20 +48,6 @@ static bool is_asked(const struct rest *rest, const struct held_role *role)
     return (role_bit(rest->policy, role) & rest->asked) != 0;
 }
 
-/* Omits the grants that have expired at this time; 0 omits none. */
-static enum tally_err add_grants(struct rest *rest, uint64_t time_ms)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < rest->principal.roles_count && err == TALLY_OK; i++) {
-        const struct held_role *role = &rest->principal.roles[i];
-
-        if (is_asked(rest, role) && role_is_live(role, time_ms))
-            err = add_record(rest, role->granted_index);
-    }
-    return err;
-}
-
 /* The roles that a promotion can require of the signer of this vote or result. */
 static uint64_t asked_later(const struct policy *policy, const struct event *event)
 {
@@ -97,7 +80,11 @@ static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key
         err = compromise_check_principal(rest->entries, compromises, &rest->principal, &known);
     if (!known) rest->facts->facts.trust.unconfirmed = true;
     if (err == TALLY_OK) err = add_record(rest, rest->principal.registered_index);
-    return err == TALLY_OK ? add_grants(rest, 0) : err;
+    for (uint32_t i = 0; i < rest->principal.roles_count && err == TALLY_OK; i++) {
+        if (is_asked(rest, &rest->principal.roles[i]))
+            err = add_record(rest, rest->principal.roles[i].granted_index);
+    }
+    return err;
 }
 
 /* Do later decisions need this event's authorisation chain? */
@@ -165,7 +152,7 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++)
         err = add_signer(rest, &batch->signers[i].key_id);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
-        err = authorisation_add_vote(govern, event, facts, &facts->approvals[i]);
+        err = add_record(rest, facts->approvals[i].index); /* the votes of a transition */
     if (err == TALLY_OK && facts->facts.delegation.used_index != 0)
         err = add_record(rest, facts->facts.delegation.used_index);
     if (err == TALLY_OK && event->type == EVENT_DELEGATION_GRANTED)
@@ -191,25 +178,6 @@ enum tally_err authorisation_add_record(const struct entries *entries, struct fa
     for (uint32_t i = 0; err == TALLY_OK && i < other.count; i++)
         authorisation_add_signature(facts, &other.items[i]);
     return err;
-}
-
-/* The vote's own chain lacks later renewals and, for a recipe, the grants for a model. */
-enum tally_err authorisation_add_vote(const struct govern *govern, const struct event *event,
-                                      struct facts *facts, const struct approval *vote)
-{
-    struct rest rest = {&govern->entries, event, &govern->policy.policy, .facts = facts};
-    char id[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = add_record(&rest, vote->index);
-
-    if (err != TALLY_OK || facts->governance.level < LEVEL_APPLICATIONS ||
-        govern->policy.version == 0)
-        return err;
-    rest.asked = policy_gate_roles(rest.policy, policy_event_of(event->type));
-    (void)snprintf(id, sizeof id, "%.*s", (int)vote->by.size, (const char *)vote->by.data);
-    err = compromise_principal_get(rest.entries, &facts->compromises, id, &rest.principal);
-    if (err == TALLY_OK)
-        err = lapse_drop_later_roles(rest.entries, vote->by, vote->index, &rest.principal);
-    return err == TALLY_OK ? add_grants(&rest, govern->time_ms) : err;
 }
 
 enum tally_err authorisation_change(const struct govern *govern, const struct event *event,

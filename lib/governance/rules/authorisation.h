@@ -9,7 +9,6 @@
 
 #include "governance/state/auth_chain.h"
 
-struct approval;
 struct batch;
 struct event;
 struct facts;
@@ -25,12 +24,6 @@ TALLY_NODISCARD enum tally_err authorisation_gather(struct govern *govern,
 void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature);
 TALLY_NODISCARD enum tally_err authorisation_add_record(const struct entries *entries,
                                                         struct facts *facts, uint64_t index);
-/* Make a transition depend on a vote or a recipe's approval and, from feature level 6 on, on
- * the grants through which it can count. */
-TALLY_NODISCARD enum tally_err authorisation_add_vote(const struct govern *govern,
-                                                      const struct event *event,
-                                                      struct facts *facts,
-                                                      const struct approval *vote);
 /* Store the authorisation chain of an allowed event. */
 TALLY_NODISCARD enum tally_err authorisation_change(const struct govern *govern,
                                                     const struct event *event,

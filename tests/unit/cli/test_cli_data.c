@@ -382,6 +382,28 @@ START_TEST(a_split_exempts_only_its_own_files)
 }
 END_TEST
 
+/* The copy is registered before the download, before the split, or after both. */
+START_TEST(a_split_stays_exempt_beside_copies_of_its_files)
+{
+    static const unsigned copies[][2] = {{1, 1}, {1, 2}, {1, 3}, {2, 5}, {1, 8}, {1, 9}};
+    const unsigned *copy = copies[_i / 3];
+
+    if (_i % 3 == 0) data_set("copy", copy[0], copy[1], "");
+    data_set("download", 1, 8, "");
+    if (_i % 3 == 1) data_set("copy", copy[0], copy[1], "");
+    data_set("train", 30, 31, "--derived-from=download");
+    data_set("held", 1, 3, "--derived-from=download");
+    if (_i % 3 == 2) data_set("copy", copy[0], copy[1], "");
+    data_set("part", 2, 3, "--derived-from=held");
+    data_set("loose", 3, 3, "");
+    approve_trained_on("train");
+    evaluate_with("--tests=held --tested-on=held", false);
+    evaluate_with("--tests=part --tested-on=part,held", false);
+    evaluate_with("--tests=loose --tested-on=held", false);
+    evaluate_with("--tests=report --tested-on=copy,held", copy[1] > 3);
+}
+END_TEST
+
 START_TEST(data_derived_from_a_contained_set_are_training_data)
 {
     data_set("earlier", 1, 2, "");
@@ -608,6 +630,7 @@ int main(void)
     tcase_add_test(all, a_compromised_correction_only_restricts);
     tcase_add_test(all, a_stricter_kind_warns_only_if_the_policy_would_deny);
     tcase_add_test(all, the_policy_sees_the_corrected_kind);
+    tcase_add_loop_test(all, a_split_stays_exempt_beside_copies_of_its_files, 0, 18);
     tcase_add_test(all, a_split_exempts_only_its_own_files);
     tcase_add_loop_test(all, a_split_is_training_data_only_through_its_data, 0, COUNT(splits));
     tcase_add_test(all, naming_a_split_does_not_hide_a_download_that_was_used);

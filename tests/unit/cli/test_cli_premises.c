@@ -394,6 +394,8 @@ START_TEST(another_scope_revives_no_vote)
     vote_with_expiring_role(_i);
     team_wait(3 * TEAM_DAY_MS);
     team_do("admin+everyone", "role grant --principal=val --role=approver --scope=model/m");
+    ck_assert_int_eq(cli_run("pending --cluster=u --key=val"), 0);
+    ck_assert_int_eq(strstr(cli_run_out, "0 of 1 found") != NULL, _i == LEVEL_APPLICATIONS);
     if (_i == LEVEL_APPLICATIONS) {
         team_denied("ann", "gate", PROMOTE);
         team_do("val", "approve --version=m/1");
@@ -415,6 +417,41 @@ START_TEST(an_approval_depends_on_the_renewal_of_a_role)
     team_do("ann", PROMOTE);
     team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
     team_answer("a", _i == 1 ? "key_compromised" : "yes");
+}
+END_TEST
+
+#define VOTE_OF(roles) "{approvals: {role: [" roles "], count: 1}}"
+
+/* val and oda vote as approvers. Then a key that proves compromised signs a grant for val. */
+static const struct {
+    const char *rules, *role, *answer;
+} later_grants[] = {
+    {REQUIRE(VOTE_OF("approver") ", {actor_role: [owner, validator]}"), "validator", "yes"},
+    {REQUIRE(VOTE_OF("approver, validator")), "validator", "yes"},
+    {ONE_VOTE, "approver", "yes"},
+    {REQUIRE(VOTE_OF("approver, owner")), "owner", "yes"},
+    {REQUIRE(VOTE_OF("approver") ", " VOTE_OF("owner")), "owner", "key_compromised"},
+    {REQUIRE("{approvals: {role: [approver], count: 2}}"), "approver", "key_compromised"},
+};
+
+/* Each case runs at level 6, and with an upgrade between the grant and the promotion. */
+START_TEST(an_approval_depends_on_a_later_grant_only_if_it_needs_it)
+{
+    begin(_i % 2 == 0 ? LEVEL_APPLICATIONS : LEVEL_EVIDENCE, later_grants[_i / 2].rules);
+    team_do("admin+everyone", "role grant --principal=oda --role=approver");
+    team_do("admin+everyone", "role grant --principal=val --role=approver --expires=4d");
+    team_do("ann", "request --environment=production --version=m/1");
+    team_do("val", "approve --version=m/1");
+    team_do("oda", "approve --version=m/1");
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("admin+rob", "role grant --principal=val --role=%s", later_grants[_i / 2].role);
+    team_do("admin+everyone", "role grant --principal=val --role=approver --scope=model/m");
+    if (_i % 2 != 0) policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
+    if (strcmp(later_grants[_i / 2].role, "approver") == 0) team_wait(3 * TEAM_DAY_MS);
+    team_do("ann", PROMOTE);
+    team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    team_answer("a", later_grants[_i / 2].answer);
 }
 END_TEST
 
@@ -497,6 +534,8 @@ int main(void)
                         LEVEL_APPLICATIONS + 1);
     tcase_add_loop_test(all, a_later_compromise_of_a_successor_keeps_the_earlier_one,
                         LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
+    tcase_add_loop_test(all, an_approval_depends_on_a_later_grant_only_if_it_needs_it, 0,
+                        2 * COUNT(later_grants));
     tcase_add_loop_test(all, another_scope_revives_no_vote, 5, 7);
     tcase_add_loop_test(all, an_approval_depends_on_the_renewal_of_a_role, 0, 3);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,

@@ -384,15 +384,15 @@ START_TEST(later_events_reach_an_automatic_approval)
 }
 END_TEST
 
-/* The approval depends on the recipe's approvers and on the registrar of its data. */
-/* The key of dan signs one of bo's grants, which in the last case is for another model. */
+/* The key of dan signs one of bo's grants. In case 2 it is for another model, and in case 3 bo
+ * does not need it. */
 START_TEST(an_approval_depends_on_the_grant_for_its_model)
 {
     open_level(_i == 0 ? LEVEL_EVIDENCE : LEVEL_APPLICATIONS);
     add_principal("dan", "human", (const char *const[]){"admin", NULL});
     const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
 
-    team_do(ADMINS, "role revoke --principal=bo --role=approver");
+    if (_i != 3) team_do(ADMINS, "role revoke --principal=bo --role=approver");
     team_do(ADMINS, "role grant --principal=bo --role=approver --scope=recipe");
     for (int model = 1; model <= 2; model++)
         team_do((model == 2) == (_i == 2) ? "admin+dan" : ADMINS,
@@ -406,6 +406,7 @@ START_TEST(an_approval_depends_on_the_grant_for_its_model)
 }
 END_TEST
 
+/* The approval depends on the recipe's approvers and on the registrar of its data. */
 START_TEST(a_compromised_key_ends_the_approval)
 {
     static const char *const keys[] = {"bo", "cem", "ci", "ann"};
@@ -599,7 +600,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
                         sizeof exports / sizeof exports[0]);
     tcase_add_loop_test(newest, ending_the_predecessor_does_not_hide_a_regression, 0, 6);
-    tcase_add_loop_test(newest, an_approval_depends_on_the_grant_for_its_model, 0, 3);
+    tcase_add_loop_test(newest, an_approval_depends_on_the_grant_for_its_model, 0, 4);
     suite_add_tcase(suite, newest);
     return suite;
 }

@@ -728,6 +728,11 @@ static enum tally_err view_approval(struct view_maker *maker, const struct appro
     return votes_roles_kept(maker, approval, to->person, &to->roles);
 }
 
+const struct approval *recipes_counted(const struct recipe_facts *recipe, uint32_t number)
+{
+    return (recipe->counted >> number & 1) != 0 ? &recipe->entry.approvals[number] : NULL;
+}
+
 enum tally_err recipes_view(struct view_maker *maker)
 {
     struct recipe_facts *recipe = maker->facts->recipe;
@@ -778,8 +783,8 @@ static enum tally_err check_approvers(struct match *match,
     if (recipe->counted == 0) MATCH_FAULT(match, RULE_RECIPE_UNAPPROVED, "%s", why);
     for (uint32_t i = 0; i < recipe->entry.approvals_count && err == TALLY_OK; i++)
         if ((recipe->counted >> i & 1) != 0)
-            err = authorisation_add_vote(match->govern, match->event, match->facts,
-                                         &recipe->entry.approvals[i]);
+            err = authorisation_add_record(match->entries, match->facts,
+                                           recipe->entry.approvals[i].index);
     return err;
 }
 

@@ -18,6 +18,7 @@ struct event;
 struct facts;
 struct failures;
 struct govern;
+struct recipe_facts;
 struct terms;
 struct view_maker;
 
@@ -42,6 +43,8 @@ TALLY_NODISCARD enum tally_err recipes_gather(const struct govern *govern,
                                               const struct event *event, struct facts *facts);
 /* Add the approvals and the proposers of the recipe that a transition names to the view. */
 TALLY_NODISCARD enum tally_err recipes_view(struct view_maker *maker);
+/* After recipes_gather_match(): this approval of the view, or NULL if it does not count. */
+const struct approval *recipes_counted(const struct recipe_facts *recipe, uint32_t number);
 /* Compare the version of a transition with its recipe, and extend the authorisation chain. Call
  * it after the view is built. */
 TALLY_NODISCARD enum tally_err recipes_gather_match(const struct govern *govern,

@@ -17,6 +17,7 @@
 #include "governance/eligibility/premises.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_gate.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/legacy/listed_passes.h"
@@ -247,7 +248,7 @@ static bool keeps_premises(const struct facts *facts)
            facts->facts.governed.policy != NULL;
 }
 
-/* ---- corrections ----------------------------------------------------------------------- */
+/* ---- corrections and grants ------------------------------------------------------------ */
 
 static bool is_denied(const struct govern *govern, const struct policy_view *uncorrected)
 {
@@ -255,6 +256,44 @@ static bool is_denied(const struct govern *govern, const struct policy_view *unc
 
     policy_decide(&govern->policy.policy, uncorrected, &decision, NULL);
     return !decision.allowed;
+}
+
+/* Depend on the voter's grants, except those that can be removed from `person` in the view. The
+ * roles that began after the vote are tried first, because they do not keep it from lapsing. */
+static enum tally_err gather_grants(const struct govern *govern, const struct policy_view *view,
+                                    const struct approval *vote, struct policy_person *person,
+                                    struct facts *facts)
+{
+    const struct policy *policy = &govern->policy.policy;
+    const uint64_t asked = policy_gate_roles(policy, view->event);
+    struct principal *voter = &facts->view.person;
+    char why[POLICY_TEXT_SIZE];
+    enum tally_err err =
+        compromise_principal_get(&govern->entries, &facts->compromises, person->id, voter);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < 2 * voter->roles_count; i++) {
+        struct held_role *role = &voter->roles[i % voter->roles_count];
+        const struct held_role held = *role;
+        uint64_t since = 0;
+
+        if ((role_bit(policy, role) & asked) == 0 || !role_is_live(role, view->now_ms) ||
+            !role_covers(role->scope, view->subject))
+            continue;
+        err = role_since_get(&govern->entries, vote->by, role, &since);
+        if (err != TALLY_OK || (since > vote->index) != (i < voter->roles_count)) continue;
+        /* The vote itself depends on the older grants that cover its subject. */
+        if (role->granted_index > vote->index || (view->by_recipe && role->scope.size > 0)) {
+            role->expires_ms = view->now_ms;
+            person->roles = roles_over(policy, voter, view->subject, view->now_ms);
+            if (!is_denied(govern, view) &&
+                (!view->by_recipe || policy_recipe_counted(policy, view, why) != 0))
+                continue;
+            *role = held;
+            person->roles |= role_bit(policy, role);
+        }
+        err = authorisation_add_record(&govern->entries, facts, role->granted_index);
+    }
+    return err;
 }
 
 /* A policy can be stricter for any kind. A former kind is replaced by the newest correction
@@ -285,8 +324,8 @@ static enum tally_err gather_kind(const struct govern *govern, struct policy_vie
     return err;
 }
 
-/* The policy must allow the promotion without all the corrections on which it does not depend,
- * so the licences that those replaced stay in the view. */
+/* The policy must allow the promotion without all the grants and corrections on which it does
+ * not depend, so each trial keeps the changes that the earlier ones made to the view. */
 enum tally_err approval_premises_gather(const struct govern *govern, const struct event *event,
                                         struct facts *facts)
 {
@@ -296,9 +335,21 @@ enum tally_err approval_premises_gather(const struct govern *govern, const struc
     struct policy_view view = facts->view.view;
     struct policy_licence *all = arena_zalloc(
         govern->entries.arena, licences->count + licences->former_count, sizeof *all);
+    struct policy_person persons[POLICY_PERSONS_MAX];
     enum tally_err err = TALLY_OK;
 
     if (all == NULL) return TALLY_E_NO_MEMORY;
+    view.persons = memcpy(persons, view.persons, view.persons_count * sizeof *persons);
+    for (uint32_t i = 0; i < facts->approvals_count + view.recipe_approvals_count; i++) {
+        const struct approval *vote =
+            i < facts->approvals_count
+                ? &facts->approvals[i]
+                : recipes_counted(facts->recipe, i - facts->approvals_count);
+
+        for (uint32_t k = 0; vote != NULL && k < view.persons_count && err == TALLY_OK; k++)
+            if (bytes_equal(vote->by, text_bytes(persons[k].id)))
+                err = gather_grants(govern, &view, vote, &persons[k], facts);
+    }
     for (uint32_t i = 0; i < licences->count; i++) all[i] = licences->items[i];
     view.licences = all;
     for (uint32_t i = 0; i < licences->former_count && err == TALLY_OK; i++) {

@@ -39,7 +39,8 @@ counted_results_keep_baselines(struct arena *arena, const struct policy_evidence
  * the policy's view is complete. Errors and threads are as in govern.h. */
 
 /* Add a correction to the authorisation chain of a promotion if the policy would deny that with
- * one of the statements that the correction replaced. Other events are ignored. */
+ * one of the statements that the correction replaced, and likewise the grants of its voters.
+ * Other events are ignored. */
 TALLY_NODISCARD enum tally_err approval_premises_gather(const struct govern *govern,
                                                         const struct event *event,
                                                         struct facts *facts);
