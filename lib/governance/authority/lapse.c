@@ -60,33 +60,25 @@ static bool permits(const struct lapse_question *question, enum event_type type,
     return permitted;
 }
 
-enum tally_err lapse_drop_later_roles(const struct entries *entries, struct bytes id,
-                                      uint64_t index, struct principal *person)
+/* A role that is granted again restores no delegation, emergency or vote. */
+static enum tally_err is_permitted(const struct lapse_question *question, enum event_type type,
+                                   struct principal *giver, uint64_t index, bool *ret_permitted)
 {
     enum tally_err err = TALLY_OK;
     uint32_t kept = 0;
 
-    for (uint32_t i = 0; i < person->roles_count && err == TALLY_OK; i++) {
+    *ret_permitted = permits(question, type, giver);
+    for (uint32_t i = 0; i < giver->roles_count && err == TALLY_OK; i++) {
         uint64_t since = 0;
 
-        if (person->roles[i].granted_index > index)
-            err = role_since_get(entries, id, &person->roles[i], &since);
-        if (since <= index) person->roles[kept++] = person->roles[i];
+        if (giver->roles[i].granted_index > index)
+            err = role_since_get(question->entries, text_bytes(question->giver),
+                                 &giver->roles[i], &since);
+        if (since <= index) giver->roles[kept++] = giver->roles[i];
     }
-    person->roles_count = kept;
-    return err;
-}
-
-static enum tally_err is_permitted(const struct lapse_question *question, enum event_type type,
-                                   struct principal *giver, uint64_t index, bool *ret_permitted)
-{
-    const uint32_t count = giver->roles_count;
-
-    *ret_permitted = permits(question, type, giver);
-    const enum tally_err err =
-        lapse_drop_later_roles(question->entries, text_bytes(question->giver), index, giver);
-
-    if (giver->roles_count < count) *ret_permitted &= permits(question, type, giver);
+    if (kept == giver->roles_count) return err;
+    giver->roles_count = kept;
+    *ret_permitted &= permits(question, type, giver);
     return err;
 }
 

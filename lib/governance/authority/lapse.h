@@ -35,11 +35,6 @@ struct lapses {
 TALLY_NODISCARD enum tally_err lapses_find(const struct entries *entries, const char *service,
                                            uint64_t time_ms, struct lapses *ret_lapses);
 
-/* Remove the roles that began after record `index`, at any feature level: a role that is
- * granted again restores no delegation, emergency or vote. Do not store the changed person. */
-TALLY_NODISCARD enum tally_err lapse_drop_later_roles(const struct entries *entries,
-                                                      struct bytes id, uint64_t index,
-                                                      struct principal *person);
 /* Has the person a key that can sign a grant? */
 TALLY_NODISCARD enum tally_err lapse_has_key(const struct entries *entries,
                                              const struct compromises *compromises,

@@ -10,7 +10,6 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "governance/authority/lapse.h"
 #include "governance/authority/person.h"
 #include "governance/rules/failures.h"
 #include "governance/state/application.h"
@@ -149,18 +148,24 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
 {
     const struct policy_person *person = &maker->to->persons[position];
     struct principal *principal = &maker->to->person;
-    /* Below feature level 6, an expired grant counts if any grant of its role is live. */
-    const uint64_t time_ms =
-        maker->facts->governance.level >= LEVEL_APPLICATIONS ? maker->to->view.now_ms : 0;
+    uint64_t roles = 0;
     enum tally_err err = compromise_principal_get(maker->entries, &maker->facts->compromises,
                                                   person->id, principal);
 
-    if (err == TALLY_OK)
-        err = lapse_drop_later_roles(maker->entries, approval->by, approval->index, principal);
-    *ret_roles = err == TALLY_OK && principal->reinstated_index <= approval->index
-                     ? person->roles &
-                           roles_over(maker->policy, principal, maker->event->subject, time_ms)
-                     : 0;
+    for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &principal->roles[i];
+        uint64_t since = 0;
+
+        if (!role_covers(role->scope, maker->event->subject)) continue;
+        /* Below feature level 6, an expired grant counts if any grant of its role is live. */
+        if (maker->facts->governance.level >= LEVEL_APPLICATIONS &&
+            !role_is_live(role, maker->to->view.now_ms))
+            continue;
+        err = role_since_get(maker->entries, approval->by, role, &since);
+        if (since <= approval->index) roles |= role_bit(maker->policy, role);
+    }
+    roles &= person->roles; /* drop the roles that have expired */
+    *ret_roles = principal->reinstated_index <= approval->index ? roles : 0;
     return err;
 }
 
