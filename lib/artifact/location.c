@@ -37,18 +37,12 @@ bool location_is_given(const char *location)
 
 /* ---- one file ---- */
 
-static const struct ollama_file *find_file(const struct ollama_model *model, const char *name)
-{
-    for (size_t i = 0; i < model->count; i++)
-        if (strcmp(model->files[i].name, name) == 0) return &model->files[i];
-    return NULL;
-}
-
 static int blob_path(const char *location, const char *name, char *to, size_t capacity)
 {
     struct ollama_model model;
-    const struct ollama_file *file =
-        ollama_find(location, &model, NULL) == TALLY_OK ? find_file(&model, name) : NULL;
+    const struct ollama_file *file = ollama_find(location, &model, NULL) == TALLY_OK
+                                         ? ollama_file_named(&model, name)
+                                         : NULL;
 
     return file == NULL ? -1 : snprintf(to, capacity, "%s/%s", model.blobs, file->blob);
 }

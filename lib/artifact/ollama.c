@@ -216,11 +216,11 @@ static const char *name_of(const char *type)
     return NULL;
 }
 
-static bool has_file(const struct ollama_model *model, const char *name)
+const struct ollama_file *ollama_file_named(const struct ollama_model *model, const char *name)
 {
     for (size_t i = 0; i < model->count; i++)
-        if (strcmp(model->files[i].name, name) == 0) return true;
-    return false;
+        if (strcmp(model->files[i].name, name) == 0) return &model->files[i];
+    return NULL;
 }
 
 /* The order of layers of one type matters. Later ones get a letter, because numbered files
@@ -237,7 +237,7 @@ static bool add_file(struct ollama_model *model, json_t *layer, const char *name
         return false;
     (void)snprintf(file.blob, sizeof file.blob, "sha256-%.64s", digest + 7);
     (void)snprintf(file.name, sizeof file.name, "%s", name);
-    for (int i = 1; has_file(model, file.name); i++) {
+    for (int i = 1; ollama_file_named(model, file.name) != NULL; i++) {
         if (i == REPEATS_MAX) return false;
         (void)snprintf(file.name, sizeof file.name, "%.*s-%c%s", stem, name, 'a' + i,
                        name + stem);
@@ -267,7 +267,7 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
         return fail(diag, TALLY_E_MALFORMED,
                     "%.60s: its manifest %.130s is damaged; pull or create it again", text,
                     model->manifest);
-    if (known && has_file(model, "model.gguf")) return TALLY_OK;
+    if (known && ollama_file_named(model, "model.gguf") != NULL) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID,
                 "%.100s: %s; only local models in the GGUF format are supported", text,
                 known ? "the store has no weights for it"

@@ -30,6 +30,8 @@ struct ollama_model {
 
 /* Does the text begin with OLLAMA_PREFIX? */
 bool ollama_is_named(const char *text);
+/* The file with this name, or NULL. */
+const struct ollama_file *ollama_file_named(const struct ollama_model *model, const char *name);
 
 /* Reads the manifest of the model `text`, which ollama_is_named(). No blob is read. Errors,
  * with a diag that may be NULL: TALLY_E_NOT_FOUND, TALLY_E_IO, TALLY_E_MALFORMED,

@@ -20,22 +20,15 @@ json_t *metrics_decimal(const char *text)
                      (json_int_t)number.exponent);
 }
 
-static struct decimal without_zeros(struct decimal number)
-{
-    for (; number.value != 0 && number.value % 10 == 0; number.exponent++) number.value /= 10;
-    if (number.value == 0) number.exponent = 0;
-    return number;
-}
-
 bool metrics_equal(const json_t *decimal, const char *text)
 {
-    const struct decimal first = without_zeros(
+    const struct decimal first = metric_number_normal(
         (struct decimal){.value = out_number_in(decimal, "value"),
                          .exponent = (int32_t)out_number_in(decimal, "exponent")});
     struct decimal second;
 
     if (!metric_number_parse(text, &second)) return false;
-    second = without_zeros(second);
+    second = metric_number_normal(second);
     return first.value == second.value && first.exponent == second.exponent;
 }
 

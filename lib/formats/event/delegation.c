@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/text/text.h"
 
 /* Only routine work is listed, so a new type cannot be delegated by accident. Administration,
  * judgements and events that undo a finding always need a person's signature. */
@@ -63,9 +64,7 @@ bool delegation_has_type(const struct event_delegation *delegation, enum event_t
 {
     const struct event_type_info *info = event_type_info(type);
 
-    for (uint32_t i = 0; info != NULL && i < delegation->types_count; i++)
-        if (strcmp(delegation->types[i], info->name) == 0) return true;
-    return false;
+    return info != NULL && text_among(info->name, delegation->types, delegation->types_count);
 }
 
 static bool is_inside(const struct event_delegation *delegation, const char *subject)

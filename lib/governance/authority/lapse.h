@@ -35,7 +35,7 @@ struct lapses {
 TALLY_NODISCARD enum tally_err lapses_find(const struct entries *entries, const char *service,
                                            uint64_t time_ms, struct lapses *ret_lapses);
 
-/* Has the person a key that can sign a grant? */
+/* Has the person a key that can sign a grant or a policy? A passkey cannot. */
 TALLY_NODISCARD enum tally_err lapse_has_key(const struct entries *entries,
                                              const struct compromises *compromises,
                                              const struct principal *person, bool *ret_has);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "governance/authority/lapse.h"
 #include "governance/policy/policy_gate.h"
 
 /* ---- rosters ---- */
@@ -90,41 +91,12 @@ static uint64_t roles_of(const struct policy_admins *policy_admins)
     return roles;
 }
 
-static char *copy_text(const struct policy_admins *policy_admins, struct bytes text)
-{
-    char *copy = arena_zalloc(policy_admins->entries->arena, 1, text.size + 1);
-
-    if (copy != NULL && text.size > 0) memcpy(copy, text.data, text.size);
-    return copy;
-}
-
-/* Does the principal being examined have a valid key that can sign a policy? A passkey
- * cannot. */
-static enum tally_err has_key(const struct policy_admins *policy_admins, bool *ret_has)
-{
-    const struct principal *principal = &policy_admins->principal;
-    enum tally_err err = TALLY_OK;
-
-    *ret_has = false;
-    for (uint32_t i = 0; i < principal->keys_count && !*ret_has && err == TALLY_OK; i++) {
-        struct ledger_key key;
-        bool found = false, compromised = false;
-
-        err = key_get(policy_admins->entries, principal->keys[i].bytes, &found, &key);
-        if (err == TALLY_OK && found)
-            err = compromise_check_record(policy_admins->entries, &policy_admins->compromises,
-                                          key.enrolled_index, &compromised);
-        *ret_has = err == TALLY_OK && found && !compromised &&
-                   !pubkey_is_passkey(pubkey_bytes(&key.public_key));
-    }
-    return err;
-}
-
 static enum tally_err add_policy_admin(struct policy_admins *policy_admins, struct bytes person)
 {
     struct principal *principal = &policy_admins->principal;
     struct policy_person *to = &policy_admins->persons[policy_admins->count];
-    const char *id = copy_text(policy_admins, person);
+    struct arena *arena = policy_admins->entries->arena;
+    const char *id = (const char *)arena_copy(arena, person).data;
     enum tally_err err;
     bool found, known = true, key = false;
 
@@ -139,11 +111,11 @@ static enum tally_err add_policy_admin(struct policy_admins *policy_admins, stru
     if (err != TALLY_OK || !found || !known) return err;
     if (policy_admins->change != NULL && strcmp(policy_admins->change->event->subject, id) == 0)
         person_change(policy_admins->change->event, policy_admins->change->index, principal);
-    err = has_key(policy_admins, &key);
+    err = lapse_has_key(policy_admins->entries, &policy_admins->compromises, principal, &key);
     if (err != TALLY_OK) return err;
     *to = (struct policy_person){.id = id,
-                                 .unit = copy_text(policy_admins, principal->unit),
-                                 .site = copy_text(policy_admins, principal->site),
+                                 .unit = (const char *)arena_copy(arena, principal->unit).data,
+                                 .site = (const char *)arena_copy(arena, principal->site).data,
                                  .roles = roles_of(policy_admins),
                                  .kind = POLICY_ACTOR_HUMAN,
                                  .active = key && !principal->suspended};

@@ -140,9 +140,7 @@ static bool is_in_group(struct report *report, const struct replay_item *item)
                                            ? &cause->event_hash
                                            : &event->breakglass.opening;
 
-    for (uint32_t i = 0; i < group->count; i++)
-        if (hash_equal(&group->openings[i], opening)) return true;
-    return false;
+    return hash_among(opening, group->openings, group->count);
 }
 
 static enum tally_err breakglass_end(struct report *report)

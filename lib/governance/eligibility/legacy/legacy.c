@@ -342,14 +342,6 @@ static enum tally_err judge_results(struct asking *asking)
 
 /* ---- the approval ---------------------------------------------------------------------- */
 
-static bool is_listed(const struct consent *consent, const struct tally_hash *event)
-{
-    for (uint32_t i = 0; i < consent->evidence_count; i++) {
-        if (hash_equal(&consent->evidence[i], event)) return true;
-    }
-    return false;
-}
-
 /* Detect a result that the approvers relied on and that was retracted without a newer pass. */
 static void judge_evidence(struct asking *asking)
 {
@@ -358,7 +350,9 @@ static void judge_evidence(struct asking *asking)
     for (uint32_t i = 0; i < asking->results_count; i++) {
         const struct result *result = &asking->results[i].result;
 
-        if (!asking->results[i].retracted || !is_listed(&asking->consent, &result->event) ||
+        if (!asking->results[i].retracted ||
+            !hash_among(&result->event, asking->consent.evidence,
+                        asking->consent.evidence_count) ||
             is_answered(asking, result))
             continue;
         legacy_result->answer = LEGACY_RETRACTED;

@@ -142,9 +142,7 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
         const bool may = policy == NULL ? role_may(role->role, EVENT_VERSION_REVOKED)
                                         : asked == 0 || (role_bit(policy, role) & asked) != 0;
 
-        if (may && role->scope.size == 0 &&
-            (role->expires_ms == 0 || govern->time_ms < role->expires_ms))
-            return true;
+        if (may && role->scope.size == 0 && role_is_live(role, govern->time_ms)) return true;
     }
     return false;
 }

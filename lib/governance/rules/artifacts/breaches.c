@@ -70,12 +70,10 @@ static enum tally_err serves(const struct entries *entries, const char *path,
 static enum tally_err kind_at(const struct entries *entries, const char *endpoint,
                               uint8_t *ret_kind)
 {
-    struct setting environment;
     struct about about;
-    enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
+    const enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
 
-    if (err == TALLY_OK) err = setting_of_environment(entries, about.environment, &environment);
-    return err == TALLY_OK ? corrected_kind(entries, &environment, UINT64_MAX, ret_kind) : err;
+    return err == TALLY_OK ? corrected_kind_of(entries, about.environment, ret_kind) : err;
 }
 
 /* Can a report about another artifact, or at another endpoint, end the breach? */

@@ -138,7 +138,7 @@ static bool is_by_admin(const struct event *event, const struct facts *facts)
         const struct held_role *role = &facts->actor.roles[i];
 
         if (role->role == ROLE_ADMIN && role_covers(role->scope, event->subject) &&
-            (role->expires_ms == 0 || facts->facts.time_ms < role->expires_ms))
+            role_is_live(role, facts->facts.time_ms))
             return facts->actor.kind == POLICY_ACTOR_HUMAN;
     }
     return false;

@@ -124,11 +124,8 @@ static enum tally_err check_step(struct match *match, const struct origin_step *
                                  const char *verb)
 {
     uint64_t since = UINT64_MAX;
-    bool permitted = false;
 
-    for (uint32_t i = 0; i < actors->count; i++)
-        permitted = permitted || strcmp(actors->items[i], step->actor) == 0;
-    if (!permitted) {
+    if (!text_among(step->actor, actors->items, actors->count)) {
         ORIGIN_FAULT(match, "%s was %s by %s, which the recipe does not name for that", subject,
                      verb, step->actor[0] == '\0' ? "an unknown principal" : step->actor);
         return TALLY_OK;

@@ -273,7 +273,7 @@ static bool takes_part(const struct event *event, const struct facts *facts)
         const struct held_role *role = &facts->actor.roles[i];
 
         if (role_covers(role->scope, event->subject) &&
-            (role->expires_ms == 0 || facts->facts.time_ms < role->expires_ms))
+            role_is_live(role, facts->facts.time_ms))
             return true;
     }
     return false;
