@@ -39,7 +39,7 @@ enum tally_err compromise_check_record(const struct entries *entries,
 
     *ret_compromised = false;
     if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
-    err = auth_chain_get(entries, index, &auth_chain);
+    err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &auth_chain);
     return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
                            : err;
 }
@@ -53,9 +53,9 @@ enum tally_err compromise_check_ending(const struct entries *entries,
 
     *ret_compromised = false;
     if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
-    err = auth_chain_get(entries, index, &auth_chain);
+    err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &auth_chain);
     if (err == TALLY_OK && auth_chain.count == 0)
-        err = auth_chain_of_early_release_get(entries, index, &auth_chain);
+        err = auth_chain_get(entries, CHAIN_OF_EARLY_RELEASE, index, &auth_chain);
     return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
                            : err;
 }

@@ -173,7 +173,7 @@ enum tally_err authorisation_add_record(const struct entries *entries, struct fa
                                         uint64_t index)
 {
     struct auth_chain other;
-    const enum tally_err err = auth_chain_get(entries, index, &other);
+    const enum tally_err err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &other);
 
     for (uint32_t i = 0; err == TALLY_OK && i < other.count; i++)
         authorisation_add_signature(facts, &other.items[i]);
@@ -184,8 +184,8 @@ enum tally_err authorisation_change(const struct govern *govern, const struct ev
                                     const struct facts *facts)
 {
     if (facts->auth_chain == NULL) return TALLY_OK;
-    return is_early_release(event, facts)
-               ? auth_chain_of_early_release_put(&govern->entries, govern->index,
-                                                 facts->auth_chain)
-               : auth_chain_put(&govern->entries, govern->index, facts->auth_chain);
+    return auth_chain_put(&govern->entries,
+                          is_early_release(event, facts) ? CHAIN_OF_EARLY_RELEASE
+                                                         : CHAIN_OF_RECORD,
+                          govern->index, facts->auth_chain);
 }

@@ -20,19 +20,16 @@ struct auth_chain {
     uint32_t count;
     struct auth_chain_item items[AUTH_CHAIN_MAX]; /* sorted by `line`, without duplicates */
 };
+/* The state tree of level 3 contains every key with the tag 'y' but no chain of a release, so a
+ * release below level 4 has a tag that only level 4 adds to the tree. */
+enum auth_chain_tag { CHAIN_OF_RECORD = 'y', CHAIN_OF_EARLY_RELEASE = 'Y' };
 /* Empty for records that have none, such as genesis. */
-TALLY_NODISCARD enum tally_err auth_chain_get(const struct entries *entries, uint64_t index,
+TALLY_NODISCARD enum tally_err auth_chain_get(const struct entries *entries,
+                                              enum auth_chain_tag tag, uint64_t index,
                                               struct auth_chain *ret_auth_chain);
-TALLY_NODISCARD enum tally_err auth_chain_put(const struct entries *entries, uint64_t index,
+TALLY_NODISCARD enum tally_err auth_chain_put(const struct entries *entries,
+                                              enum auth_chain_tag tag, uint64_t index,
                                               const struct auth_chain *auth_chain);
-
-/* The same for a release below feature level 4. The state tree of level 3 contains every key
- * with the tag 'y' but no authorisation chain of a release, so this chain has a key that only
- * level 4 adds to the tree. */
-TALLY_NODISCARD enum tally_err auth_chain_of_early_release_get(
-    const struct entries *entries, uint64_t index, struct auth_chain *ret_auth_chain);
-TALLY_NODISCARD enum tally_err auth_chain_of_early_release_put(
-    const struct entries *entries, uint64_t index, const struct auth_chain *auth_chain);
 
 /* Read the record from which the keys of this rotation chain count as compromised; UINT64_MAX
  * if they do not. */

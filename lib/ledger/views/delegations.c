@@ -170,7 +170,7 @@ static enum tally_err find_compromise(const struct search *search)
         err =
             compromise_check_record(entries, &compromises, search->grant->index, &compromised);
     if (err != TALLY_OK || !compromised) return err;
-    err = auth_chain_get(entries, search->grant->index, &chain);
+    err = auth_chain_get(entries, CHAIN_OF_RECORD, search->grant->index, &chain);
     while (!cause && records_next(&later, &err) && later.index < search->removal &&
            later.time_ms < search->grant->event.delegation_granted.expires_ms)
         if (later.allowed && later.event.key_revoked.compromised)
