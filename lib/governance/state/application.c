@@ -3,6 +3,7 @@
 #include "base/text/text.h"
 #include "formats/event/hosted.h"
 #include "governance/state/content.h"
+#include "governance/state/in_use.h"
 
 #define BASES    "hosted-base/"
 #define VERSIONS "hosted/"
@@ -53,22 +54,12 @@ enum tally_err hosted_base_put(const struct entries *entries, const struct tally
                      bytes_of(base, strlen(base) + 1));
 }
 
-static struct entry_key *faulted_key(const char *version, const struct tally_hash *weights,
-                                     struct entry_key *ret_key)
-{
-    const char *model = version + strlen("model/");
-    const struct bytes parts[] = {text_bytes("s"), bytes_of(model, strcspn(model, "/")),
-                                  hash_bytes(weights)};
-
-    return entry_key_parts('J', parts, COUNT(parts), ret_key);
-}
-
 enum tally_err faulted_get(const struct entries *entries, const char *version,
                            const struct tally_hash *weights, struct names *ret_applications)
 {
     *ret_applications = (struct names){.count = 0};
-    return value_get(entries, faulted_key(version, weights, NEW_KEY), "list of applications",
-                     value_decode_names, ret_applications);
+    return value_get(entries, model_weights_key("s", version, weights, NEW_KEY),
+                     "list of applications", value_decode_names, ret_applications);
 }
 
 enum tally_err faulted_add(const struct entries *entries, const char *version,
@@ -79,9 +70,10 @@ enum tally_err faulted_add(const struct entries *entries, const char *version,
 
     if (err != TALLY_OK || faulted.count == APPLICATIONS_FAULTED_MAX) return err;
     err = names_add(entries->arena, &faulted, version);
-    return err == TALLY_OK ? value_put(entries, faulted_key(version, weights, NEW_KEY),
-                                       value_encode_names, &faulted)
-                           : err;
+    return err == TALLY_OK
+               ? value_put(entries, model_weights_key("s", version, weights, NEW_KEY),
+                           value_encode_names, &faulted)
+               : err;
 }
 
 /* ---- the approved versions of a hosted model -------------------------------------------- */

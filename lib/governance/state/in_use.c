@@ -15,11 +15,11 @@
 #define RESULTS_KEY(artifact)                                                                  \
     KEY_OF_PARTS('J', text_bytes("a"), hash_bytes(registration_results(artifact)))
 
-static struct entry_key *key_of_weights(const char *version, const struct tally_hash *weights,
-                                        struct entry_key *ret_key)
+struct entry_key *model_weights_key(const char *list, const char *version,
+                                    const struct tally_hash *weights, struct entry_key *ret_key)
 {
     const char *model = version + strlen("model/");
-    const struct bytes parts[] = {text_bytes("w"), bytes_of(model, strcspn(model, "/")),
+    const struct bytes parts[] = {text_bytes(list), bytes_of(model, strcspn(model, "/")),
                                   hash_bytes(weights)};
 
     return entry_key_parts('J', parts, 3, ret_key);
@@ -67,7 +67,8 @@ enum tally_err approved_with_weights(const struct entries *entries, const char *
         struct approved_artifacts some;
 
         err = approved_get_at(
-            entries, key_of_weights(version, &registration->keys.items[i], NEW_KEY), &some);
+            entries, model_weights_key("w", version, &registration->keys.items[i], NEW_KEY),
+            &some);
         if (err == TALLY_OK)
             err = hashes_add_all(entries->arena, &ret_approved->roots, some.roots);
         if (err == TALLY_OK)
@@ -102,9 +103,9 @@ enum tally_err approved_artifacts_add(const struct entries *entries, const char 
                                          &registration->root, environment, UINT32_MAX);
 
     for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
-        err = approved_add_at(entries,
-                              key_of_weights(version, &registration->keys.items[i], NEW_KEY),
-                              &registration->root, environment, APPROVED_OF_WEIGHTS_MAX);
+        err = approved_add_at(
+            entries, model_weights_key("w", version, &registration->keys.items[i], NEW_KEY),
+            &registration->root, environment, APPROVED_OF_WEIGHTS_MAX);
     }
     return err;
 }

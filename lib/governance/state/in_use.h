@@ -99,5 +99,9 @@ TALLY_NODISCARD enum tally_err approved_artifacts_add(const struct entries *entr
                                                       const char *version,
                                                       const struct registration *registration,
                                                       const char *environment);
+/* The key of a 'J' list about these weights in the version's model. Returns `ret_key`. */
+struct entry_key *model_weights_key(const char *list, const char *version,
+                                    const struct tally_hash *weights,
+                                    struct entry_key *ret_key);
 
 #endif

@@ -250,11 +250,8 @@ static bool decode_roster(struct bytes value, void *ret)
 
     roster->count = bytes_get_u8(&reader);
     if (roster->count > ROSTER_MAX) return false;
-    for (uint32_t i = 0; i < roster->count; i++) {
-        const size_t size = bytes_get_u8(&reader);
-
-        roster->persons[i] = bytes_of(bytes_get(&reader, size), reader.bad ? 0 : size);
-    }
+    for (uint32_t i = 0; i < roster->count; i++)
+        roster->persons[i] = bytes_get_sized(&reader, 1);
     return bytes_reader_done(&reader);
 }
 
