@@ -290,15 +290,10 @@ static bool read_weights(const struct question *question, struct weight_digests 
     return true;
 }
 
-static const struct event_artifact *artifact_of(const struct event *registration)
-{
-    return event_artifact(registration, event_type_info(registration->type)->artifact);
-}
-
 static bool has_primaries(const struct event *registration,
                           const struct weight_digests *weights)
 {
-    const struct event_artifact *artifact = artifact_of(registration);
+    const struct event_artifact *artifact = event_own_artifact(registration);
     uint32_t shared = 0;
 
     for (uint32_t i = 0; i < artifact->primary_count; i++)
@@ -361,8 +356,8 @@ static bool put_remark(const struct question *question, struct text *text)
 {
     const struct results *results = question->results;
     struct weight_digests weights;
-    const bool hashed =
-        artifact_of(question->version)->primary_count > 0 && read_weights(question, &weights);
+    const bool hashed = event_own_artifact(question->version)->primary_count > 0 &&
+                        read_weights(question, &weights);
 
     if (hashed ? has_weights(question->version, &weights)
                : names_version(question->name, question->version->subject))

@@ -239,6 +239,13 @@ bool event_is_compared(const struct event *event)
     return !text_ends(event->judged.verifier, "-signature-only");
 }
 
+const struct event_artifact *event_own_artifact(const struct event *event)
+{
+    const char *role = event_type_info(event->type)->artifact;
+
+    return role == NULL ? NULL : event_artifact(event, role);
+}
+
 const struct event_artifact *event_artifact(const struct event *event, const char *role)
 {
     for (uint32_t i = 0; i < event->artifacts_count; i++) {

@@ -410,6 +410,8 @@ void event_id_make(uint64_t time_ms, const uint8_t random[10], uint8_t ret_id[EV
 /* Could this be a real hash? It must have 32 bytes that are not all equal, and must not be the
  * SHA-256 of empty input. */
 bool event_hash_plausible(struct bytes hash);
+/* The artifact that the event registers, or NULL. */
+const struct event_artifact *event_own_artifact(const struct event *event);
 /* The artifact with this role, or NULL. */
 const struct event_artifact *event_artifact(const struct event *event, const char *role);
 /* The only ref of this kind, or NULL when there is none or more than one. */

@@ -14,13 +14,6 @@
 
 /* ---- digests ----------------------------------------------------------------------------- */
 
-const struct event_artifact *compare_artifact(const struct event *event)
-{
-    const char *role = event_type_info(event->type)->artifact;
-
-    return role == NULL ? NULL : event_artifact(event, role);
-}
-
 bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
                          const struct tally_hash *b, uint32_t b_count)
 {
@@ -40,7 +33,7 @@ bool compare_same_primaries(const struct event_artifact *a, const struct event_a
 
 bool compare_same_weights(const struct event *a, const struct event *b)
 {
-    const struct event_artifact *one = compare_artifact(a), *other = compare_artifact(b);
+    const struct event_artifact *one = event_own_artifact(a), *other = event_own_artifact(b);
 
     return one != NULL && other != NULL &&
            (hash_equal(&one->manifest_root, &other->manifest_root) ||
@@ -59,7 +52,7 @@ static bool names_as_shared(const struct event *data, const struct event *other)
 bool compare_overlap(const struct event *a, const struct event *b)
 {
     if (a == NULL || b == NULL) return false;
-    const struct event_artifact *one = compare_artifact(a), *other = compare_artifact(b);
+    const struct event_artifact *one = event_own_artifact(a), *other = event_own_artifact(b);
 
     return one != NULL && other != NULL &&
            (compare_same_weights(a, b) || names_as_shared(a, b) || names_as_shared(b, a) ||

@@ -97,8 +97,6 @@ TALLY_NODISCARD enum tally_err compare_settings(struct bytes from, struct bytes 
 
 /* ---- artifacts.c ------------------------------------------------------------------------- */
 
-/* The artifact that an event registers, or NULL. */
-const struct event_artifact *compare_artifact(const struct event *event);
 /* Do the lists have a hash in common? */
 bool compare_hashes_meet(const struct tally_hash *a, uint32_t a_count,
                          const struct tally_hash *b, uint32_t b_count);

@@ -22,7 +22,7 @@ enum tally_err versions_open_side(const struct event *registered, const struct d
 {
     *ret_side = (struct version_side){
         .registered = registered,
-        .artifact = compare_artifact(registered),
+        .artifact = event_own_artifact(registered),
         .source = event_is_prompts(registered) ? NULL : registered,
         .is_prompts = event_is_prompts(registered),
         .hosted = event_is_hosted(registered) ? registered->hosted : NULL};

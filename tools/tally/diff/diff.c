@@ -115,8 +115,8 @@ static json_t *weights_of_prompts(const struct version_side *from,
     if (from->source == NULL)
         return verdict_json(
             "none", json_sprintf("no weights of its own; it runs on %s", to->source->subject));
-    const struct event_artifact *old = compare_artifact(from->source),
-                                *new = compare_artifact(to->source);
+    const struct event_artifact *old = event_own_artifact(from->source),
+                                *new = event_own_artifact(to->source);
 
     if (hash_equal(&old->manifest_root, &new->manifest_root))
         return verdict_json("same",
@@ -137,7 +137,7 @@ static json_t *source_json(const struct event *source)
     if (source == NULL) return NULL;
     return json_pack("{s:s, s:o, s:o}", "version", source->subject, "event",
                      out_json_hash(source->hash.bytes), "manifest_root",
-                     out_json_hash(compare_artifact(source)->manifest_root.bytes));
+                     out_json_hash(event_own_artifact(source)->manifest_root.bytes));
 }
 
 /* Returns the member `runs_on`, without a comparison; NULL if the diff has none. */

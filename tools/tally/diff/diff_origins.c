@@ -198,7 +198,7 @@ static enum tally_err read_reference(struct records records, const struct event_
         history_event(records.cluster, &ref->event_hash, records.arena, &named, records.diag);
 
     if (err != TALLY_OK) return err;
-    const struct event_artifact *artifact = compare_artifact(&named.event);
+    const struct event_artifact *artifact = event_own_artifact(&named.event);
 
     out_hex(artifact == NULL ? ref->event_hash.bytes : artifact->manifest_root.bytes, root);
     out_put(json_object_get(run->roots, kind), root, json_null());

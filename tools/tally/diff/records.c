@@ -25,7 +25,7 @@ enum tally_err records_of_source(struct records records, const struct event *reg
         const enum event_type type = input->event.type;
 
         if ((type == EVENT_VERSION_REGISTERED || type == EVENT_BASE_MODEL_REGISTERED) &&
-            prompts_are_for(registered, &compare_artifact(&input->event)->manifest_root))
+            prompts_are_for(registered, &event_own_artifact(&input->event)->manifest_root))
             *ret_source = &input->event;
     }
     return TALLY_OK;

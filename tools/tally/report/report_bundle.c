@@ -272,8 +272,7 @@ static enum tally_err note_links(struct report *report, const struct event *even
     struct bundle *bundle = report->state;
 
     if (is_it && event->type == EVENT_VERSION_REGISTERED) {
-        const struct event_artifact *artifact =
-            event_artifact(event, event_type_info(event->type)->artifact);
+        const struct event_artifact *artifact = event_own_artifact(event);
 
         ASSERT(artifact != NULL); /* else it would not have been decoded */
         bundle->root = artifact->manifest_root;

@@ -581,9 +581,10 @@ static bool is_same(const struct event *other, const struct event *own)
     if (!event_is_hosted(own) || hosted_parse(own->hosted, &hosted, NULL) != TALLY_OK ||
         hosted.is_tuned || hash_equal(&other->files_root, &own->files_root))
         return true;
-    const struct tally_hash *contents = &compare_artifact(own)->contents;
+    const struct tally_hash *contents = &event_own_artifact(own)->contents;
 
-    return !hash_is_zero(contents) && hash_equal(contents, &compare_artifact(other)->contents);
+    return !hash_is_zero(contents) &&
+           hash_equal(contents, &event_own_artifact(other)->contents);
 }
 
 static enum tally_err take_same(void *context, const struct history_event *item)

@@ -82,7 +82,7 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
         .base = is_base ? event->subject : event->version_registered.base,
         .kind = is_base ? KIND_FULL : (enum kind)event->version_registered.kind,
         .event = is_base ? NULL : &event->hash,
-        .root = event_artifact(event, event_type_info(event->type)->artifact)->manifest_root};
+        .root = event_own_artifact(event)->manifest_root};
     return TALLY_OK;
 }
 

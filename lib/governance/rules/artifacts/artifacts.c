@@ -61,8 +61,7 @@ static enum tally_err add_code(const struct entries *entries, const struct event
 static enum tally_err add_behaviour(const struct entries *entries, const struct event *event,
                                     struct registration *to)
 {
-    const struct event_artifact *artifact =
-        event_artifact(event, event_type_info(event->type)->artifact);
+    const struct event_artifact *artifact = event_own_artifact(event);
     struct registration first;
     uint32_t results = 0;
     enum tally_err err = content_registration(entries, event->subject, &to->root, &first);
@@ -222,8 +221,7 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
 
 const struct tally_hash *artifacts_used(const struct event *event)
 {
-    const char *role = event_type_info(event->type)->artifact;
-    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+    const struct event_artifact *artifact = event_own_artifact(event);
 
     switch (event->type) {
     case EVENT_APPROVAL_REQUESTED:

@@ -217,8 +217,7 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
         err = hashes_add(entries->arena, &registration->keys, &id.keys[0]);
         if (err != TALLY_OK) return err;
     }
-    err = add_listed(entries, event_artifact(event, event_type_info(event->type)->artifact),
-                     &known, &first, registration);
+    err = add_listed(entries, event_own_artifact(event), &known, &first, registration);
     /* A version that only states a hosted root shares the findings of its application. */
     if (err == TALLY_OK && level >= LEVEL_APPLICATIONS && registration->kind != 0 &&
         registration->hosted == NULL && first.hosted != NULL)
@@ -237,7 +236,7 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
     *registration = (struct registration){.index = govern->index};
     if (event->type == EVENT_RUN_STARTED)
         return add_referenced(entries, event, &registration->inputs);
-    artifact = event_artifact(event, event_type_info(event->type)->artifact);
+    artifact = event_own_artifact(event);
     registration->root = artifact->manifest_root;
     if (event_is_hosted(event)) registration->hosted = event->hosted;
     if (event->type == EVENT_VERSION_REGISTERED) {

@@ -40,8 +40,7 @@ struct claims {
 static enum tally_err weights_of(const struct entries *entries, const struct event *event,
                                  const struct tally_hash *root, struct tally_hash *ret_name)
 {
-    const char *role = event == NULL ? NULL : event_type_info(event->type)->artifact;
-    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+    const struct event_artifact *artifact = event == NULL ? NULL : event_own_artifact(event);
     struct weights known;
     bool found;
     enum tally_err err = weights_in(entries, root, ret_name);
@@ -820,7 +819,7 @@ enum tally_err weights_change(struct govern *govern, const struct event *event)
     case EVENT_BASE_MODEL_REGISTERED:
     case EVENT_DATASET_REGISTERED:
     case EVENT_VERSION_REGISTERED:
-        artifact = event_artifact(event, event_type_info(event->type)->artifact);
+        artifact = event_own_artifact(event);
         break;
     default:
         break;

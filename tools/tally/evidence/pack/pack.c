@@ -351,8 +351,7 @@ static enum tally_err learn_subjects(struct reader *reader)
         subject->name = map_key(slot);
         tally_story_add(&subject->story, leaf.data, leaf.size);
         if (event.type != EVENT_VERSION_REGISTERED || !record.event.decision.allowed) continue;
-        const struct event_artifact *artifact =
-            event_artifact(&event, event_type_info(event.type)->artifact);
+        const struct event_artifact *artifact = event_own_artifact(&event);
 
         subject->root =
             arena_copy(reader->arena, bytes_of(&artifact->manifest_root, TALLY_HASH_BYTES))

@@ -92,7 +92,7 @@ static void learn_hashes(struct page *page, uint32_t position, const struct repl
 
     out_put(page->hashes, OUT_HEX(event->hash.bytes), json_integer(position));
     if (!item->record.event.decision.allowed) return;
-    const struct event_artifact *artifact = compare_artifact(event);
+    const struct event_artifact *artifact = event_own_artifact(event);
 
     if (artifact != NULL)
         out_put(page->roots, OUT_HEX(artifact->manifest_root.bytes),

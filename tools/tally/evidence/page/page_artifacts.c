@@ -41,7 +41,7 @@ struct view {
 
 static const struct event_artifact *weights_of(const struct version_side *side)
 {
-    return compare_artifact(side->source);
+    return event_own_artifact(side->source);
 }
 
 static void open_side(struct page *page, const struct event *registered,
@@ -60,7 +60,7 @@ static void open_side(struct page *page, const struct event *registered,
         if (input != NULL &&
             (input->type == EVENT_VERSION_REGISTERED ||
              input->type == EVENT_BASE_MODEL_REGISTERED) &&
-            prompts_are_for(registered, &compare_artifact(input)->manifest_root))
+            prompts_are_for(registered, &event_own_artifact(input)->manifest_root))
             side->source = input;
     }
 }

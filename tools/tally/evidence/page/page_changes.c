@@ -253,7 +253,7 @@ static const char *merge_of(struct page *page, const struct event *version)
 
 static void add_code(struct page *page, const struct event *code, struct training *training)
 {
-    const struct event_artifact *artifact = compare_artifact(code);
+    const struct event_artifact *artifact = event_own_artifact(code);
     const char *revision =
         text_or_null(event_value_text(code->bytes, "revision", page->scratch));
     const char *before = training->parts[CODE];
