@@ -295,9 +295,9 @@ START_TEST(views_agree_on_inherited_data)
         struct tally_diag diag = {""};
         json_t *facts = NULL;
 
-        ck_assert_int_eq(
-            dossier_read(NULL, version, NULL, ledger_cluster.run.fixture.arena, &facts, &diag),
-            TALLY_OK);
+        ck_assert_int_eq(dossier_read(NULL, version, NULL, true,
+                                      ledger_cluster.run.fixture.arena, &facts, &diag),
+                         TALLY_OK);
         const json_t *data = json_array_get(json_object_get(facts, "data"), 0);
 
         ck_assert_str_eq(out_text_in(data, "subject"), "dataset/d");

@@ -394,10 +394,11 @@ static enum tally_err read_source(struct dossier_work *work, const struct event 
     return TALLY_OK;
 }
 
-static enum tally_err read_dossier(struct dossier_work work, const char *version,
-                                   const char *environment, bool with_history,
-                                   json_t **ret_dossier)
+enum tally_err dossier_read(struct tally_client *client, const char *version,
+                            const char *environment, bool with_history, struct arena *arena,
+                            struct json_t **ret_dossier, struct tally_diag *diag)
 {
+    struct dossier_work work = {cluster_of(client), arena, diag, NULL, NULL};
     struct dossier_name own;
     enum tally_err err =
         records_of_subject(dossier_records(&work), version, &own.history, &own.registered);
@@ -412,22 +413,6 @@ static enum tally_err read_dossier(struct dossier_work work, const char *version
     return err;
 }
 
-enum tally_err dossier_read(struct tally_client *client, const char *version,
-                            const char *environment, struct arena *arena,
-                            struct json_t **ret_dossier, struct tally_diag *diag)
-{
-    return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
-                        version, environment, true, ret_dossier);
-}
-
-enum tally_err dossier_read_other(struct tally_client *client, const char *version,
-                                  struct arena *arena, struct json_t **ret_dossier,
-                                  struct tally_diag *diag)
-{
-    return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
-                        version, NULL, false, ret_dossier);
-}
-
 enum tally_err dossier_diff(struct tally_client *client, const char *from, const char *to,
                             const struct documents *store, bool restricted,
                             struct json_t **ret_diff, struct tally_diag *diag)
@@ -439,8 +424,7 @@ enum tally_err dossier_diff(struct tally_client *client, const char *from, const
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
     for (size_t i = from == NULL ? 1 : 0; err == TALLY_OK && i < 2; i++) {
-        err = i == 0 ? dossier_read_other(client, from, arena, &dossiers[i], diag)
-                     : dossier_read(client, to, NULL, arena, &dossiers[i], diag);
+        err = dossier_read(client, i == 0 ? from : to, NULL, i == 1, arena, &dossiers[i], diag);
         if (err == TALLY_E_NOT_FOUND)
             tally_diag_set(diag, "%s is not registered; check the model and the version",
                            versions[i]);

@@ -51,17 +51,13 @@ struct json_t;
  * licences}; what is absent is left out. `results` has one result for each kind and suite,
  * judged for `environment`, which may be NULL. `data` and `sources` include inherited inputs,
  * and `sources` the other bases of those. json_decref() it. Errors: of the client,
- * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
+ * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY.
+ * Only `with_history` adds `runs`, `setbacks` and `same_weights`, which take a search of the
+ * ledger. The older version of a comparison does not need them. */
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
-                                            const char *environment, struct arena *arena,
-                                            struct json_t **ret_dossier,
+                                            const char *environment, bool with_history,
+                                            struct arena *arena, struct json_t **ret_dossier,
                                             struct tally_diag *diag);
-/* The same without `runs`, `setbacks` and `same_weights`, which take a search of the ledger.
- * That suffices for the older version of a comparison. */
-TALLY_NODISCARD enum tally_err dossier_read_other(struct tally_client *client,
-                                                  const char *version, struct arena *arena,
-                                                  struct json_t **ret_dossier,
-                                                  struct tally_diag *diag);
 /* Read the dossiers of two versions, and compare them with diff_read(); `from` may be NULL.
  * TALLY_E_NOT_FOUND: one is not registered. */
 TALLY_NODISCARD enum tally_err dossier_diff(struct tally_client *client, const char *from,

@@ -318,8 +318,8 @@ static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, jso
         active = json_pack("{s:s}", "version", in_use);
     }
     if (err == TALLY_OK && active != NULL) {
-        err = dossier_read_other(inbox->client, out_text_in(active, "version"), inbox->arena,
-                                 &other, inbox->diag);
+        err = dossier_read(inbox->client, out_text_in(active, "version"), NULL, false,
+                           inbox->arena, &other, inbox->diag);
         if (err == TALLY_OK) {
             (void)json_object_set(active, "results", json_object_get(other, "results"));
             (void)json_object_set(active, "other_results",
@@ -462,9 +462,9 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
 {
     const struct documents *readable = inbox->query->with_documents ? inbox->store : NULL;
     json_t *dossier = NULL;
-    enum tally_err err =
-        dossier_read(inbox->client, out_text_in(row, "version"),
-                     out_text_in(row, "environment"), inbox->arena, &dossier, inbox->diag);
+    enum tally_err err = dossier_read(inbox->client, out_text_in(row, "version"),
+                                      out_text_in(row, "environment"), true, inbox->arena,
+                                      &dossier, inbox->diag);
 
     if (err != TALLY_OK) return err;
     if (json_object_set_new(row, "facts", dossier) != 0) return TALLY_E_NO_MEMORY;

@@ -110,7 +110,8 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     if (err != TALLY_OK) return err;
     *ret_row = json_incref(json_array_get(json_object_get(list, "versions"), 0));
     show->model = json_array_get(json_object_get(list, "models"), 0);
-    err = dossier_read_other(show->client, show->version, cli->arena, &facts, &show->diag);
+    err =
+        dossier_read(show->client, show->version, NULL, false, cli->arena, &facts, &show->diag);
     if (err == TALLY_OK)
         err = history_policy_now(cluster_of(show->client), cli->arena, &show->policy,
                                  &show->diag);

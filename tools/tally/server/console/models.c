@@ -248,7 +248,7 @@ enum tally_err models_version(struct call *call)
     enum tally_err err = begin_version(call, &version);
 
     if (err == TALLY_OK)
-        err = dossier_read(call->client, version, NULL, call->arena, &facts, &call->diag);
+        err = dossier_read(call->client, version, NULL, true, call->arena, &facts, &call->diag);
     return call_result(call, err, facts);
 }
 
