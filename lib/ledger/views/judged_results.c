@@ -20,6 +20,7 @@
 #include "governance/policy/policy_text.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "ledger/views/serving.h"
 
 /* ---- one record ------------------------------------------------------------------------ */
 
@@ -496,26 +497,17 @@ enum { ROWS_SIZE_MAX = 32 * 1024, ROW_OVERHEAD = 64 };
 struct table {
     const struct policy_view *view;
     const struct judged_results *judged;
-    struct arena *arena;
+    struct answer_copier copier;
     struct tally_metric *rows;
     uint32_t count, omitted;
     size_t size;
-    bool out_of_memory;
 };
-
-static const char *copy_text(struct table *table, const char *text)
-{
-    const char *copy = arena_strdup(table->arena, text);
-
-    table->out_of_memory |= copy == NULL;
-    return copy == NULL ? "" : copy;
-}
 
 static const char *number_text(struct table *table, const struct decimal *number)
 {
     char text[METRIC_NUMBER_SIZE];
 
-    return copy_text(table, metric_number_print(*number, text));
+    return answer_copy_text(&table->copier, metric_number_print(*number, text));
 }
 
 static bool same_metric(const struct tally_metric *a, const struct tally_metric *b)
@@ -547,8 +539,8 @@ static void add_row(struct table *table, const struct policy_result *result,
         table->omitted++;
         return;
     }
-    table->out_of_memory |=
-        ARENA_APPEND(table->arena, table->rows, table->count, row) != TALLY_OK;
+    table->copier.no_memory |=
+        ARENA_APPEND(table->copier.arena, table->rows, table->count, row) != TALLY_OK;
 }
 
 static const char *value_text(struct table *table, const struct metric *metric)
@@ -586,8 +578,9 @@ static void add_threshold(struct table *table, const struct policy_evidence_need
     struct threshold_miss miss;
     uint32_t in_use = 0;
     struct tally_metric row = {
-        .name = copy_text(table, metrics_name(&result->metrics, threshold->name)),
-        .group = copy_text(table, threshold->group),
+        .name =
+            answer_copy_text(&table->copier, metrics_name(&result->metrics, threshold->name)),
+        .group = answer_copy_text(&table->copier, threshold->group),
         .value_in_use = "",
         .threshold = threshold_kind_name(threshold->kind),
         .limit = number_text(table, &threshold->limit)};
@@ -727,7 +720,7 @@ enum tally_err metric_rows_of(const struct policy *policy, const struct policy_v
                               const struct judged_results *judged, struct arena *arena,
                               struct tally_approval_metrics *ret_metrics)
 {
-    struct table table = {.view = facts, .judged = judged, .arena = arena};
+    struct table table = {.view = facts, .judged = judged, .copier.arena = arena};
     const struct policy_view shown = view_to_show(&table, policy), *view = &shown;
 
     table.view = view;
@@ -747,5 +740,5 @@ enum tally_err metric_rows_of(const struct policy *policy, const struct policy_v
         .items = table.rows,
         .count = table.count,
         .omitted = table.omitted};
-    return table.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+    return table.copier.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
