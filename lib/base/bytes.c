@@ -35,6 +35,12 @@ void bytes_get_copy(struct bytes_reader *reader, void *to, size_t size)
     }
 }
 
+void bytes_put_sized(struct bytes_writer *writer, struct bytes bytes, size_t number_size)
+{
+    bytes_put_number(writer, bytes.size, number_size);
+    bytes_put(writer, bytes.data, bytes.size);
+}
+
 struct bytes bytes_get_sized(struct bytes_reader *reader, size_t number_size)
 {
     const size_t size = (size_t)bytes_get_number(reader, number_size);

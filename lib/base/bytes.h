@@ -139,6 +139,8 @@ static inline void bytes_put_number(struct bytes_writer *writer, uint64_t value,
 
     bytes_put(writer, (const uint8_t *)&encoded + sizeof encoded - size, size);
 }
+/* The counterpart of bytes_get_sized(). The size must fit into `number_size` bytes. */
+void bytes_put_sized(struct bytes_writer *writer, struct bytes bytes, size_t number_size);
 static inline void bytes_put_u8(struct bytes_writer *writer, uint8_t value)
 {
     bytes_put_number(writer, value, 1);

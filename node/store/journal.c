@@ -24,8 +24,7 @@ static size_t encode_slot(struct bytes entry, uint8_t ret_slot[PAIR_SIZE])
     struct tally_hash hash;
 
     hash_tagged(tag, entry.data, entry.size, &hash);
-    bytes_put_u32(&writer, (uint32_t)entry.size);
-    bytes_put(&writer, entry.data, entry.size);
+    bytes_put_sized(&writer, entry, 4);
     bytes_put(&writer, hash.bytes, sizeof hash.bytes);
     ASSERT(!writer.bad);
 

@@ -277,8 +277,7 @@ enum tally_err credential_sign(const struct credential *credential,
     if (err != TALLY_OK) return err;
     bytes_put(&writer, credential->ledger_id.bytes, TALLY_HASH_BYTES);
     bytes_put_u64(&writer, credential->until_s);
-    bytes_put_u8(&writer, (uint8_t)key.size);
-    bytes_put(&writer, key.data, key.size);
+    bytes_put_sized(&writer, key, 1);
     bytes_put(&writer, signature, sizeof signature);
     bytes_put_text(&writer, credential->origin);
     memcpy(ret_text, CREDENTIAL_PREFIX, PREFIX_SIZE);

@@ -23,23 +23,17 @@ static const char ed25519_name[] = "ssh-ed25519", p256_name[] = "ecdsa-sha2-nist
 
 /* ---- encoding (RFC 4251 section 5, RFC 5656, RFC 8709) ------------------------------- */
 
-static void put_string(struct bytes_writer *writer, const void *data, size_t size)
-{
-    bytes_put_u32(writer, (uint32_t)size);
-    bytes_put(writer, data, size);
-}
-
 static struct bytes blob_of(struct bytes key, uint8_t to[BLOB_SIZE_MAX])
 {
     struct bytes_writer writer = bytes_writer(to, BLOB_SIZE_MAX);
 
     if (pubkey_type(key) == PUBKEY_ED25519) {
-        put_string(&writer, ed25519_name, strlen(ed25519_name));
-        put_string(&writer, key.data, key.size);
+        bytes_put_sized(&writer, text_bytes(ed25519_name), 4);
+        bytes_put_sized(&writer, key, 4);
     } else {
-        put_string(&writer, p256_name, strlen(p256_name));
-        put_string(&writer, "nistp256", strlen("nistp256"));
-        put_string(&writer, key.data + 1, P256_POINT_BYTES);
+        bytes_put_sized(&writer, text_bytes(p256_name), 4);
+        bytes_put_sized(&writer, text_bytes("nistp256"), 4);
+        bytes_put_sized(&writer, bytes_of(key.data + 1, P256_POINT_BYTES), 4);
     }
     return bytes_of(to, writer.at);
 }
@@ -205,8 +199,8 @@ enum tally_err ssh_agent_sign(struct bytes key, struct bytes message, uint64_t d
     const struct bytes blob = blob_of(key, space);
 
     bytes_put_u8(&packet, AGENT_SIGN_REQUEST);
-    put_string(&packet, blob.data, blob.size);
-    put_string(&packet, message.data, message.size);
+    bytes_put_sized(&packet, blob, 4);
+    bytes_put_sized(&packet, message, 4);
     bytes_put_u32(&packet, 0); /* flags */
     const enum tally_err err = ask(&packet, deadline_ms, diag);
     if (err != TALLY_OK) return err;

@@ -70,8 +70,7 @@ size_t tiles_leaf_size(size_t leaf_size)
 void tiles_bundle_put(struct bytes_writer *writer, struct bytes leaf)
 {
     ASSERT(leaf.size > 0 && leaf.size <= LIMIT_RECORD_SIZE);
-    bytes_put_u16(writer, (uint16_t)leaf.size);
-    bytes_put(writer, leaf.data, leaf.size);
+    bytes_put_sized(writer, leaf, 2);
 }
 
 /* ---- the tree -------------------------------------------------------------------------- */

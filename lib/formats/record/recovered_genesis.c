@@ -214,8 +214,7 @@ enum tally_err recovered_write_record(struct recovered_writer *writer, struct by
     ASSERT(record.size > 0 && record.size <= LIMIT_RECORD_SIZE);
     body.at = writer->header.body_size;
     writer->header.time_ms = time_ms;
-    bytes_put_u16(&body, (uint16_t)record.size);
-    bytes_put(&body, record.data, record.size);
+    bytes_put_sized(&body, record, 2);
     writer->header.body_size = (uint32_t)body.at;
     return err;
 }

@@ -10,7 +10,7 @@ static const char *const *get_texts(struct value_reader *reader, uint32_t *ret_c
 
     if (texts == NULL) reader->out_of_memory = reader->bytes.bad = true;
     for (uint32_t i = 0; i < *ret_count && !reader->bytes.bad; i++) {
-        const struct bytes text = entry_text_get(&reader->bytes);
+        const struct bytes text = bytes_get_sized(&reader->bytes, 2);
 
         if (text.size == 0 || text.data[text.size - 1] != 0) reader->bytes.bad = true;
         texts[i] = (const char *)text.data;
@@ -22,7 +22,7 @@ static void put_texts(struct bytes_writer *writer, const char *const *texts, uin
 {
     bytes_put_u16(writer, (uint16_t)count);
     for (uint32_t i = 0; i < count; i++)
-        entry_text_put(writer, bytes_of(texts[i], strlen(texts[i]) + 1));
+        bytes_put_sized(writer, bytes_of(texts[i], strlen(texts[i]) + 1), 2);
 }
 
 static void decode_delegations(struct value_reader *reader, void *ret)

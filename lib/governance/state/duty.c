@@ -25,9 +25,10 @@ static bool decode_emergency(struct bytes value, void *ret)
     reviewed = bytes_get_u8(&reader);
     emergency->closed = closed == 1;
     emergency->reviewed = reviewed == 1;
-    emergency->environment = entry_text_get(&reader);
+    emergency->environment = bytes_get_sized(&reader, 2);
     parties_decode(&reader, &emergency->by);
-    emergency->incident = bytes_reader_done(&reader) ? text_bytes("") : entry_text_get(&reader);
+    emergency->incident =
+        bytes_reader_done(&reader) ? text_bytes("") : bytes_get_sized(&reader, 2);
     return bytes_reader_done(&reader) && version == EMERGENCY_VERSION && closed <= 1 &&
            reviewed <= 1;
 }
@@ -55,9 +56,9 @@ enum tally_err emergency_put(const struct entries *entries, const struct tally_h
     bytes_put_u64(&writer, emergency->review_due_ms);
     bytes_put_u8(&writer, emergency->closed ? 1 : 0);
     bytes_put_u8(&writer, emergency->reviewed ? 1 : 0);
-    entry_text_put(&writer, emergency->environment);
+    bytes_put_sized(&writer, emergency->environment, 2);
     parties_encode(&writer, &emergency->by);
-    if (emergency->incident.size > 0) entry_text_put(&writer, emergency->incident);
+    if (emergency->incident.size > 0) bytes_put_sized(&writer, emergency->incident, 2);
     ASSERT(!writer.bad);
     return entry_put(entries, KEY_OF_HASH('h', opening), bytes_of(value, writer.at));
 }

@@ -111,14 +111,3 @@ enum tally_err entry_put_number(const struct entries *entries, const struct entr
     bytes_put_u64(&writer, number);
     return entry_put(entries, key, bytes_of(value, sizeof value));
 }
-
-void entry_text_put(struct bytes_writer *writer, struct bytes text)
-{
-    bytes_put_u16(writer, (uint16_t)text.size);
-    bytes_put(writer, text.data, text.size);
-}
-
-struct bytes entry_text_get(struct bytes_reader *reader)
-{
-    return bytes_get_sized(reader, 2);
-}

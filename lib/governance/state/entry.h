@@ -136,10 +136,6 @@ TALLY_NODISCARD enum tally_err entry_put_number(const struct entries *entries,
 /* Set the diagnostic to "the stored <what> is corrupt ..." and return TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err entry_damaged(const struct entries *entries, const char *what);
 
-/* Encode and decode a string that is prefixed with its size as a u16. */
-void entry_text_put(struct bytes_writer *writer, struct bytes text);
-struct bytes entry_text_get(struct bytes_reader *reader);
-
 static inline struct bytes hash_bytes(const struct tally_hash *hash)
 {
     return bytes_of(hash->bytes, sizeof hash->bytes);

@@ -10,8 +10,7 @@ static bool decode_identity(struct bytes value, void *ret)
     struct identity *identity = ret;
 
     bytes_get_copy(&reader, identity->ledger_id.bytes, 32);
-    identity->name.size = bytes_get_u8(&reader);
-    identity->name.data = bytes_get(&reader, identity->name.size);
+    identity->name = bytes_get_sized(&reader, 1);
     identity->config = bytes_of(value.data + reader.at, value.size - reader.at);
     return !reader.bad && identity->name.size <= LIMIT_NAME_SIZE;
 }
@@ -31,8 +30,7 @@ enum tally_err identity_put(const struct entries *entries, const struct identity
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put(&writer, identity->ledger_id.bytes, 32);
-    bytes_put_u8(&writer, (uint8_t)identity->name.size);
-    bytes_put(&writer, identity->name.data, identity->name.size);
+    bytes_put_sized(&writer, identity->name, 1);
     bytes_put(&writer, identity->config.data, identity->config.size);
     ASSERT(!writer.bad && writer.at == size);
     return entry_put(entries, KEY_OF_META("identity"), bytes_of(value, size));

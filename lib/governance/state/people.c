@@ -55,9 +55,9 @@ static bool decode_principal(struct bytes value, void *ret)
     principal->suspended = bytes_get_u8(&reader) == 1;
     principal->had_key = bytes_get_u8(&reader) == 1;
     bytes_get_copy(&reader, principal->suspension.bytes, 32);
-    principal->unit = entry_text_get(&reader);
-    principal->site = entry_text_get(&reader);
-    principal->responsible = entry_text_get(&reader);
+    principal->unit = bytes_get_sized(&reader, 2);
+    principal->site = bytes_get_sized(&reader, 2);
+    principal->responsible = bytes_get_sized(&reader, 2);
     principal->keys_count = bytes_get_u8(&reader);
     if (principal->keys_count > LIMIT_PRINCIPAL_KEYS) return false;
     bytes_get_copy(&reader, principal->keys, principal->keys_count * sizeof *principal->keys);
@@ -68,9 +68,8 @@ static bool decode_principal(struct bytes value, void *ret)
 
         role->expires_ms = bytes_get_u64(&reader);
         role->granted_index = bytes_get_u64(&reader);
-        role->name.size = bytes_get_u8(&reader);
-        role->name.data = bytes_get(&reader, role->name.size);
-        role->scope = entry_text_get(&reader);
+        role->name = bytes_get_sized(&reader, 1);
+        role->scope = bytes_get_sized(&reader, 2);
         if (reader.bad) return false;
         role->role = role_named((const char *)role->name.data, role->name.size);
     }
@@ -106,9 +105,9 @@ enum tally_err principal_put(const struct entries *entries, const char *subject,
     bytes_put_u8(&writer, principal->suspended ? 1 : 0);
     bytes_put_u8(&writer, principal->had_key ? 1 : 0);
     bytes_put(&writer, principal->suspension.bytes, 32);
-    entry_text_put(&writer, principal->unit);
-    entry_text_put(&writer, principal->site);
-    entry_text_put(&writer, principal->responsible);
+    bytes_put_sized(&writer, principal->unit, 2);
+    bytes_put_sized(&writer, principal->site, 2);
+    bytes_put_sized(&writer, principal->responsible, 2);
     bytes_put_u8(&writer, (uint8_t)principal->keys_count);
     bytes_put(&writer, principal->keys, principal->keys_count * sizeof *principal->keys);
     bytes_put_u8(&writer, (uint8_t)principal->roles_count);
@@ -117,9 +116,8 @@ enum tally_err principal_put(const struct entries *entries, const char *subject,
 
         bytes_put_u64(&writer, role->expires_ms);
         bytes_put_u64(&writer, role->granted_index);
-        bytes_put_u8(&writer, (uint8_t)role->name.size);
-        bytes_put(&writer, role->name.data, role->name.size);
-        entry_text_put(&writer, role->scope);
+        bytes_put_sized(&writer, role->name, 1);
+        bytes_put_sized(&writer, role->scope, 2);
     }
     ASSERT(!writer.bad);
     key_of_principal(subject, &key);
@@ -273,10 +271,8 @@ enum tally_err roster_put(const struct entries *entries, struct bytes role,
     if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(roster->count <= ROSTER_MAX);
     bytes_put_u8(&writer, (uint8_t)roster->count);
-    for (uint32_t i = 0; i < roster->count; i++) {
-        bytes_put_u8(&writer, (uint8_t)roster->persons[i].size);
-        bytes_put(&writer, roster->persons[i].data, roster->persons[i].size);
-    }
+    for (uint32_t i = 0; i < roster->count; i++)
+        bytes_put_sized(&writer, roster->persons[i], 1);
     ASSERT(!writer.bad);
     return entry_put(entries, KEY_OF_BYTES('z', role.data, role.size),
                      bytes_of(value, writer.at));
@@ -288,7 +284,7 @@ void parties_encode(struct bytes_writer *writer, const struct parties *parties)
 {
     ASSERT(parties->count <= PARTIES_MAX);
     bytes_put_u8(writer, (uint8_t)parties->count);
-    for (uint32_t i = 0; i < parties->count; i++) entry_text_put(writer, parties->items[i]);
+    for (uint32_t i = 0; i < parties->count; i++) bytes_put_sized(writer, parties->items[i], 2);
 }
 
 void parties_decode(struct bytes_reader *reader, struct parties *ret_parties)
@@ -299,5 +295,5 @@ void parties_decode(struct bytes_reader *reader, struct parties *ret_parties)
         ret_parties->count = 0;
     }
     for (uint32_t i = 0; i < ret_parties->count; i++)
-        ret_parties->items[i] = entry_text_get(reader);
+        ret_parties->items[i] = bytes_get_sized(reader, 2);
 }

@@ -7,7 +7,7 @@ static void decode_recipe(struct value_reader *reader, void *ret)
     struct bytes_reader *bytes = &reader->bytes;
     struct recipe_entry *entry = ret;
 
-    entry->proposal = entry_text_get(bytes);
+    entry->proposal = bytes_get_sized(bytes, 2);
     parties_decode(bytes, &entry->by);
     entry->approvals_count = bytes_get_u8(bytes);
     if (entry->approvals_count > RECIPE_APPROVALS_MAX) {
@@ -29,7 +29,7 @@ static void encode_recipe(struct bytes_writer *writer, const void *from)
 {
     const struct recipe_entry *entry = from;
 
-    entry_text_put(writer, entry->proposal);
+    bytes_put_sized(writer, entry->proposal, 2);
     parties_encode(writer, &entry->by);
     bytes_put_u8(writer, (uint8_t)entry->approvals_count);
     for (uint32_t i = 0; i < entry->approvals_count; i++) {

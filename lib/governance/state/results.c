@@ -160,7 +160,7 @@ void value_result(struct value_reader *reader, void *ret)
     result->index = bytes_get_u64(bytes);
     result->owning_subject = bytes_get_u64(bytes);
     parties_decode(bytes, &result->by);
-    result->suite = entry_text_get(bytes);
+    result->suite = bytes_get_sized(bytes, 2);
     if (version != RESULT_VERSION || result->verdict < 1 || result->verdict > 3)
         bytes->bad = true;
     if (value_ends(reader)) return;
@@ -190,7 +190,7 @@ void value_put_result(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, result->index);
     bytes_put_u64(writer, result->owning_subject);
     parties_encode(writer, &result->by);
-    entry_text_put(writer, result->suite);
+    bytes_put_sized(writer, result->suite, 2);
     if (!result->has_roles && retractor[0] == '\0') return;
     bytes_put_u8(writer, (uint8_t)(result->standing << 1 | result->has_roles));
     value_put_names(writer, &result->roles);

@@ -20,7 +20,7 @@ static bool decode_request(struct bytes value, void *ret)
     request->expires_ms = bytes_get_u64(&reader);
     bytes_get_copy(&reader, request->manifest_root.bytes, 32);
     bytes_get_copy(&reader, request->policy_digest.bytes, 32);
-    request->environment = entry_text_get(&reader);
+    request->environment = bytes_get_sized(&reader, 2);
     parties_decode(&reader, &request->by);
     request->approvals_count = bytes_get_u16(&reader);
     request->evidence_count = bytes_get_u16(&reader);
@@ -88,7 +88,7 @@ enum tally_err request_put(const struct entries *entries, const struct request *
     bytes_put_u64(&writer, request->expires_ms);
     bytes_put(&writer, request->manifest_root.bytes, 32);
     bytes_put(&writer, request->policy_digest.bytes, 32);
-    entry_text_put(&writer, request->environment);
+    bytes_put_sized(&writer, request->environment, 2);
     parties_encode(&writer, &request->by);
     bytes_put_u16(&writer, (uint16_t)request->approvals_count);
     bytes_put_u16(&writer, (uint16_t)request->evidence_count);
@@ -107,7 +107,7 @@ static bool decode_approval(struct bytes value, void *ret)
     bytes_get_copy(&reader, approval->key_id.bytes, 32);
     approval->time_ms = bytes_get_u64(&reader);
     approval->index = bytes_get_u64(&reader);
-    approval->by = entry_text_get(&reader);
+    approval->by = bytes_get_sized(&reader, 2);
     approval->reviewed = (struct reviewed){.tier = 0};
     if (!bytes_reader_done(&reader)) {
         approval->reviewed.tier = bytes_get_u8(&reader);
@@ -165,7 +165,7 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     bytes_put(&writer, approval->key_id.bytes, 32);
     bytes_put_u64(&writer, approval->time_ms);
     bytes_put_u64(&writer, approval->index);
-    entry_text_put(&writer, approval->by);
+    bytes_put_sized(&writer, approval->by, 2);
     if (approval->reviewed.tier != 0) {
         bytes_put_u8(&writer, approval->reviewed.tier);
         bytes_put(&writer, approval->reviewed.inputs.bytes, 32);
@@ -249,7 +249,7 @@ static bool decode_consent(struct bytes value, void *ret)
     for (uint32_t i = 0; i < consent->votes_count; i++) {
         bytes_get_copy(&reader, consent->votes[i].event.bytes, 32);
         consent->votes[i].index = bytes_get_u64(&reader);
-        consent->votes[i].by = entry_text_get(&reader);
+        consent->votes[i].by = bytes_get_sized(&reader, 2);
     }
     consent->evidence_count = bytes_get_u16(&reader);
     consent->evidence = (const struct tally_hash *)(const void *)bytes_get(
@@ -281,7 +281,7 @@ enum tally_err consent_put(const struct entries *entries, const char *version,
     for (uint32_t i = 0; i < consent->votes_count; i++) {
         bytes_put(&writer, consent->votes[i].event.bytes, 32);
         bytes_put_u64(&writer, consent->votes[i].index);
-        entry_text_put(&writer, consent->votes[i].by);
+        bytes_put_sized(&writer, consent->votes[i].by, 2);
     }
     bytes_put_u16(&writer, (uint16_t)consent->evidence_count);
     bytes_put(&writer, consent->evidence, (size_t)consent->evidence_count * 32);

@@ -189,12 +189,12 @@ static bool decode_about(struct bytes value, void *ret)
     about->kind = bytes_get_u8(&reader);
     about->severity = bytes_get_u8(&reader);
     about->deprecated = bytes_get_u8(&reader) == 1;
-    about->owner = entry_text_get(&reader);
-    about->environment = entry_text_get(&reader);
+    about->owner = bytes_get_sized(&reader, 2);
+    about->environment = bytes_get_sized(&reader, 2);
     about->authors_count = bytes_get_u8(&reader);
     if (about->authors_count > ABOUT_AUTHORS_MAX) return false;
     for (uint32_t i = 0; i < about->authors_count; i++)
-        about->authors[i] = entry_text_get(&reader);
+        about->authors[i] = bytes_get_sized(&reader, 2);
     return bytes_reader_done(&reader) && version == ABOUT_VERSION && about->tier <= 3 &&
            about->severity <= 4;
 }
@@ -223,11 +223,11 @@ enum tally_err about_put(const struct entries *entries, const char *path,
     bytes_put_u8(&writer, about->kind);
     bytes_put_u8(&writer, about->severity);
     bytes_put_u8(&writer, about->deprecated ? 1 : 0);
-    entry_text_put(&writer, about->owner);
-    entry_text_put(&writer, about->environment);
+    bytes_put_sized(&writer, about->owner, 2);
+    bytes_put_sized(&writer, about->environment, 2);
     bytes_put_u8(&writer, (uint8_t)about->authors_count);
     for (uint32_t i = 0; i < about->authors_count; i++)
-        entry_text_put(&writer, about->authors[i]);
+        bytes_put_sized(&writer, about->authors[i], 2);
     ASSERT(!writer.bad);
     return entry_put(entries, KEY_OF_TEXT('w', path), bytes_of(value, writer.at));
 }

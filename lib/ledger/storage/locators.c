@@ -90,8 +90,7 @@ static enum tally_err append(struct locators *page, struct bytes locator)
 
     if (!ARRAY_RESERVE(page->data, page->capacity, size)) return TALLY_E_NO_MEMORY;
     struct bytes_writer writer = bytes_writer(page->data + page->size, size - page->size);
-    bytes_put_u32(&writer, (uint32_t)locator.size);
-    bytes_put(&writer, locator.data, locator.size);
+    bytes_put_sized(&writer, locator, 4);
     page->size = size;
     return TALLY_OK;
 }

@@ -33,12 +33,12 @@ static bool decode_weights(struct bytes value, void *ret)
     struct weights *weights = ret;
 
     weights->tier = bytes_get_u8(&reader);
-    weights->model = entry_text_get(&reader);
+    weights->model = bytes_get_sized(&reader, 2);
     weights->registered = bytes_get_u8(&reader) == 1;
     weights->makers_count = bytes_get_u8(&reader);
     if (weights->makers_count > ABOUT_AUTHORS_MAX) return false;
     for (uint32_t i = 0; i < weights->makers_count; i++)
-        weights->makers[i] = entry_text_get(&reader);
+        weights->makers[i] = bytes_get_sized(&reader, 2);
     return bytes_reader_done(&reader) && version == WEIGHTS_VERSION && weights->tier <= 3;
 }
 
@@ -59,11 +59,11 @@ enum tally_err weights_put(const struct entries *entries, const struct tally_has
     ASSERT(weights->makers_count <= ABOUT_AUTHORS_MAX);
     bytes_put_u8(&writer, WEIGHTS_VERSION);
     bytes_put_u8(&writer, weights->tier);
-    entry_text_put(&writer, weights->model);
+    bytes_put_sized(&writer, weights->model, 2);
     bytes_put_u8(&writer, weights->registered ? 1 : 0);
     bytes_put_u8(&writer, (uint8_t)weights->makers_count);
     for (uint32_t i = 0; i < weights->makers_count; i++)
-        entry_text_put(&writer, weights->makers[i]);
+        bytes_put_sized(&writer, weights->makers[i], 2);
     ASSERT(!writer.bad);
     return entry_put(entries, FACTS_KEY(name), bytes_of(value, writer.at));
 }
