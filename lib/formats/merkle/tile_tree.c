@@ -49,10 +49,8 @@ enum tally_err tiles_bundle_split(struct bytes bundle, uint32_t width, struct by
 
     ASSERT(width >= 1 && width <= TILES_WIDTH);
     for (uint32_t i = 0; i < width; i++) {
-        const uint16_t size = bytes_get_u16(&reader);
-
-        ret_leaves[i] = bytes_of(bytes_get(&reader, size), size);
-        if (!reader.bad && size > 0) continue;
+        ret_leaves[i] = bytes_get_sized(&reader, 2);
+        if (!reader.bad && ret_leaves[i].size > 0) continue;
         return fail(diag, TALLY_E_MALFORMED,
                     "entry %u of %u in the bundle is truncated or empty", (unsigned)i,
                     (unsigned)width);

@@ -104,11 +104,10 @@ _Static_assert((size_t)LIMIT_PROOF_FILE_SIZE <= (size_t)ITEM_SIZE_MAX, "a proof 
 struct bytes history_next(struct bytes_reader *body)
 {
     if (body->bad || body->at == body->size) return (struct bytes){0};
-    const uint16_t size = bytes_get_u16(body);
-    const uint8_t *data = bytes_get(body, size);
+    const struct bytes record = bytes_get_sized(body, 2);
 
-    if (size == 0) body->bad = true;
-    return body->bad ? (struct bytes){0} : bytes_of(data, size);
+    if (record.size == 0) body->bad = true;
+    return body->bad ? (struct bytes){0} : record;
 }
 
 /* ---- writing --------------------------------------------------------------------------- */

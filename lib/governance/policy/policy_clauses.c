@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_thresholds.h"
 
@@ -367,10 +368,9 @@ static bool licences_hold(const struct policy_clause *clause, const struct polic
 static bool field_compares(const struct policy_field_need *need,
                            const struct policy_field *field)
 {
-    bool among = false;
+    const bool among =
+        field->text != NULL && text_among(field->text, need->texts, need->texts_count);
 
-    for (uint32_t i = 0; field->text != NULL && i < need->texts_count; i++)
-        among |= strcmp(need->texts[i], field->text) == 0;
     switch (need->op) {
     case POLICY_OP_IS:
         return field->number == need->number;

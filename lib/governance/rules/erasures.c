@@ -196,9 +196,8 @@ static enum tally_err erase(const struct entries *entries, const struct event *e
     for (uint32_t i = 0; i < facts->commitments_count; i++) {
         struct commitment *one = &facts->commitments[i];
 
-        for (uint32_t k = 0; k < event->erasure.commitments_count; k++) {
-            if (hash_equal(&event->erasure.commitments[k], &one->hash)) one->erased = true;
-        }
+        one->erased |= hash_among(&one->hash, event->erasure.commitments,
+                                  event->erasure.commitments_count);
     }
     const struct commitments_owner owner = {facts->erasure_target, target.index,
                                             .newest = false};
