@@ -104,11 +104,10 @@ _Static_assert((size_t)LIMIT_PROOF_FILE_SIZE <= (size_t)ITEM_SIZE_MAX, "a proof 
 struct bytes history_next(struct bytes_reader *body)
 {
     if (body->bad || body->at == body->size) return (struct bytes){0};
-    const uint16_t size = bytes_get_u16(body);
-    const uint8_t *data = bytes_get(body, size);
+    const struct bytes record = bytes_get_sized(body, 2);
 
-    if (size == 0) body->bad = true;
-    return body->bad ? (struct bytes){0} : bytes_of(data, size);
+    if (record.size == 0) body->bad = true;
+    return body->bad ? (struct bytes){0} : record;
 }
 
 /* ---- writing --------------------------------------------------------------------------- */
@@ -214,8 +213,7 @@ enum tally_err recovered_write_record(struct recovered_writer *writer, struct by
     ASSERT(record.size > 0 && record.size <= LIMIT_RECORD_SIZE);
     body.at = writer->header.body_size;
     writer->header.time_ms = time_ms;
-    bytes_put_u16(&body, (uint16_t)record.size);
-    bytes_put(&body, record.data, record.size);
+    bytes_put_sized(&body, record, 2);
     writer->header.body_size = (uint32_t)body.at;
     return err;
 }

@@ -61,8 +61,7 @@ static enum tally_err add_code(const struct entries *entries, const struct event
 static enum tally_err add_behaviour(const struct entries *entries, const struct event *event,
                                     struct registration *to)
 {
-    const struct event_artifact *artifact =
-        event_artifact(event, event_type_info(event->type)->artifact);
+    const struct event_artifact *artifact = event_own_artifact(event);
     struct registration first;
     uint32_t results = 0;
     enum tally_err err = content_registration(entries, event->subject, &to->root, &first);
@@ -142,9 +141,7 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
         const bool may = policy == NULL ? role_may(role->role, EVENT_VERSION_REVOKED)
                                         : asked == 0 || (role_bit(policy, role) & asked) != 0;
 
-        if (may && role->scope.size == 0 &&
-            (role->expires_ms == 0 || govern->time_ms < role->expires_ms))
-            return true;
+        if (may && role->scope.size == 0 && role_is_live(role, govern->time_ms)) return true;
     }
     return false;
 }
@@ -224,8 +221,7 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
 
 const struct tally_hash *artifacts_used(const struct event *event)
 {
-    const char *role = event_type_info(event->type)->artifact;
-    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+    const struct event_artifact *artifact = event_own_artifact(event);
 
     switch (event->type) {
     case EVENT_APPROVAL_REQUESTED:

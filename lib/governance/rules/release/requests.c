@@ -157,6 +157,10 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
         uint64_t since = 0;
 
         if (!role_covers(role->scope, maker->event->subject)) continue;
+        /* Below feature level 6, an expired grant counts if any grant of its role is live. */
+        if (maker->facts->governance.level >= LEVEL_APPLICATIONS &&
+            !role_is_live(role, maker->to->view.now_ms))
+            continue;
         err = role_since_get(maker->entries, approval->by, role, &since);
         if (since <= approval->index) roles |= role_bit(maker->policy, role);
     }
@@ -269,7 +273,7 @@ static bool takes_part(const struct event *event, const struct facts *facts)
         const struct held_role *role = &facts->actor.roles[i];
 
         if (role_covers(role->scope, event->subject) &&
-            (role->expires_ms == 0 || facts->facts.time_ms < role->expires_ms))
+            role_is_live(role, facts->facts.time_ms))
             return true;
     }
     return false;
