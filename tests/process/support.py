@@ -171,6 +171,12 @@ def model(name):
             "model_created": {"name": name, "owner": "principal/author", "risk_tier": "RISK_TIER_LOW"}}
 
 
+def oversized(event: dict) -> dict:
+    """Add so many references to unknown events that the ledger denies the event and truncates its record."""
+    unknown = [{"rel": "REL_MERGES", "event_hash": digest(str(number))} for number in range(128)]
+    return event | {"refs": event.get("refs", []) + unknown}
+
+
 def digest(text):
     import hashlib
     return hashlib.sha256(text.encode()).hexdigest()

@@ -17,14 +17,14 @@ import urllib.request
 
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
-from support import SOURCE, Cluster, check, good, model, run
+from support import SOURCE, Cluster, check, good, model, oversized, run
 
 PEOPLE = "admin:admin admin2:admin author:author evaluator:evaluator approver:approver deployer:deployer auditor:auditor"
 PORT = 7700
 
 
 def make_ledger(cluster: Cluster) -> None:
-    """One version that is live, one that waits for an approval, and an attempt that was denied."""
+    """One version that is live, one that waits for an approval, and two denied attempts, of which one is truncated."""
     def tally(who: str, *words: object, status: int = 0) -> None:
         done = run("tally", *words, "--key=" + cluster.key(who), cwd=cluster.dir)
         check(done.status == status, "%s: %d\n%s" % (words, done.status, done.text))
@@ -51,6 +51,8 @@ def make_ledger(cluster: Cluster) -> None:
     tally("deployer", "deploy", "start", "--endpoint=north", "--version=scorer/1")
     tally("deployer", "deploy", "activate", "--endpoint=north", "--root=v1")
     version(2)
+    denial = cluster.append("author", oversized(model("scorer")), "--record-denial")
+    check(denial.status == 16, denial.text)
     cluster.wait()
 
 
@@ -204,7 +206,9 @@ def read_pages(reader: Reader) -> None:
     reader.open("subject/%", "This page could not be loaded")
     reader.open("inventory", "scorer", "Live at north")
     reader.open("model/scorer", "at north", "tiny")
-    reader.open("ledger/denied", "n1", "Cosigned by", "Approval granted", "denied: ")
+    reader.open("ledger/denied", "n1", "Cosigned by", "Approval granted", "Truncated", "denied: ")
+    found = good("tally", "log", "--json", "--type=model.created").out.splitlines()[-1]
+    reader.open("record/%d" % json.loads(found)["index"], "Verified: this attempt was denied.")
     reader.open("search/evaluator", "Evaluation recorded")
     check(reader.marks("bad") == 0, "a mark is red for no reason")
 

@@ -39,7 +39,7 @@ export const askRouteFile = async (route, parameters) => (await get(`v1/${route}
 
 // What is needed of a record to list it.
 export function rowOf(record) {
-  const { event, type, decision, event_hash: hash } = record.event ?? {};
+  const { event, type = 'truncated', decision, event_hash: hash } = record.event ?? {};
   if (!event)
     return {
       index: record.index,
@@ -57,7 +57,7 @@ export function rowOf(record) {
     reason: event.reason,
     allowed: decision.verdict === 'VERDICT_ALLOW',
     rules: record.event.failed_rule_names ?? [],
-    payload: event[type?.replace('.', '_')] ?? {},
+    payload: event[type.replace('.', '_')] ?? {},
     root: event.artifacts?.[0]?.manifest_root,
     leaf: record.leaf_hash,
   };

@@ -56,7 +56,7 @@ const DEEDS = {
 
 /** @param {Row} row */
 function deed(row) {
-  const what = `the event "${word(row.type ?? 'truncated')}"`;
+  const what = `the event "${word(row.type)}"`;
   if (!row.allowed) return [`tried to record ${what}. `, h.span({ class: 'no' }, 'The ledger denied it.')];
   const [verb, rest] = DEEDS[row.type]?.(row) ?? ['recorded', what];
   return [h.b(verb), ' ', rest, '.'];

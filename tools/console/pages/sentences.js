@@ -142,7 +142,7 @@ const SENTENCES = {
 
 /** @param {Row} row */
 export function sentence(row) {
-  const type = word(row.type ?? 'truncated');
+  const type = word(row.type);
   const [did, attempt, rest] = SENTENCES[row.type] ?? ['recorded', 'record', () => [`"${type}" for `, it(row)]];
   const rules = (row.rules ?? []).map((/** @type {string} */ rule) =>
     rule === 'policy_rule' ? 'the policy' : word(rule),
