@@ -15,9 +15,9 @@ from pathlib import Path
 from runner.histories import Histories, History
 from runner.static_log import grow, static_log
 from runner.witness import witness_init, witness_run
-from support import Cluster, check, good, run, until
+from support import Cluster, check, good, model, oversized, run, until
 
-INVALID, NOT_PROVEN, FORK, LOST = 1, 3, 5, 31
+INVALID, NOT_PROVEN, FORK, DENIED, LOST = 1, 3, 5, 16, 31
 NEVER = 10**9  # as `kill_at`: the witness does not really sync, which keeps the test quick
 
 
@@ -183,7 +183,7 @@ def witness_waits_for_acceptance(histories, kept, lost, recovered):
         found, folder = witness.alert("recovery")["data"], witness.folder
         dropped = found["dropped"]
         check((dropped["first"], dropped["count"]) == (kept.size, lost.size - kept.size), found)
-        check([event["event"] for event in dropped["events"]] == ["model.created"] * 3, found)
+        check([event["event"] for event in dropped["events"]] == ["model.created"] * 2 + ["(cut)"], found)
         check(verify(folder / found["proof"], histories.trust, LOST)["recovery"]["id"] == found["id"], found)
         accept(folder, secrets.token_hex(32), INVALID)
     with static_log(recovered.path) as log:
@@ -244,13 +244,18 @@ def main():
         histories.run_copy()
         second = [histories.grow(), histories.grow()]
         export_writes_the_proof(histories, first, second[1])
-        second += [histories.grow(), histories.grow()]
+        second.append(histories.grow())
+        denial = cluster.append("author", oversized(model("large")), "--record-denial", out=cluster.path("large"))
+        check(denial.status == DENIED, denial.text)
+        second.append(histories.export())
         check([h.size for h in first] == [h.size for h in second[:3]], "the histories grew at different rates")
         witness_proves_forks(histories, first, second)
         witness_keeps_unproven_notes(histories, first, second)
 
         histories.recover(second[0])
         recovered = histories.export()
+        while recovered.size < second[3].size:  # a shorter log without proofs would only be out of date
+            recovered = histories.grow()
         export_reports_the_recovery(histories, second[0], second[3])
         audit_reports_the_recovery(histories, second[3], recovered)
         export_admits_missing_evidence(histories, second[3], recovered)

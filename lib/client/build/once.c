@@ -227,6 +227,6 @@ enum tally_err once_find(struct workflow_run *run)
     if (run->repeated != NULL)
         (void)snprintf(
             run->unchanged, sizeof run->unchanged, "record %llu has the same %s event",
-            (unsigned long long)run->repeated->index, event_type_info(run->row->type)->name);
+            (unsigned long long)run->repeated->index, event_type_name(run->row->type));
     return err;
 }

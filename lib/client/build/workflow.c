@@ -733,7 +733,7 @@ static enum tally_err find_answered(struct workflow_run *run)
             find_add(&choice, &history.events[i]);
     }
     (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
-                   event_type_info(run->row->answers)->name);
+                   event_type_name(run->row->answers));
     err = find_choose(run, &choice, workflow_option(field, option), nothing, &found);
     return err == TALLY_OK ? workflow_set_hash(run, field, found->event.hash.bytes) : err;
 }

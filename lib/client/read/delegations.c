@@ -84,7 +84,7 @@ static json_t *cause_of(const struct validity_item *item, const struct event *ev
                    item->record.event.actor, (unsigned long long)item->record.index);
     if (!delegation_has_type(terms, event->type))
         return json_sprintf("%s does not cover the event type %s", name,
-                            event_type_info(event->type)->name);
+                            event_type_name(event->type));
     if (outside != NULL)
         return json_sprintf("%s does not cover %s; its scope is %s", name, outside,
                             delegations_join(terms->scopes, terms->scopes_count, scopes));
@@ -127,7 +127,7 @@ static json_t *remedy_of(const struct event *event, const char *responsible,
 
         (void)snprintf(scopes, sizeof scopes, "%.*s%s%.*s", owner_size(event->subject),
                        event->subject, two ? "," : "", two ? owner_size(named) : 0, named);
-        (void)snprintf(types, sizeof types, "%s", event_type_info(event->type)->name);
+        (void)snprintf(types, sizeof types, "%s", event_type_name(event->type));
     }
     if (ended != NULL && ended->delegation.lapsed)
         return json_sprintf(

@@ -34,6 +34,11 @@ const struct event_type_info *event_type_named(const char *name)
     return NULL;
 }
 
+const char *event_type_name(uint32_t type)
+{
+    return event_type_info(type) == NULL ? "(cut)" : event_type_info(type)->name;
+}
+
 uint8_t event_actor_meaning(uint32_t type)
 {
     const struct event_type_info *info = event_type_info(type);

@@ -130,9 +130,11 @@ struct event_type_info {
     bool (*view)(const struct Tally__Event *from, struct arena *arena, struct event *to);
 };
 
-/* NULL when it is not registered. */
+/* NULL when it is not registered, like the type 0 of a truncated denial. */
 const struct event_type_info *event_type_info(uint32_t type);
 const struct event_type_info *event_type_named(const char *name);
+/* The static name to display, which is "(cut)" for a truncated denial. */
+const char *event_type_name(uint32_t type);
 /* Return the meaning (enum event_meaning) of the actor's signature for this type, or 0 for an
  * unknown type, such as the type 0 of a truncated event. */
 uint8_t event_actor_meaning(uint32_t type);

@@ -80,7 +80,7 @@ static enum tally_err check_signed(const struct signed_event *item, const struct
                                    const struct tally_hash *ledger_id, struct tally_diag *diag)
 {
     const struct event *event = &item->event;
-    const char *type = event_type_info(event->type)->name;
+    const char *type = event_type_name(event->type);
     const bool complete = item->record.event.signers_count == event->signers_count &&
                           item->extra.public_keys_count == event->signers_count;
     uint32_t count = 0;

@@ -45,9 +45,8 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
     json_object_set_new(body, "event", message_json(message));
     add_passkeys(json_object_get(body, "signers"), record);
     json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
-    if (event_type_info(event.type) != NULL) {
-        json_object_set_new(body, "type", json_string(event_type_info(event.type)->name));
-    }
+    if (event.type != 0)
+        json_object_set_new(body, "type", json_string(event_type_name(event.type)));
     for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++)
         out_append(body, "failed_rule_names",
                    json_string(rule_name(record->event.decision.failed_rules[i])));

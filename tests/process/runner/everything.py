@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from support import SOURCE, Cluster, Result, check, digest, good, run, until
+from support import SOURCE, Cluster, Result, check, digest, good, oversized, run, until
 
 PEOPLE = (
     "admin:admin admin2:admin author:author evaluator:evaluator bob:approver carol:approver mallory:approver "
@@ -385,6 +385,16 @@ def record_findings() -> None:
         by("author", f"request --version=zoo/{name} {PRODUCTION} --reason='Please review {name}.'")
 
 
+def record_truncated_denials() -> None:
+    """Repeat the newest event of each type as a denial whose record is truncated, and therefore has no type."""
+    newest = {one["event"]["type"]: one["event"]["event"] for one in records("") if "event" in one}
+    for name, event in newest.items():
+        if not name.startswith("ledger."):
+            kept = "subject", "expected_head", "artifacts", "refs", "commitments", name.replace(".", "_")
+            write("event.json", json.dumps(oversized({key: event[key] for key in kept if key in event})))
+            by("deployer", "append event.json --record-denial", 16)
+
+
 def build() -> None:
     """Record the whole history on a ledger from recovered_ledger()."""
     set_up()
@@ -397,4 +407,5 @@ def build() -> None:
             deploy(name, case.serving)
     record_findings()
     record_operations()
+    record_truncated_denials()
     until(lambda: ask("expired")["reason"] and len(ask("stale")["warnings"]) > 1, "the limits of one second pass")

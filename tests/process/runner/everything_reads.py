@@ -13,7 +13,7 @@ from runner.everything import CASES, CHAT, MAIL, NOTE, PRODUCTION, records, subj
 from runner.http_api import Client
 from support import SOURCE, check, digest, until
 
-REVOKED, WARNING = 21, 30
+MISMATCH, DENIED, REVOKED, WARNING = 15, 16, 21, 30
 SERVING = " ".join(subject(name) for name, case in CASES.items() if case.serving)
 ON_MINI = " ".join(subject(name) for name in ("chat", "mail", "help", "silenced", "waiting"))
 ALL = " ".join(subject(name) for name in CASES)
@@ -92,6 +92,12 @@ COMMANDS = [
     Read("verify", "{form}.environment", SERVING, answers=30),
     Read("verify", f"{{form}}.status {HOSTED} chat", subject("chat")),
     Read("verify", "{form}.tlog-proof chat", "{root}"),
+    Read("get", "--index={truncated}", "ref_unknown"),
+    Read("policy explain", "--index={truncated}", "ref_unknown"),
+    Read("prove", "--index={truncated} --out={form}.truncated", "{truncated}"),
+    Read("verify", "{form}.truncated", "{truncated}", status=DENIED),
+    Read("verify", "{form}.truncated --dir=chat", status=MISMATCH),
+    Read("verify", "{form}.truncated --adapter=adapter", status=MISMATCH),
     Read("witness status", "witness", "audit.example/witness"),
     Read("adapter show", "adapter", "LORA"),
     Read("adapter root", "--files whole", "model.safetensors"),
@@ -115,8 +121,8 @@ ROUTES = [
     Read("/v1/diff", "?from=zoo/chat&to=zoo/mail", f"{CHAT} {MAIL} system.txt"),
     Read("/v1/subjects", f"?name={CHAT_VERSION}", "{root}"),
     Read("/v1/records", "?type=version.registered&limit=100", f"{ALL} {CHAT}"),
-    Read("/v1/records/{index}", "", CHAT),
-    Read("/v1/receipts/{index}", "", "{index}"),
+    Read("/v1/records/{index}", "{index}", CHAT),
+    Read("/v1/receipts/{index}", "{index}", "{index}"),
     Read("/v1/documents/{hash}", "", "note."),
     Read("/v1/signature-requests", "", "version.revoked " + subject("chat")),
     Read("/v1/impact", "?subject=base/mini", ON_MINI),
@@ -164,6 +170,11 @@ ROUTES = [
     Read("/api/pack/start", "?subject=zoo/mail", "id"),
     Read("/api/pack/state", "?id={pack}", "ready"),
     Read("/api/pack/file", "?id={pack}", "evidence.html " + CHAT),
+    Read("/api/explain", "?index={truncated}", "ref_unknown"),
+    Read("/api/receipt", "?index={truncated}", "{truncated}"),
+    Read("/api/record", "?index={truncated}", "ref_unknown"),
+    Read("/v1/receipts/{index}", "{truncated}", "{truncated}"),
+    Read("/v1/records/{index}", "{truncated}", "ref_unknown"),
     Read("/checkpoint", "", "demo/"),
     Read("/latest", "", "demo/"),
     Read("/status", "?environment=production&root={root}", "demo/"),
@@ -187,6 +198,7 @@ def facts() -> dict[str, Any]:
         "index": chat["index"],
         "root": chat["event"]["event"]["artifacts"][0]["manifest_root"],
         "denied": next(one["index"] for one in events if one["event"]["decision"]["verdict"] == "VERDICT_DENY"),
+        "truncated": next(one["index"] for one in events if "type" not in one["event"]),
         "request": tally("pending --all --version=zoo/waiting --json").json()["requests"][0]["request"],
         "hash": digest(NOTE),
     }
@@ -271,7 +283,7 @@ def get_routes(host: str, values: dict[str, Any], answers: dict[str, Any]) -> No
     values = values | {"pack": main.ask("/api/pack/start?subject=zoo/chat").json()["id"]}
     until(lambda: main.ask("/api/pack/state?id=" + values["pack"]).json()["ready"], "the server writes a pack")
     for read in ROUTES:
-        path = (read.name.removesuffix("{name}") + read.arguments).format(**values)
+        path = (read.name.removesuffix("{name}").removesuffix("{index}") + read.arguments).format(**values)
         client = monitoring if read.name in MONITORING else main
 
         def available(path: str = path, client: Client = client) -> Any:

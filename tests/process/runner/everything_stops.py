@@ -181,7 +181,7 @@ def record(one: Stop, before: dict[tuple[str, ...], str]) -> dict[tuple[str, ...
 
 def prepare() -> None:
     """Write the files that the stops name."""
-    [attestation] = records("--type=attestation.attached")
+    attestation, _truncated = records("--type=attestation.attached")
     refs = [{"rel": "REL_CORRECTS", "event_hash": attestation["event"]["event_hash"]}]
     retraction = {"attestation_retracted": {"cause": "RETRACTION_CAUSE_MISTAKE"}}
     write("retraction.json", json.dumps({"subject": subject("attested"), "refs": refs} | retraction))

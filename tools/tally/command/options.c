@@ -147,7 +147,7 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
 
         if (n > 1) (void)snprintf(number, sizeof number, ".%u", n);
         (void)snprintf(to, DISK_PATH_MAX, "%.3800s%s%.150s.%s%s.tlog-proof", folder,
-                       folder[0] == '\0' ? "" : "/", name, event_type_info(type)->name, number);
+                       folder[0] == '\0' ? "" : "/", name, event_type_name(type), number);
         (void)snprintf(pending, sizeof pending, "%s.pending", to);
         if (disk_exists(pending) ? may_resume(cli, pending, type) && skip-- == 0
                                  : !disk_exists(to))

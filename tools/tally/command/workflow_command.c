@@ -375,7 +375,7 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
 {
     struct submit *submit = &made->submit;
     struct workflow_run *run = &made->run;
-    const char *type = event_type_info(run->row->type)->name;
+    const char *type = event_type_name(run->row->type);
     enum tally_err err = submit_draft(submit, run->event);
 
     if (err == TALLY_OK) err = signers_sign(signers);

@@ -16,7 +16,7 @@
 
 const struct event_artifact *compare_artifact(const struct event *event)
 {
-    const char *role = event_type_info(event->type)->artifact;
+    const char *role = event->type == 0 ? NULL : event_type_info(event->type)->artifact;
 
     return role == NULL ? NULL : event_artifact(event, role);
 }

@@ -420,20 +420,19 @@ static void print_decision(struct explain *explain, const struct replay_decision
 {
     const struct decide_verdict *verdict = decision->verdict;
     const struct event *event = decision->event;
-    const struct event_type_info *info = event_type_info(event->type);
     struct output *output = &explain->quiet;
     char text[POLICY_TEXT_SIZE];
 
     out_line(output, "record", "%s%llu, %s", is_draft(explain) ? "it would be " : "",
              (unsigned long long)decision->facts->index, OUT_TIME_MS(decision->facts->time_ms));
-    out_line(output, "event", "%s %s by %s", info == NULL ? "(cut)" : info->name,
-             event->subject, out_actor(event->actor));
+    out_line(output, "event", "%s %s by %s", event_type_name(event->type), event->subject,
+             out_actor(event->actor));
     out_line(output, "decision", "%s", verdict->allowed ? "allowed" : "denied");
     print_policy(output, decision);
     if (decision->facts->delegation.used_index != 0)
         out_line(output, "delegation", "record %llu covers the event, so no person had to sign",
                  (unsigned long long)decision->facts->delegation.used_index);
-    if (info == NULL)
+    if (event->type == 0)
         out_line(output, "",
                  "this denied event was too large to be stored in full, so the facts behind "
                  "the decision are not available");

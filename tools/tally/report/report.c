@@ -394,7 +394,6 @@ static void put_rules(const struct report *report, const struct record_decision 
 json_t *report_event(const struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const struct event_type_info *info = event_type_info(event->type);
     const uint64_t policy = item->record.event.decision.policy_version;
     const bool claimed = event->claimed_time_ms != 0;
     char signed_by[SIGNERS_SIZE], signers[SIGNERS_SIZE], rules[RULES_SIZE];
@@ -406,7 +405,7 @@ json_t *report_event(const struct report *report, const struct replay_item *item
         "{s:o, s:o, s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "index",
         out_json_number(item->record.index), "time", out_json_time(item->record.time_ms),
         "decision", item->record.event.decision.allowed ? "allowed" : "denied", "event",
-        info == NULL ? "(cut)" : info->name, "subject", event->subject, "failed_rules", rules,
+        event_type_name(event->type), "subject", event->subject, "failed_rules", rules,
         "policy_version", policy == 0 ? json_string("") : out_json_number(policy), "actor",
         out_actor(event->actor), "on_behalf_of", event->on_behalf_of, "signed_by", signed_by,
         REPORT_SIGNERS, signers, "claimed_time",

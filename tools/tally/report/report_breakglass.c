@@ -73,9 +73,9 @@ static json_t *done_under(const struct history *all, const struct event *opening
             (closing != NULL && item->index > closing->index) ||
             json_array_size(list) == payload->uses_max)
             continue;
-        (void)json_array_append_new(
-            list, json_sprintf("%llu:%s:%s", (unsigned long long)item->index,
-                               event_type_info(event->type)->name, event->subject));
+        (void)json_array_append_new(list,
+                                    json_sprintf("%llu:%s:%s", (unsigned long long)item->index,
+                                                 event_type_name(event->type), event->subject));
     }
     return list;
 }

@@ -37,7 +37,7 @@ static enum tally_err add_entry(struct search *search, const struct history_even
                                          "outcome",  "severity",  "status",  "cause",
                                          "tier",     "risk_tier", "field",   "resolution",
                                          "about",    "owner",     "verdict", "environment"};
-    const char *type = event_type_info(item->event.type)->name;
+    const char *type = event_type_name(item->event.type);
     struct event_value values[32];
     uint32_t count = 0;
     bool breach = false;
@@ -112,9 +112,9 @@ static enum tally_err scan(struct search *search, struct tally_log_query query)
 
     if (search->count <= SCAN_MAX) return err;
     out_append(search->approval, "limits",
-               json_sprintf(
-                   "only the oldest %d records of %s were searched; see 'tally log'", SCAN_MAX,
-                   query.type == 0 ? query.subject : event_type_info(query.type)->name));
+               json_sprintf("only the oldest %d records of %s were searched; see 'tally log'",
+                            SCAN_MAX,
+                            query.type == 0 ? query.subject : event_type_name(query.type)));
     return TALLY_OK;
 }
 

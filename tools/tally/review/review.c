@@ -431,8 +431,8 @@ static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
 
     if (command == NULL) return; /* of a newer node */
     out_push_pack(inbox->others, "{s:s, s:s, s:s, s:o, s:o}", "event",
-                  event_type_info((enum event_type)duty->type)->name, "subject", duty->subject,
-                  "by", out_actor(duty->by), "due", out_json_time(duty->due_ms), "answer",
+                  event_type_name(duty->type), "subject", duty->subject, "by",
+                  out_actor(duty->by), "due", out_json_time(duty->due_ms), "answer",
                   json_sprintf("tally %s=%s", command, duty->subject));
 }
 

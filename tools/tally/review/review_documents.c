@@ -147,10 +147,10 @@ static void add_comments(struct work *work, const struct history_event *asked, j
                            : view_of(work, item, NOTES_COMMENT);
 
         if (view == NULL) continue;
-        out_push_pack(
-            list, "{s:o, s:s, s:s, s:o, s:o}", "event", out_json_hash(item->event.hash.bytes),
-            "type", event_type_info(item->event.type)->name, "by", out_actor(item->event.actor),
-            "time", out_json_time(item->time_ms), "comment", view);
+        out_push_pack(list, "{s:o, s:s, s:s, s:o, s:o}", "event",
+                      out_json_hash(item->event.hash.bytes), "type",
+                      event_type_name(item->event.type), "by", out_actor(item->event.actor),
+                      "time", out_json_time(item->time_ms), "comment", view);
     }
     out_put(request, "comments", list);
 }

@@ -163,8 +163,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     struct output *output = submit->output;
     const struct event *event = &submit->pending.event;
     const struct preview preview = {submit->client, submit->arena, event, result};
-    const struct event_type_info *info = event_type_info(event->type);
-    const char *type = info == NULL ? "?" : info->name;
+    const char *type = event_type_name(event->type);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (output->json) {

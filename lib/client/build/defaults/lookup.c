@@ -246,7 +246,7 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
             text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
         if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
         context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
-                     OUT_HEX(event->hash.bytes), event_type_info(event->type)->name,
+                     OUT_HEX(event->hash.bytes), event_type_name(event->type),
                      environment[0] == '\0' ? "" : " for ", environment,
                      out_actor(event->actor), OUT_TIME_MS(choice->items[i]->time_ms), details);
     }

@@ -31,7 +31,7 @@ enum { NAME_SIZE = 96 };
 
 const char *event_payload_name(enum event_type type, char to[EVENT_PAYLOAD_NAME_SIZE])
 {
-    (void)snprintf(to, EVENT_PAYLOAD_NAME_SIZE, "%s", event_type_info(type)->name);
+    (void)snprintf(to, EVENT_PAYLOAD_NAME_SIZE, "%s", event_type_name(type));
     for (char *c = to; *c != '\0'; c++) {
         if (*c == '.') *c = '_';
     }
@@ -204,8 +204,8 @@ static json_t *describe_refs(const struct event_type_info *info)
         json_t *types = json_array();
 
         for (size_t k = 0; k < 2 && rules[i].targets[k] != 0; k++) {
-            (void)json_array_append_new(
-                types, json_string(event_type_info(rules[i].targets[k])->name));
+            (void)json_array_append_new(types,
+                                        json_string(event_type_name(rules[i].targets[k])));
         }
         (void)json_array_append_new(
             list, json_pack("{s:s, s:b, s:b, s:o, s:s}", "rel", rel_name(rules[i].rel),

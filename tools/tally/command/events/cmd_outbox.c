@@ -22,16 +22,14 @@ struct shown {
 
 static void show_event(struct shown *shown, const struct event *event, uint64_t time_ms)
 {
-    const struct event_type_info *info = event_type_info(event->type);
-
     if (shown->count++ == 0) shown->oldest_ms = time_ms;
     if (shown->events == NULL)
         cli_line(shown->cli, NULL, "%s %s %s %s", OUT_TIME_MS(time_ms),
-                 OUT_HEX(event->hash.bytes), info->name, event->subject);
+                 OUT_HEX(event->hash.bytes), event_type_name(event->type), event->subject);
     else
         out_push_pack(shown->events, "{s:o, s:o, s:s, s:s, s:o}", "taken_ms",
                       out_json_number(time_ms), "taken", out_json_time(time_ms), "type",
-                      info->name, "subject", event->subject, "event_hash",
+                      event_type_name(event->type), "subject", event->subject, "event_hash",
                       out_json_hash(event->hash.bytes));
 }
 

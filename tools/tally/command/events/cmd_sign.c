@@ -92,12 +92,11 @@ static enum tally_err print_json(struct cli *cli, const struct pending *pending,
 /* The fields do not go through cli_line(), which truncates a long value. */
 static void print_event(struct cli *cli, const struct event *event, json_t *details)
 {
-    const struct event_type_info *info = event_type_info(event->type);
     const char *key;
     json_t *value;
 
     if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, cli->arena);
-    cli_line(cli, "event", "%s, %s by %s", info == NULL ? "?" : info->name, event->subject,
+    cli_line(cli, "event", "%s, %s by %s", event_type_name(event->type), event->subject,
              out_actor(event->actor));
     json_object_foreach(details, key, value)
     {

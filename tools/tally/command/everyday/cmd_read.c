@@ -120,11 +120,10 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
     }
     err = record_event(record, arena, event, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    const struct event_type_info *info = event_type_info(event->type);
     if (record->event.decision.failed_rules_count > 0)
         wait_for_prefetch(reader); /* looking up rule names needs the client */
-    (void)fprintf(cli->output->out, "%s %s by %s", info == NULL ? "(cut)" : info->name,
-                  event->subject, out_actor(event->actor));
+    (void)fprintf(cli->output->out, "%s %s by %s", event_type_name(event->type), event->subject,
+                  out_actor(event->actor));
     print_passkeys(cli, record);
     (void)fprintf(cli->output->out, ": %s\n",
                   denial_recorded(&reader->names, record, decision, sizeof decision));

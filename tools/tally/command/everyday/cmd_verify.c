@@ -21,6 +21,7 @@
 #include "cli/cli.h"
 #include "client/build/register/folder.h"
 #include "command/everyday/question.h"
+#include "compare/compare.h"
 #include "crypto/hash.h"
 #include "crypto/webauthn.h"
 #include "evidence/pack/pack.h"
@@ -288,7 +289,6 @@ static const struct event_artifact *find_artifact(struct cli *cli,
 {
     struct record *record = arena_alloc(cli->arena, sizeof *record);
     struct event *event = arena_alloc(cli->arena, sizeof *event);
-    const char *role = "adapter";
 
     if (record == NULL || event == NULL ||
         record_decode(bytes_of(receipt->record, receipt->record_size), cli->arena, record,
@@ -296,8 +296,8 @@ static const struct event_artifact *find_artifact(struct cli *cli,
         record->kind != RECORD_EVENT ||
         record_event(record, cli->arena, event, NULL) != TALLY_OK)
         return NULL;
-    if (cli_text(cli, "adapter") == NULL) role = event_type_info(event->type)->artifact;
-    return role == NULL ? NULL : event_artifact(event, role);
+    if (cli_text(cli, "adapter") != NULL) return event_artifact(event, "adapter");
+    return compare_artifact(event);
 }
 
 /* Checks that the directory matches the recorded artifact. */

@@ -108,10 +108,10 @@ static enum tally_err count(struct reconciliation *comparison, enum stored_state
     json_t *object = json_pack("{s:s, s:o, s:b}", "state", words[state], "hash",
                                out_json_hash(entry->id.hash.bytes), "salted", entry->id.salted);
     if (state != STORED_UNREFERENCED)
-        (void)json_object_update_new(
-            object, json_pack("{s:o, s:s, s:s, s:s}", "index", out_json_number(entry->index),
-                              "event", event_type_info(entry->type)->name, "subject",
-                              entry->subject, "role", entry->role));
+        (void)json_object_update_new(object, json_pack("{s:o, s:s, s:s, s:s}", "index",
+                                                       out_json_number(entry->index), "event",
+                                                       event_type_name(entry->type), "subject",
+                                                       entry->subject, "role", entry->role));
     return json_array_append_new(comparison->listed, object) == 0 ? TALLY_OK
                                                                   : TALLY_E_NO_MEMORY;
 }

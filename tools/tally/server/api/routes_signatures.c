@@ -277,11 +277,10 @@ static enum tally_err add_signers(struct call *call, const struct pending *pendi
 
 static json_t *new_entry(const struct call *call, const struct event *event)
 {
-    const struct event_type_info *info = event_type_info(event->type);
     const uint64_t expires_ms = event->claimed_time_ms + LIFETIME_MS;
     json_t *entry = json_pack("{s:o, s:s, s:s, s:s, s:[], s:[], s:o, s:o, s:O, s:O*}",
                               "event_hash", out_json_hex(event->hash.bytes, TALLY_HASH_BYTES),
-                              "type", info == NULL ? "" : info->name, "subject", event->subject,
+                              "type", event_type_name(event->type), "subject", event->subject,
                               "actor", event->actor, "signed_by", "waiting_for", "expires_ms",
                               out_json_number(expires_ms), "expires", out_json_time(expires_ms),
                               "pending", json_object_get(call->body, "pending"), "comment",

@@ -142,7 +142,7 @@ static enum tally_err announce(const struct scan *scan, const struct replay_item
                    duration_format(notice_ms, notice));
     const struct notify_head head = {
         id, NOTIFY_DEADLINE, scan->now_ms, line, event->subject, 0, NULL};
-    const struct notify_topic topic = {NOTIFY_DEADLINE, event_type_info(event->type)->name,
+    const struct notify_topic topic = {NOTIFY_DEADLINE, event_type_name(event->type),
                                        event->subject};
     json_t *message = notify_message_new(
         scan->log, &head,

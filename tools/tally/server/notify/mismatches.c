@@ -31,8 +31,8 @@ struct comparison {
  * not depend on the event that caused either. */
 static struct notify_topic topic_of(const char *endpoint)
 {
-    return (struct notify_topic){NOTIFY_MISMATCH,
-                                 event_type_info(EVENT_DEPLOYMENT_OBSERVED)->name, endpoint};
+    return (struct notify_topic){NOTIFY_MISMATCH, event_type_name(EVENT_DEPLOYMENT_OBSERVED),
+                                 endpoint};
 }
 
 static bool is_deployment(uint32_t type)

@@ -59,7 +59,7 @@ static void list_event(struct bytes leaf, struct arena *arena, json_t *events)
         record_event(record, arena, event, NULL) != TALLY_OK)
         return;
     out_push_pack(events, "{s:o, s:s, s:s}", "index", out_json_number(record->index), "event",
-                  event_type_info(event->type)->name, "subject", event->subject);
+                  event_type_name(event->type), "subject", event->subject);
 }
 
 /* Lists the first events among the dropped records. */
