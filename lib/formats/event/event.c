@@ -241,7 +241,7 @@ bool event_is_compared(const struct event *event)
 
 const struct event_artifact *event_own_artifact(const struct event *event)
 {
-    const char *role = event_type_info(event->type)->artifact;
+    const char *role = event->type == 0 ? NULL : event_type_info(event->type)->artifact;
 
     return role == NULL ? NULL : event_artifact(event, role);
 }

@@ -288,7 +288,6 @@ static const struct event_artifact *find_artifact(struct cli *cli,
 {
     struct record *record = arena_alloc(cli->arena, sizeof *record);
     struct event *event = arena_alloc(cli->arena, sizeof *event);
-    const char *role = "adapter";
 
     if (record == NULL || event == NULL ||
         record_decode(bytes_of(receipt->record, receipt->record_size), cli->arena, record,
@@ -296,8 +295,8 @@ static const struct event_artifact *find_artifact(struct cli *cli,
         record->kind != RECORD_EVENT ||
         record_event(record, cli->arena, event, NULL) != TALLY_OK)
         return NULL;
-    if (cli_text(cli, "adapter") == NULL) role = event_type_info(event->type)->artifact;
-    return role == NULL ? NULL : event_artifact(event, role);
+    if (cli_text(cli, "adapter") != NULL) return event_artifact(event, "adapter");
+    return event_own_artifact(event);
 }
 
 /* Checks that the directory matches the recorded artifact. */
