@@ -239,6 +239,31 @@ def unknown_environment():
     check(size() == before + 1, "--record-denial recorded nothing")
 
 
+def several_environments():
+    """A row is decided as it would be alone, wherever its version's other rows are and however they end."""
+    places = "east", "west", "north"
+    for place in places:
+        tally(f"environment register --key=alice --with=bob --environment={place} --kind=production")
+    for number in range(4):
+        add(f"wide/{number}")
+    rows = [(f"wide/{number}", place) for place in places for number in range(4)]
+    unvoted = [(f"wide/{number}", place) for number, place in enumerate(places)]
+
+    def plan(pairs):
+        Path("list.csv").write_text("version,environment\n" + "".join(f"{v},{e}\n" for v, e in pairs))
+
+    plan(rows)
+    check(states(listed("request", "alice")) == ["recorded"] * 12, "the requests")
+    plan(row for row in rows if row not in unvoted)
+    check(states(approve()) == ["recorded"] * 9, "the votes")
+    plan(rows)
+    done = listed("promote", "carol", "--record-denial", "--comment=Everywhere", status=DENIED)
+    check(states(done) == ["denied" if row in unvoted else "recorded" for row in rows], done)
+    check("head_mismatch" not in str(done) and len({row["receipt"] for row in done["rows"]}) == 12, done)
+    approve()
+    check(states(listed("promote", "carol")) == ["recorded" if row in unvoted else "unchanged" for row in rows], "rest")
+
+
 def warned(line, *texts, status=0):
     """The command says the texts in the terminal and in JSON."""
     result = tally(line, "--json", status=status)
@@ -378,6 +403,7 @@ def main():
             require_evaluations()
             one_version()
             main_path()
+            several_environments()
             warnings()
             changes_meanwhile()
             files()

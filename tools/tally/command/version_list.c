@@ -48,6 +48,7 @@ struct row {
     char subject[LIMIT_SUBJECT_SIZE + 1];
     bool included; /* --include names it */
     bool is_new;   /* its event opens a request */
+    bool is_head;  /* its event is expected to become the version's head */
     enum state state;
     json_t *facts; /* the row of --json, without its state */
     struct tally_hash digest;
@@ -311,18 +312,27 @@ static bool is_mistake(const struct tally_ask_result *result)
     return result->slip;
 }
 
-/* As for one version, a denial is recorded unless only a precondition fails. */
-static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
+static enum tally_err encode_event(struct list *list, struct row *row, struct workflow_run *run)
 {
-    const struct tally_ask_result *result = NULL;
     struct bytes event = {0};
     enum tally_err err = workflow_encode(run, 1, run->ledger_id, &event, &run->diag);
 
     if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
     if (err == TALLY_OK) event = arena_copy(list->cli->arena, event);
     if (err == TALLY_OK && event.data == NULL) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = event_decode(event, list->cli->arena, &row->event, &run->diag);
-    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
+    return err == TALLY_OK ? event_decode(event, list->cli->arena, &row->event, &run->diag)
+                           : err;
+}
+
+/* As for one version, a denial is recorded unless only a precondition fails. The dry run needs
+ * the present head, but the signed event needs the head that the earlier rows leave. */
+static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
+{
+    const struct tally_ask_result *result = NULL;
+    enum tally_err err = encode_event(list, row, run);
+
+    if (err == TALLY_OK)
+        err = cluster_foresee(run->cluster, row->event.bytes, false, &result, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     if (row->event.type == EVENT_STAGE_TRANSITIONED &&
         json_object_set_new(row->facts, "warnings",
@@ -337,6 +347,13 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
         (list->submit.options.dry_run ||
          (is_mistake(result) && !list->submit.options.record_denial)))
         deny(list, row, &result->outcome);
+    MAP_EACH (&list->rows, other)
+        if (other->is_head && strcmp(other->subject, row->subject) == 0)
+            out_put(run->event, "expected_head",
+                    out_json_hex(other->event.hash.bytes, TALLY_HASH_BYTES));
+    if (err == TALLY_OK && (err = encode_event(list, row, run)) != TALLY_OK)
+        hear(row, err, run->diag.text);
+    row->is_head = err == TALLY_OK && result->outcome.allowed && row->event.has_expected_head;
     cluster_calls->free_result(result);
     return err;
 }
