@@ -78,20 +78,6 @@ static size_t count_rows(const struct list *list, enum state state)
 
 /* ---- reading the list -------------------------------------------------------------------- */
 
-/* Returns the position of a column. *ret_count is the number of columns with that name. */
-static uint32_t column_of(const struct table_row *header, const char *name, uint32_t *ret_count)
-{
-    uint32_t column = 0;
-
-    *ret_count = 0;
-    for (uint32_t i = 0; i < header->count; i++) {
-        if (strcasecmp(header->cells[i], name) != 0) continue;
-        column = i;
-        ++*ret_count;
-    }
-    return column;
-}
-
 /* Adds a row for each of a cell's environments that --environment allows. */
 static enum tally_err add_rows(struct list *list, const struct table_row *line,
                                const char *version, const char *environments)
@@ -128,7 +114,7 @@ static enum tally_err read_rows(struct list *list)
 {
     struct cli *cli = list->cli;
     const char *path = cli_text(cli, "list"), *given = cli_text(cli, "environment");
-    uint32_t versions = 0, environments = 0;
+    uint32_t version = 0, environment = 0, versions = 0, environments = 0;
     struct tally_diag diag = {""};
     struct table table = {0};
     struct bytes file = {0};
@@ -137,10 +123,12 @@ static enum tally_err read_rows(struct list *list)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = csv_parse(file, cli->arena, &table, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    const struct table_row header = table.count == 0 ? (struct table_row){0} : table.rows[0];
-    const uint32_t version = column_of(&header, "version", &versions),
-                   environment = column_of(&header, "environment", &environments);
+    for (uint32_t i = 0; table.count > 0 && i < table.rows[0].count; i++) {
+        const char *name = table.rows[0].cells[i];
 
+        if (strcasecmp(name, "version") == 0 && versions++ == 0) version = i;
+        if (strcasecmp(name, "environment") == 0 && environments++ == 0) environment = i;
+    }
     if (versions != 1 || environments > 1 || (environments == 0 && given == NULL))
         return cli_invalid(cli,
                            "%s: the first row must name one column 'version', and one column "

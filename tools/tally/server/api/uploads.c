@@ -159,22 +159,16 @@ static bool count_bytes(const struct call *call, enum action action, uint64_t co
     return fits;
 }
 
-static enum tally_err check_disk(struct call *call, uint64_t cost)
-{
-    uint64_t available = 0;
-    const enum tally_err err =
-        disk_available(call->api->documents->path, &available, &call->diag);
-
-    if (err != TALLY_OK || available >= cost + UPLOADS_FREE_BYTES_MIN) return err;
-    return call_refuse(call, 507, "the disk of the document store is nearly full");
-}
-
 enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count)
 {
     if (cost == 0) return TALLY_OK;
+    const struct documents *store = call->api->documents;
+    uint64_t available = UINT64_MAX;
     const enum tally_err err =
-        call->api->documents->bucket == NULL ? check_disk(call, cost) : TALLY_OK;
+        store->bucket == NULL ? disk_available(store->path, &available, &call->diag) : TALLY_OK;
 
+    if (err == TALLY_OK && available < cost + UPLOADS_FREE_BYTES_MIN)
+        return call_refuse(call, 507, "the disk of the document store is nearly full");
     if (err != TALLY_OK || count_bytes(call, count ? CHECK_AND_COUNT : CHECK, cost)) return err;
     return call_refuse(
         call, 429,

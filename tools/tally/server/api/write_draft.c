@@ -224,14 +224,6 @@ json_t *write_effects_if_allowed(const struct tally_ask_result *dry_run, bool fo
                                   follows);
 }
 
-json_t *write_effects_none(void)
-{
-    json_t *effects = effects_json(&(struct tally_effects){.complete = true});
-
-    ALLOCATED(effects != NULL);
-    return effects;
-}
-
 json_t *write_effects_find(struct call *call, const struct event *events, uint32_t count)
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + BATCH_MS;

@@ -59,8 +59,6 @@ struct json_t *write_effects_expected(const struct tally_ask_result *dry_run, bo
 /* Returns the effects that an event has if the ledger allows it. They are also unknown if the
  * dry run has denied it. */
 struct json_t *write_effects_if_allowed(const struct tally_ask_result *dry_run, bool follows);
-/* Returns the effects of a denied event: there are none. */
-struct json_t *write_effects_none(void);
 
 /* Does a dry run of each event of a batch, and returns an array of write_effects_if_allowed().
  * The effects must not prevent a write, so they are unknown after a failure or a time limit.
