@@ -48,6 +48,7 @@ struct row {
     char subject[LIMIT_SUBJECT_SIZE + 1];
     bool included; /* --include names it */
     bool is_new;   /* its event opens a request */
+    bool is_head;  /* its event is expected to become the version's head */
     enum state state;
     json_t *facts; /* the row of --json, without its state */
     struct tally_hash digest;
@@ -76,20 +77,6 @@ static size_t count_rows(const struct list *list, enum state state)
 }
 
 /* ---- reading the list -------------------------------------------------------------------- */
-
-/* Returns the position of a column. *ret_count is the number of columns with that name. */
-static uint32_t column_of(const struct table_row *header, const char *name, uint32_t *ret_count)
-{
-    uint32_t column = 0;
-
-    *ret_count = 0;
-    for (uint32_t i = 0; i < header->count; i++) {
-        if (strcasecmp(header->cells[i], name) != 0) continue;
-        column = i;
-        ++*ret_count;
-    }
-    return column;
-}
 
 /* Adds a row for each of a cell's environments that --environment allows. */
 static enum tally_err add_rows(struct list *list, const struct table_row *line,
@@ -127,7 +114,7 @@ static enum tally_err read_rows(struct list *list)
 {
     struct cli *cli = list->cli;
     const char *path = cli_text(cli, "list"), *given = cli_text(cli, "environment");
-    uint32_t versions = 0, environments = 0;
+    uint32_t version = 0, environment = 0, versions = 0, environments = 0;
     struct tally_diag diag = {""};
     struct table table = {0};
     struct bytes file = {0};
@@ -136,10 +123,12 @@ static enum tally_err read_rows(struct list *list)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = csv_parse(file, cli->arena, &table, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    const struct table_row header = table.count == 0 ? (struct table_row){0} : table.rows[0];
-    const uint32_t version = column_of(&header, "version", &versions),
-                   environment = column_of(&header, "environment", &environments);
+    for (uint32_t i = 0; table.count > 0 && i < table.rows[0].count; i++) {
+        const char *name = table.rows[0].cells[i];
 
+        if (strcasecmp(name, "version") == 0 && versions++ == 0) version = i;
+        if (strcasecmp(name, "environment") == 0 && environments++ == 0) environment = i;
+    }
     if (versions != 1 || environments > 1 || (environments == 0 && given == NULL))
         return cli_invalid(cli,
                            "%s: the first row must name one column 'version', and one column "
@@ -311,18 +300,27 @@ static bool is_mistake(const struct tally_ask_result *result)
     return result->slip;
 }
 
-/* As for one version, a denial is recorded unless only a precondition fails. */
-static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
+static enum tally_err encode_event(struct list *list, struct row *row, struct workflow_run *run)
 {
-    const struct tally_ask_result *result = NULL;
     struct bytes event = {0};
     enum tally_err err = workflow_encode(run, 1, run->ledger_id, &event, &run->diag);
 
     if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
     if (err == TALLY_OK) event = arena_copy(list->cli->arena, event);
     if (err == TALLY_OK && event.data == NULL) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = event_decode(event, list->cli->arena, &row->event, &run->diag);
-    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
+    return err == TALLY_OK ? event_decode(event, list->cli->arena, &row->event, &run->diag)
+                           : err;
+}
+
+/* As for one version, a denial is recorded unless only a precondition fails. The dry run needs
+ * the present head, but the signed event needs the head that the earlier rows leave. */
+static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
+{
+    const struct tally_ask_result *result = NULL;
+    enum tally_err err = encode_event(list, row, run);
+
+    if (err == TALLY_OK)
+        err = cluster_foresee(run->cluster, row->event.bytes, false, &result, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     if (row->event.type == EVENT_STAGE_TRANSITIONED &&
         json_object_set_new(row->facts, "warnings",
@@ -337,6 +335,13 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
         (list->submit.options.dry_run ||
          (is_mistake(result) && !list->submit.options.record_denial)))
         deny(list, row, &result->outcome);
+    MAP_EACH (&list->rows, other)
+        if (other->is_head && strcmp(other->subject, row->subject) == 0)
+            out_put(run->event, "expected_head",
+                    out_json_hex(other->event.hash.bytes, TALLY_HASH_BYTES));
+    if (err == TALLY_OK && (err = encode_event(list, row, run)) != TALLY_OK)
+        hear(row, err, run->diag.text);
+    row->is_head = err == TALLY_OK && result->outcome.allowed && row->event.has_expected_head;
     cluster_calls->free_result(result);
     return err;
 }
