@@ -48,11 +48,14 @@ static bool is_asked(const struct rest *rest, const struct held_role *role)
     return (role_bit(rest->policy, role) & rest->asked) != 0;
 }
 
-/* The roles that a promotion can require of the signer of this vote or result. */
-static uint64_t asked_later(const struct policy *policy, const struct event *event)
+/* The roles that signers can need beyond the policy's rules for this type: those that a
+ * promotion requires for a vote or a result, and the right to revoke for an override. */
+static uint64_t asked_elsewhere(const struct policy *policy, const struct event *event)
 {
     uint64_t roles = 0;
 
+    if (event->type == EVENT_CORRECTION_RECORDED)
+        return policy_gate_roles(policy, policy_event_of(EVENT_VERSION_REVOKED));
     if (event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_RECIPE_APPROVED)
         return policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
     for (uint32_t i = 0; evidence_adds(event) && i < policy->rules_count; i++)
@@ -147,7 +150,7 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
                       ? 0
                       : policy_gate_roles(rest->policy, policy_event_of(event->type));
     if (rest->policy != NULL && facts->governance.level >= LEVEL_APPLICATIONS)
-        rest->asked |= asked_later(rest->policy, event);
+        rest->asked |= asked_elsewhere(rest->policy, event);
     rest->facts = facts;
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++)
         err = add_signer(rest, &batch->signers[i].key_id);

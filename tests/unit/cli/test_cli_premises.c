@@ -420,6 +420,23 @@ START_TEST(an_approval_depends_on_the_renewal_of_a_role)
 }
 END_TEST
 
+/* The policy asks for no role to correct, but an override needs a role that may revoke. */
+START_TEST(an_override_depends_on_the_grant_of_a_revoking_role)
+{
+    begin(_i, PERMIT ", {id: 1200, require: revokers, events: [version.revoked], "
+                     "clauses: [{actor_role: [reviewer]}]}");
+    team_do("ann", PROMOTE);
+    team_do("ria", "dataset quarantine --dataset=train --cause=integrity");
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("admin+rob", "role grant --principal=val --role=reviewer");
+    team_do("ria+val", "override --file=report --subject=dataset/train");
+    team_answer("a", "yes");
+    team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    team_answer("a", _i == LEVEL_APPLICATIONS ? "data_quarantined" : "yes");
+}
+END_TEST
+
 #define VOTE_OF(roles) "{approvals: {role: [" roles "], count: 1}}"
 
 /* val and oda vote as approvers. Then a key that proves compromised signs a grant for val. */
@@ -536,6 +553,7 @@ int main(void)
                         LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
     tcase_add_loop_test(all, an_approval_depends_on_a_later_grant_only_if_it_needs_it, 0,
                         2 * COUNT(later_grants));
+    tcase_add_loop_test(all, an_override_depends_on_the_grant_of_a_revoking_role, 5, 7);
     tcase_add_loop_test(all, another_scope_revives_no_vote, 5, 7);
     tcase_add_loop_test(all, an_approval_depends_on_the_renewal_of_a_role, 0, 3);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,
