@@ -127,10 +127,9 @@ def drafts_read_and_write_the_bucket(s3: Mock, own) -> None:
 
 
 def send_stop(own, incident: str = "slow") -> Client:
-    """Draft and sign a stop with a comment and a report, and send it without waiting for the response."""
-    client, report = Client(SERVER), f"The report of {incident}".encode()
+    """Draft and sign a stop with a comment, and send it without waiting for the response."""
+    client = Client(SERVER)
     options = {"incident": incident, "severity": "high", "kind": "harm", "comment": "At once"}
-    options["report"] = hashlib.sha256(report).hexdigest()
     draft = client.ask("/v1/drafts/incident-open", {**own, "options": options}).json()
     check(any("not stored" in note for note in draft["notes"]), draft)
     ledger = bytes.fromhex(tally("cluster status --json").json()["ledger_id"])
@@ -139,8 +138,7 @@ def send_stop(own, incident: str = "slow") -> Client:
     good("openssl", "pkeyutl", "-sign", "-rawin", "-inkey", "own.pem", "-in", "message", "-out", "signature")
     signature = {**own["signers"][0], "signature": Path("signature").read_bytes().hex()}
     comment = {"salt": draft["salts"][0]["salt"], "content": base64.b64encode(b"At once").decode()}
-    documents = [comment, {"content": base64.b64encode(report).decode()}]
-    client.send("POST", "/v1/batches", {"events": [draft["event"]], "signatures": [signature], "documents": documents})
+    client.send("POST", "/v1/batches", {"events": [draft["event"]], "signatures": [signature], "documents": [comment]})
     return client
 
 
@@ -154,16 +152,16 @@ def a_silent_bucket_holds_up_no_check_or_stop(s3: Mock, own) -> None:
     with serving():
         stop = send_stop(own)
         until(lambda: "incident/slow" in tally("log --fresh").out, "the stop is recorded")
-        response = stop.receive("POST", "/v1/batches").json()
-        check(response["outcomes"][0]["verdict"] == "allow" and "not stored" in response["notes"][0], response)
-        s3.seen = [request for request in s3.seen if "versioning" in request]  # the others have given up
+        until(lambda: len(s3.seen) == len(["versioning", "draft", "batch"]), "the comment is being stored")
         readers = [Client(SERVER) for _ in range(REQUESTS_MAX + WORKERS + 8)]
         for reader in readers:
             reader.send("GET", "/v1/documents/" + "0" * 64)
-        until(lambda: len(s3.seen) >= REQUESTS_MAX, "the readers wait")
+        until(lambda: len(s3.seen) > REQUESTS_MAX, "the readers wait")
         Client(SERVER).ask("/v1/check", {"version": "scorer/1", "environment": "production"}, 422)
-        check(len(s3.seen) == REQUESTS_MAX, f"{len(s3.seen)} requests")
+        check(len(s3.seen) == REQUESTS_MAX + 1, f"{len(s3.seen)} requests")  # the draft has given up
         replies.set()
+        response = stop.receive("POST", "/v1/batches")
+        check(response.json()["outcomes"][0]["verdict"] == "allow", response)
         for reader in readers:
             reader.connection.getresponse()
 

@@ -236,7 +236,7 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
     err = writer_screen_document(call, document);
     if (err != TALLY_OK) return refuse_stating(call, "credential", err);
     if (!call->route->dry_run) {
-        const uint64_t cost = uploads_cost(call->api->documents, document);
+        const uint64_t cost = uploads_cost(call, document);
 
         err = uploads_admit(call, cost, true);
         if (err == TALLY_OK)

@@ -15,7 +15,6 @@
 
 enum {
     DAY_MS = 24 * 60 * 60 * 1000,
-    STOP_MS = 2000,
     OVERHEAD = 8 * 1024,
     MIB = 1024 * 1024,
     DEFAULT_QUOTA = 1024 * MIB,
@@ -55,22 +54,11 @@ size_t uploads_document_max(const struct uploads *uploads)
     return uploads->document_max;
 }
 
-const struct documents *uploads_store(struct call *call, const struct documents *store,
-                                      bool stop)
-{
-    if (!stop || store == NULL || store->bucket == NULL) return store;
-    struct documents *copy = arena_alloc(call->arena, sizeof *copy);
-
-    ALLOCATED(copy != NULL);
-    *copy = *store;
-    copy->deadline_ms = clock_monotonic_ms() + STOP_MS;
-    return copy;
-}
-
 /* A bucket is not asked about a salted document, which is nearly always new, so that the
  * comment of a stop does not delay it. */
-uint64_t uploads_cost(const struct documents *store, const struct document *document)
+uint64_t uploads_cost(const struct call *call, const struct document *document)
 {
+    const struct documents *store = call->api->documents;
     const bool stored = (store->bucket == NULL || !document->id.salted) &&
                         documents_probe(store, &document->id, NULL) == TALLY_OK;
 
@@ -177,11 +165,11 @@ enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count)
         call->caller.name);
 }
 
-enum tally_err uploads_put(struct call *call, const struct documents *store,
-                           const struct document *document, struct tally_diag *diag)
+enum tally_err uploads_put(struct call *call, const struct document *document,
+                           struct tally_diag *diag)
 {
-    const uint64_t cost = uploads_cost(store, document);
+    const uint64_t cost = uploads_cost(call, document);
 
     if (cost > 0) (void)count_bytes(call, COUNT, cost);
-    return documents_put(store, document, diag);
+    return documents_put(call->api->documents, document, diag);
 }

@@ -19,11 +19,8 @@ void uploads_close(struct uploads *uploads); /* NULL is accepted */
 /* Returns the limit of an uploaded document, or 0 if uploads are switched off. */
 size_t uploads_document_max(const struct uploads *uploads);
 
-/* Returns `store`, or for a stop a copy in the call's arena whose bucket fails after 2 s. */
-const struct documents *uploads_store(struct call *call, const struct documents *store,
-                                      bool stop);
 /* Returns the bytes that storing the document would add, with the overhead of its files. */
-uint64_t uploads_cost(const struct documents *store, const struct document *document);
+uint64_t uploads_cost(const struct call *call, const struct document *document);
 
 /* Checks that `cost` bytes fit into the caller's quota and onto the disk, and with `count` also
  * counts them. Errors: TALLY_E_BUSY (status 429) and TALLY_E_IO (status 507, or the store's
@@ -31,8 +28,7 @@ uint64_t uploads_cost(const struct documents *store, const struct document *docu
 TALLY_NODISCARD enum tally_err uploads_admit(struct call *call, uint64_t cost, bool count);
 /* Counts and stores a document that was admitted but not counted. Errors: those of
  * documents_put(). */
-TALLY_NODISCARD enum tally_err uploads_put(struct call *call, const struct documents *store,
-                                           const struct document *document,
+TALLY_NODISCARD enum tally_err uploads_put(struct call *call, const struct document *document,
                                            struct tally_diag *diag);
 
 #endif

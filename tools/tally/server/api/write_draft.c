@@ -67,6 +67,16 @@ static enum tally_err encode_event(struct write_draft *draft,
     return event_decode(bytes, draft->arena, &draft->event, draft->diag);
 }
 
+/* Limits how long the next step of a stop's draft waits for a bucket. */
+static void limit_wait(struct write_draft *draft)
+{
+    enum { STOP_MS = 2000 };
+
+    draft->limited = *draft->store;
+    draft->limited.deadline_ms = clock_monotonic_ms() + STOP_MS;
+    draft->remote.store = &draft->limited;
+}
+
 enum tally_err write_draft_make(struct write_draft *draft, const struct write_request *request)
 {
     struct workflow_run *run = &draft->run;
@@ -85,7 +95,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
                                  .arena = draft->arena,
                                  .signer = request->signers,
                                  .ledger_id = draft->ledger_id};
-    draft->remote.store = uploads_store(draft->call, draft->store, remote_asks_for_stop(run));
+    if (draft->store != NULL && remote_asks_for_stop(run)) limit_wait(draft);
     enum tally_err err = workflow_begin(run);
 
     if (err == TALLY_OK) err = workflow_make(run);
@@ -154,11 +164,11 @@ static enum tally_err store_staged(struct write_draft *draft)
     const char *kind = NULL;
     uint64_t cost = 0;
 
-    draft->remote.store = uploads_store(draft->call, draft->store, stop);
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
-        cost += uploads_cost(draft->remote.store, document);
+        cost += uploads_cost(draft->call, document);
     const enum tally_err err = uploads_admit(draft->call, cost, true);
 
+    if (stop) limit_wait(draft);
     return err == TALLY_OK ? workflow_store_staged(&draft->run, stop) : err;
 }
 

@@ -19,6 +19,7 @@ struct write_draft {
     struct tally_diag *diag; /* receives the errors of all functions */
     bool skip_effects;       /* the dry run only decides */
 
+    struct documents limited;               /* `store`, with the time limit of a stop */
     struct event event;                     /* in the arena */
     const struct tally_ask_result *dry_run; /* or NULL */
     bool asked;                             /* a dry run was tried */

@@ -67,7 +67,17 @@ static void *run_errand(void *context)
     return NULL;
 }
 
-/* Stops the process without memory. If no thread can be started, it calls `run` itself. */
+/* These two functions stop the process if memory runs out. If no thread can be started, `run`
+ * is called in the caller's thread. */
+static struct errands *errands_open(void)
+{
+    struct errands *errands = alloc_or_stop(sizeof *errands);
+
+    *errands =
+        (struct errands){.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
+    return errands;
+}
+
 static void errands_start(struct errands *errands, void (*run)(void *context), void *context)
 {
     struct errand *errand = alloc_or_stop(sizeof *errand);
@@ -108,8 +118,6 @@ struct sending {
     uint32_t count, ended;
     const struct tally_recorded **recorded; /* the outcome of each event that has ended */
     bool denied;                            /* one of these events was denied */
-    bool unstored;                          /* a stop has failed to store a document */
-    const struct documents *store;          /* with the deadline of a stop */
     struct document *documents;             /* that came with a batch */
     size_t documents_count;
     json_t *notes;      /* an array that says what the stops of a batch lack, or NULL */
@@ -196,7 +204,7 @@ static enum tally_err take_document(struct call *call, const json_t *object,
                           "--documents=DIR");
     if (err == TALLY_OK && !erased) err = writer_screen_document(call, document);
     if (err == TALLY_OK && !erased && !call->route->dry_run) {
-        *cost += uploads_cost(sending->store, document);
+        *cost += uploads_cost(call, document);
         err = uploads_admit(call, *cost, false);
     }
     if (err == TALLY_OK && !erased) sending->documents_count++;
@@ -210,14 +218,10 @@ static enum tally_err take_batch(struct call *call, struct sending *sending)
     const json_t *list = json_object_get(call->body, "documents");
     enum tally_err err = TALLY_OK;
     uint64_t cost = 0;
-    bool stop = false;
 
-    for (uint32_t i = 0; i < sending->count && err == TALLY_OK; i++) {
-        stop |= event_is_stop(&sending->events[i]);
+    for (uint32_t i = 0; i < sending->count && err == TALLY_OK; i++)
         err = screen_event(call, &sending->events[i]);
-    }
     if (err != TALLY_OK || json_array_size(list) == 0) return err;
-    sending->store = uploads_store(call, call->api->documents, stop);
     sending->documents =
         arena_zalloc(call->arena, json_array_size(list), sizeof *sending->documents);
     if (sending->documents == NULL) return TALLY_E_NO_MEMORY;
@@ -226,27 +230,21 @@ static enum tally_err take_batch(struct call *call, struct sending *sending)
     return err;
 }
 
-/* Stores the documents of an allowed event. Each stop gets a new deadline, until one fails. */
+/* Stores the documents of an allowed event. */
 static void store_documents(struct sending *sending, const struct event *event)
 {
-    struct call *call = sending->call;
-    const struct documents *store = call->api->documents;
-    const bool stop = event_is_stop(event);
     struct tally_diag diag = {""};
 
-    if (!sending->unstored) sending->store = uploads_store(call, store, stop);
     for (size_t i = 0; i < sending->documents_count; i++) {
         if (!writer_commits_to(event, &sending->documents[i]) ||
-            uploads_put(call, stop ? sending->store : store, &sending->documents[i], &diag) ==
-                TALLY_OK ||
+            uploads_put(sending->call, &sending->documents[i], &diag) == TALLY_OK ||
             sending->err != TALLY_OK)
             continue;
-        if (stop) {
-            call->diag = diag;
-            sending->unstored = true;
-            writer_excuse(call, sending->notes, WRITER_UNSTORED);
+        if (event_is_stop(event)) {
+            sending->call->diag = diag;
+            writer_excuse(sending->call, sending->notes, WRITER_UNSTORED);
         } else {
-            sending->err = call_fail(call, TALLY_E_TIMEOUT,
+            sending->err = call_fail(sending->call, TALLY_E_TIMEOUT,
                                      "the event is recorded, but its document is not stored, "
                                      "so send the same request again: %s",
                                      diag.text);
@@ -577,9 +575,7 @@ enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
 
     *writer = (struct writer){.signer = signer,
                               .service_lock = PTHREAD_RWLOCK_INITIALIZER,
-                              .errands = alloc_or_stop(sizeof *writer->errands)};
-    *writer->errands =
-        (struct errands){.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
+                              .errands = errands_open()};
     if (err == TALLY_OK) err = renew_service(api, writer, arena, diag);
     if (err == TALLY_OK && signer != NULL)
         err = sidecar_state_open(folder, on_synced, &writer->state, diag);
