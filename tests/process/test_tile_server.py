@@ -176,7 +176,8 @@ def damaged_copy(ledger):
         Path(path).write_bytes(data)
 
     ledger.machines.end("n1")
-    flip(next(Path("copy/tile/entries").glob("*.p/*")), -1)
+    # The last bundle is partial, unless the log's size is a multiple of 256.
+    flip(max(path for path in Path("copy/tile/entries").rglob("*") if path.is_file()), -1)
     flip("copy/tile/0/000", 0)  # the hash of the genesis, which identifies the ledger
     shutil.rmtree("copy/state")
     with ledger.server("--timeout=1") as log:
