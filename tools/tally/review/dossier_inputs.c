@@ -182,7 +182,7 @@ static enum tally_err visit_new(struct walk *walk)
             if (text_same(walk->known->inputs[i].subject, walk->from))
                 reason = walk->known->inputs[i].reason;
         out_set_text(input, "state",
-                     text_or_null(reason) != NULL
+                     reason != NULL && reason[0] != '\0'
                          ? state_for(reason)
                          : state_of(&history, reason != NULL, walk->work->arena));
         if (registered == NULL) continue;
