@@ -317,6 +317,7 @@ static enum tally_err encode_event(struct list *list, struct row *row, struct wo
 static enum tally_err try_event(struct list *list, struct row *row, struct workflow_run *run)
 {
     const struct tally_ask_result *result = NULL;
+    const struct event *head = NULL;
     enum tally_err err = encode_event(list, row, run);
 
     if (err == TALLY_OK)
@@ -336,11 +337,12 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
          (is_mistake(result) && !list->submit.options.record_denial)))
         deny(list, row, &result->outcome);
     MAP_EACH (&list->rows, other)
-        if (other->is_head && strcmp(other->subject, row->subject) == 0)
-            out_put(run->event, "expected_head",
-                    out_json_hex(other->event.hash.bytes, TALLY_HASH_BYTES));
-    if (err == TALLY_OK && (err = encode_event(list, row, run)) != TALLY_OK)
-        hear(row, err, run->diag.text);
+        if (other->is_head && strcmp(other->subject, row->subject) == 0) head = &other->event;
+    if (err == TALLY_OK && head != NULL) {
+        out_put(run->event, "expected_head", out_json_hash(head->hash.bytes));
+        err = encode_event(list, row, run);
+        if (err != TALLY_OK) hear(row, err, run->diag.text);
+    }
     row->is_head = err == TALLY_OK && result->outcome.allowed && row->event.has_expected_head;
     cluster_calls->free_result(result);
     return err;
