@@ -3,8 +3,8 @@
  *
  * A remark is one sentence for the person who is about to sign. Remarks apply at every feature
  * level and never change a decision. They ask the functions that decide, about the state before
- * and after the event. docs/reference/effects.md lists them. Errors: those of the entries and
- * of the store. Thread-safe, with an arena of one's own. */
+ * and after the event. docs/reference/effects.md describes them. Errors: those of the entries
+ * and of the store. Thread-safe, with an arena of one's own. */
 #ifndef REMARKS_REMARKS_H
 #define REMARKS_REMARKS_H
 
