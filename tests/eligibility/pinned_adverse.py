@@ -199,6 +199,38 @@ def new_grant_restores_no_emergency(script: Script) -> None:
     script.expect(WEIGHTS, "")
 
 
+def stop_again(script: Script, command: str, reason: str, *warnings: str) -> None:
+    """From level 6 on, a stop that reaches further is recorded, but only once."""
+    script.expect(WEIGHTS, "", *warnings)
+    allowed = [bool(script.generator.do(command, B1, by=REVIEWERS)) for _ in range(2)]
+    if allowed != [script.session.model.level > 5, False]:
+        raise Failure("pinned", f"two further steps '{command}' gave {allowed}")
+    if allowed[0]:
+        script.expect(WEIGHTS, reason)
+
+
+def wider_stop(script: Script, command: str = "quarantine", reason: str = "quarantined") -> None:
+    script.set_up()
+    script.approve(A1)
+    script.register(B1, "dataset/d1")
+    for person in ("bea", "bob"):
+        script.administer("role grant", "principal/" + person, word="reviewer", other="model/b")
+    script.do(command, B1, ("bea", "bob"))
+    stop_again(script, command, reason, "outside_finding")
+
+
+def wider_revocation(script: Script) -> None:
+    wider_stop(script, "revoke", "revoked")
+
+
+def stop_after_an_exemption(script: Script) -> None:
+    script.set_up()
+    script.approve(A1)
+    script.register(B1, "dataset/d1")
+    script.do("set aside", B1, REVIEWERS, target=script.do("quarantine", B1), word="for", other=A1)
+    stop_again(script, "quarantine", "quarantined")
+
+
 BY_TIER = Policy(serves_by_tier=True, drift=(Limit("psi", "", "at_most", "0.2"),))
 PINNED_ADVERSE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), breach_reaches_applications),
@@ -212,6 +244,7 @@ PINNED_ADVERSE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), rejection_and_its_rejecter),
     (6, Policy(), rejection_by_two_people),
     (6, Policy(), new_grant_restores_no_emergency),
+    *((level, Policy(), each) for level in (5, 6) for each in (wider_stop, wider_revocation, stop_after_an_exemption)),
     (5, BY_TIER, raised_tier_applies_in_service),
     (6, BY_TIER, raised_tier_applies_in_service),
 ]

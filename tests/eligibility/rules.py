@@ -122,10 +122,24 @@ class Rules(Approvals):
         found = (each for each in self.findings if each.step.subject == subject)
         return [each for each in found if finding_of(each.step) == kind and not self.has_ended(each)]
 
+    def repeats(self, step: Step, earlier: Record) -> bool:
+        """Does an earlier stop of the same subject and kind make this step needless?"""
+        if self.level < 6:
+            return True
+        if any(each.step.command == "set aside" and each.step.other for each in earlier.endings):
+            return False
+        scopes = {scope for roles in self.roles.values() for _, scope in roles}
+        return bool(earlier.emergency) or all(
+            has_quorum(earlier.roles, earlier.policy, earlier.step, scope)
+            for scope in scopes | {"", self.policy.guarded, earlier.policy.guarded}
+            if self.emergency_for(step) or has_quorum(self.roles, self.policy, step, scope)
+        )
+
     def allows_quarantine(self, step: Step) -> bool:
         opening = self.emergency_for(step)
         environment = opening.step.environment if opening else ""
-        return not any(each.binds_in(environment) for each in self.holding(step.subject, "quarantine"))
+        earlier = self.holding(step.subject, "quarantine")
+        return not any(each.binds_in(environment) and self.repeats(step, each) for each in earlier)
 
     def emergency_for(self, step: Step) -> Record | None:
         """Return the opening of the emergency that a step uses. It has two uses and lasts a day."""
@@ -162,12 +176,14 @@ class Rules(Approvals):
         return self.records[step.target] in self.holding(step.subject, "quarantine")
 
     def allows_revoke(self, step: Step) -> bool:
-        return not self.holding(step.subject, "revocation")
+        return not any(self.repeats(step, each) for each in self.holding(step.subject, "revocation"))
 
     allows_dataset_quarantine, allows_dataset_release = allows_quarantine, allows_release
 
     def allows_base_status(self, step: Step) -> bool:
-        return self.allows_revoke(step) and (step.word != "revoked" or len(step.by) > 1)
+        if step.word != "revoked":
+            return not self.holding(step.subject, "revocation")
+        return self.allows_revoke(step) and len(step.by) > 1
 
     def allows_evaluate_retract(self, step: Step) -> bool | None:
         result = self.records[step.target]

@@ -135,7 +135,8 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     if (err == TALLY_OK) err = recipes_gather_match(govern, event, facts);
     if (err == TALLY_OK) err = approval_premises_gather(govern, event, facts);
     if (err == TALLY_OK) err = approval_terms_gather(govern, event, facts);
-    return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
+    if (err == TALLY_OK) err = findings_gather(govern, batch, event, facts);
+    return err == TALLY_OK ? endings_gather(govern, batch, event, facts) : err;
 }
 
 enum tally_err govern_gather(struct govern *govern, const struct batch *batch,

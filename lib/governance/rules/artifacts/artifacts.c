@@ -204,7 +204,6 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
     if (err != TALLY_OK) return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY) {
         err = usage_gather(govern, event, facts);
-        if (err == TALLY_OK) err = endings_gather(govern, batch, event, facts);
     } else {
         err = assertions_gather(govern, event, facts);
         if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);

@@ -92,13 +92,23 @@ struct search {
     struct findings findings; /* on the weights of the event's subject */
 };
 
-/* A subject has one quarantine at a time and is revoked once, and a release names its
- * quarantine. Findings under other names do not count here, and a quarantine for one
- * environment does not prevent one that stops more. */
-static enum tally_err gather_status(struct search *search, const struct event *event,
-                                    struct decide_facts *facts)
+/* Could the event stop a version that an earlier finding of the same kind does not stop? */
+static bool stops_more(const struct facts *facts, const struct finding *earlier)
 {
-    struct decide_assertion *assertion = &facts->assertion;
+    if (facts->governance.level < LEVEL_APPLICATIONS) return false;
+    for (uint32_t i = 0; i < earlier->endings_count; i++)
+        if (earlier->endings[i].extent == ENDING_FOR_VERSION) return true;
+    return !authority_includes(&earlier->authority, &facts->authority) ||
+           (earlier->label[0] != '\0' &&
+            !bytes_equal(text_bytes(earlier->label), facts->facts.emergency.only_in));
+}
+
+/* A subject gets a further quarantine or revocation only if that stops more, and a release
+ * names its quarantine. Findings under other names do not count here. */
+static enum tally_err gather_status(struct search *search, const struct event *event,
+                                    struct facts *facts)
+{
+    struct decide_assertion *assertion = &facts->facts.assertion;
     const struct finding *named = NULL;
     enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
                                            &event->bytes_changed.quarantine, &named);
@@ -110,12 +120,12 @@ static enum tally_err gather_status(struct search *search, const struct event *e
         if (strcmp(finding->subject, event->subject) != 0) continue;
         err = inquiry_ended(&search->inquiry, finding, ENDING_ENTIRELY, "", &ended);
         if (ended) continue;
-        if (finding->kind == FINDING_REVOCATION) assertion->revoked = true;
+        if (finding->kind == FINDING_REVOCATION &&
+            !(artifacts_revokes(event) && stops_more(facts, finding)))
+            assertion->revoked = true;
         if (finding->kind != FINDING_QUARANTINE || err != TALLY_OK) continue;
         if (finding == named) assertion->ends_it = true;
-        if (finding->label[0] != '\0' &&
-            !bytes_equal(text_bytes(finding->label), facts->emergency.only_in))
-            continue;
+        if (stops_more(facts, finding)) continue;
         /* A release in a narrower scope frees the subject itself, and another one may
          * follow. */
         err = inquiry_ended(&search->inquiry, finding, ENDING_IN_SCOPE, "", &ended);
@@ -201,6 +211,7 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     struct search search;
     enum tally_err err;
 
+    if (facts->governance.level < LEVEL_ELIGIBILITY) return TALLY_OK;
     if (event_corrects_registration(event))
         return gather_correction(govern, batch, event, facts);
     if (!retracts && !is_override(event) && artifacts_asserted(event) == NULL) return TALLY_OK;
@@ -208,7 +219,7 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     err = findings_of_subject(&govern->entries, event, facts, &search.findings);
     if (err != TALLY_OK) return err;
     if (retracts) return gather_retraction(&search, event, facts);
-    if (!is_override(event)) return gather_status(&search, event, &facts->facts);
+    if (!is_override(event)) return gather_status(&search, event, facts);
     err = gather_override(&search, event, facts);
     return err == TALLY_OK ? artifacts_count_signers(govern, batch, event, facts,
                                                      &facts->facts.objection.persons)

@@ -25,7 +25,7 @@ struct decide_objection {
 };
 
 /* Feature level 4: set facts->facts.objection and facts->override. For an event that asserts a
- * status, also look up its subject's findings. */
+ * status, also look up its subject's findings. Call it after findings_gather(). */
 TALLY_NODISCARD enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
                                               const struct event *event, struct facts *facts);
 void endings_decide(const struct decide_objection *objection, struct failures *failures);
