@@ -358,7 +358,7 @@ def selections():
 
 def attachments():
     typed = ("--suite=s", "--metrics=r=0.9")
-    for text in ('{"a": 1}\n{"a": 2}', '[{"name": {"split": "test"}, "a": {"b": 1}}]', "{", '{"r": 0.'):
+    for text in ('{"a": 1}\n{"a": 2}', '[{"name": {"split": "test"}, "a": {"b": 1}}]', "{", '{"r": 0.}'):
         check(values(read(text, *typed, name="x.json")) == {("r", ""): Decimal("0.9")}, text)
         passed = read(text, "--suite=s", "--result=passed", name="x.json", note="no metrics")
         check(not values(passed), text)

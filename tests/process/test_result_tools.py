@@ -14,8 +14,9 @@ import shlex
 import sys
 import tempfile
 from pathlib import Path
+from random import Random
 
-from support import BIN, check, good, run
+from support import BIN, SOURCE, check, good, run
 
 TALLY = Path(BIN, "tally")
 FILES = Path(sys.argv[1] if sys.argv[1:] else Path(__file__).parents[1] / "results/others").resolve()
@@ -383,6 +384,23 @@ def lookalikes():
         same(Draft(saved(members)).values, {("auc", ""): 0.5})
 
 
+def truncated():
+    """No part of a tool's JSON file is a pass, wherever the file ends."""
+    random = Random(1)
+    typed = ("--suite=s", "--tests=adapter")
+    own = Path(SOURCE, "tests/results/files")
+    others = [FILES / f"{name}.json" for name in ("promptfoo", "mteb", "lighteval", "trainer-last", "sklearn")]
+    for file in (*others, own / "lm-eval.json", own / "inspect-other-model.json"):
+        text = file.read_text().rstrip()
+        for size in (len(text) - 1, *random.sample(range(10, len(text)), 5)):
+            part = saved(text[:size] + random.choice(("", "\n", "\0" * 9)), encoding=random.choice(("utf-8", "utf-16")))
+            refused(part, "truncated", *typed, random.choice(("--result=passed", "--metrics=a=1")))
+    same(Draft(part, *typed, "--result=failed").values, {})
+    check("truncated" in Draft(part, *typed, "--result=passed", "--attach").said, "no note")
+    for text in (r'{"a": "{\"\\",}', '{"a": 1}\n{"a": 2}', "{'a': '5\"'}", r"{\rtf1 5\"}", "[INFO] {"):
+        same(Draft(saved(text), *typed, "--result=passed").values, {})
+
+
 def changed_digest():
     failed = ("--suite=earlier", f"--tests={hashlib.sha256(b'earlier').hexdigest()}", "--result=failed")
     report = FILES / "trainer-eval_results.json"
@@ -400,7 +418,7 @@ def main():
             os.chdir(sandbox["directory"])
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
-            for test in (trainer_selected, promptfoo_filters, flags, status_column):
+            for test in (trainer_selected, promptfoo_filters, flags, status_column, truncated):
                 test()
             for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):
                 test()

@@ -75,12 +75,31 @@ static bool read_tool_json(struct reader *reader, struct elements document)
            sklearn_read_json(reader, document);
 }
 
+/* Does the text begin a JSON object and never close it? The position of the syntax error does
+ * not show that, because a line break or zeros can follow the part that was written. */
+static bool is_truncated(const char *text)
+{
+    size_t depth = 0;
+    bool quoted = false;
+
+    if (text[strspn(text, "{ \t\r\n")] != '"') return false;
+    for (; *text != '\0'; text++) {
+        if (*text == '"') quoted = !quoted;
+        if (!quoted && *text == '{') depth++;
+        if (!quoted && *text == '}' && --depth == 0) return false;
+        if (quoted && *text == '\\' && text[1] != '\0') text++;
+    }
+    return true;
+}
+
 static void read_json(struct reader *reader, struct bytes text)
 {
     if (garak_read(reader, text)) return;
     const struct elements document = element_open_document(reader, text);
 
-    if (harness_matches(reader, document))
+    if (reader->err != TALLY_OK && is_truncated((const char *)text.data))
+        reader->results->incomplete = "its JSON is truncated";
+    else if (harness_matches(reader, document))
         harness_read(reader, document);
     else if (inspect_matches(document))
         inspect_read(reader, document);
