@@ -75,7 +75,7 @@ class Hook(http.server.BaseHTTPRequestHandler):
 
     def refuse(self):
         """Repeats the secrets of the request, as error pages do."""
-        basic = self.headers["Authorization"]
+        basic = self.headers["Proxy-Authorization"] or self.headers["Authorization"]
         secrets = f"{self.path} {basic} {base64.b64decode(basic[6:]).decode()} {self.headers['X-Key']}"
         self.send_response(429)
         self.send_header("Retry-After", "1800")
@@ -229,6 +229,9 @@ def credentials(address):
     with notifier("login.yaml"):
         until(lambda: "next attempt in 1800 s" in Path("notify.log").read_text(), "the receiver's pause")
     check(len(Hook.posts) == 1, Hook.posts)
+    Path("login.yaml").write_text(Path("login.yaml").read_text().replace("proxy: '", "proxy: 'me:hid%64en@"))
+    said = tally("notify --config=login.yaml --test=a", status=11, says="status 429").text
+    check(Hook.posts[-1][1]["Proxy-Authorization"][6:].rstrip("=") not in said and "hidden" not in said, said)
     Hook.posts.clear()
 
 

@@ -194,6 +194,7 @@ static enum tally_err finish_reply(struct http_exchange *exchange, struct http_r
     if (exchange->size > exchange->body_max)
         return http_exchange_fail(exchange, HTTP_TOO_LARGE);
     (void)snprintf(reply.type, sizeof reply.type, "%s", type == NULL ? "" : type);
+    reply.proxy_login = reply.proxied && strchr(exchange->proxy.url, '@') != NULL;
     reply.retry_after_s = retry_after_s(&reply);
     reply.size = exchange->size;
     reply.body = realloc(exchange->body, reply.size + exchange->head_size + 2);
@@ -254,7 +255,7 @@ void http_reply_reason(const struct http_reply *reply, const char *const *secret
 {
     const size_t most = HTTP_REASON_SIZE - sizeof "...";
     const bool html = strcasestr(reply->type, "text/html") != NULL;
-    const char *at = reply->body;
+    const char *at = reply->proxy_login ? "" : reply->body;
     size_t used = 0;
     bool cut = false;
 

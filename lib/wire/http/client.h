@@ -56,6 +56,7 @@ struct http_reply {
     char type[64];          /* the Content-Type header, truncated; "" if there is none */
     const char *headers;    /* for http_reply_header(); part of the allocation of `body` */
     bool proxied;           /* a proxy could read the request, and may have written the reply */
+    bool proxy_login;       /* that proxy was sent a credential */
 };
 
 /* Send a request. A reply with any status is a success. Errors: TALLY_E_INVALID (the method,
@@ -75,7 +76,8 @@ void http_connection_close(struct http_client_connection *connection);
  * valid until `body` is freed. */
 const char *http_reply_header(const struct http_reply *reply, const char *name);
 /* Write the start of the body as one line that is safe to print, or "". Servers often repeat
- * parts of a request, so each word of `secrets`, which ends with NULL, becomes "***". */
+ * parts of a request, so each word of `secrets`, which ends with NULL, becomes "***". With
+ * `proxy_login` it writes "", because a proxy can repeat its credential in any encoding. */
 void http_reply_reason(const struct http_reply *reply, const char *const *secrets,
                        char ret_reason[HTTP_REASON_SIZE]);
 

@@ -333,18 +333,17 @@ static enum tally_err sign_request(const struct secrets *secrets, const char *id
 }
 
 /* `secrets` has only the configured headers. */
-static void explain_refusal(const struct delivery_target *target, const struct secrets *secrets,
-                            const struct http_reply *reply, struct tally_diag *diag)
+static void explain_refusal(const struct secrets *secrets, const struct http_reply *reply,
+                            struct tally_diag *diag)
 {
-    const char *hidden[DELIVERY_HEADERS_MAX + OWN_HEADERS + 4] = {
-        strpbrk(strstr(secrets->url, "://") + strlen("://"), "/?"), secrets->credentials,
-        target->proxy.text == NULL ? "" : target->proxy.text};
+    const char *hidden[DELIVERY_HEADERS_MAX + OWN_HEADERS + 3] = {
+        strpbrk(strstr(secrets->url, "://") + strlen("://"), "/?"), secrets->credentials};
     const char *remedy = "";
     char reason[HTTP_REASON_SIZE];
 
     if (hidden[0] == NULL) hidden[0] = "";
     for (size_t i = 0; i < secrets->headers_count; i++)
-        hidden[3 + i] = secrets->headers[i].value;
+        hidden[2 + i] = secrets->headers[i].value;
     http_reply_reason(reply, hidden, reason);
     if (reply->status / 100 == 3)
         remedy = "; redirects are not followed, so configure the final URL";
@@ -378,7 +377,7 @@ static enum tally_err post_webhook(const struct delivery_target *target, const c
     if (err == TALLY_OK) err = http_call(&call, &reply, diag);
     if (err == TALLY_OK && reply.status / 100 != 2) {
         secrets.headers_count = configured;
-        explain_refusal(target, &secrets, &reply, diag);
+        explain_refusal(&secrets, &reply, diag);
         if (ret_retry_after_s != NULL) *ret_retry_after_s = reply.retry_after_s;
         err = TALLY_E_IO;
     }
