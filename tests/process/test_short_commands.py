@@ -91,6 +91,25 @@ def pending_files():
     check(Path("late").exists(), "--out does not override the folder")
 
 
+def a_signer_reads_the_policy():
+    rule = """
+  - {id: 2901, require: expires, events: [stage.transitioned], subjects: [model/a, model/b], actors: [service],
+     environments: [production], tiers: [medium, high], kinds: [merge], clauses: [{valid_for: 10d}]}
+keep_withdrawn: 5d
+"""
+    Path("next.yaml").write_text(Path("policy.yaml").read_text() + rule)
+    digest = expect(0, "policy compile next.yaml --out=next.policy --json").json()["digest"]
+    encoded = Path("next.policy").read_bytes().hex()
+    expect(SIGNERS, "policy publish --with=bob.pub --policy=sandbox --file=next.yaml --out=receipts/next")
+    sign = "sign --key=bob receipts/next.pending"
+    said = " ".join(expect(0, sign, digest, "keep_withdrawn: 5d").out.split())
+    match = "events stage.transitioned subjects model/a, model/b environments production tiers medium to high"
+    check(f"rule 2901 require: expires {match} kinds merge actors service clause " in said, said)
+    check("10d" in said and encoded not in said, said)
+    check(expect(0, sign + " --json").json()["details"]["policy"] == encoded, "the JSON has changed")
+    Path("receipts/next.pending").unlink()
+
+
 def stops_and_the_folder():
     # A file that cannot be read, as that of another user cannot, only takes its name.
     Path("receipts/model-scorer-version-1.version.deprecated.tlog-proof.pending").symlink_to("unreadable")
@@ -244,6 +263,7 @@ def main():
             missing_options()
             keys()
             pending_files()
+            a_signer_reads_the_policy()
             stops_and_the_folder()
             no_output_replaces_a_key()
             a_forgotten_attempt_is_no_stop()

@@ -2,8 +2,11 @@
 #include <stdlib.h>
 
 #include "base/fail.h"
+#include "base/text/duration.h"
+#include "base/text/out_values.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
+#include "governance/policy/policy_text.h"
 #include "output/out.h"
 #include "report/report.h"
 #include "status/effects.h"
@@ -76,6 +79,76 @@ static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t
     return err;
 }
 
+/* ---- a policy ---- */
+
+/* Prints the names whose bits are set, on one line. */
+static void print_set(FILE *out, const char *key, const char *const *names, uint32_t count,
+                      const uint64_t *bits)
+{
+    uint32_t printed = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if ((bits[i / 64] >> (i % 64) & 1) == 0) continue;
+        if (printed++ == 0) (void)fprintf(out, "  %-8s", key);
+        (void)fprintf(out, "%s %s", printed == 1 ? "" : ",", names[i]);
+    }
+    if (printed > 0) (void)fputc('\n', out);
+}
+
+static void print_words(FILE *out, const char *key, enum policy_word kind, uint64_t bits)
+{
+    const char *names[32];
+
+    for (uint32_t i = 0; i < COUNT(names); i++) names[i] = policy_word_text(kind, i);
+    print_set(out, key, names, COUNT(names), &bits);
+}
+
+static void print_rule(struct cli *cli, const struct policy *policy,
+                       const struct policy_rule *rule)
+{
+    const struct policy_match *match = &rule->match;
+    const char *events[POLICY_EVENTS_COUNT];
+    char text[POLICY_TEXT_SIZE];
+    FILE *out = cli->output->out;
+
+    for (uint32_t i = 0; i < COUNT(events); i++) events[i] = policy_event(i)->name;
+    cli_line(cli, "rule", "%u %s: %s", rule->id,
+             policy_word_text(POLICY_WORD_EFFECT, rule->effect), rule->name);
+    print_set(out, "events", events, COUNT(events), match->events);
+    print_set(out, "subjects", match->subjects, match->subjects_count, &(uint64_t){UINT64_MAX});
+    print_set(out, "environments", policy->environments, policy->environments_count,
+              &match->environments);
+    if (match->tier_max != 0)
+        cli_line(cli, "  tiers", "%s to %s",
+                 policy_word_text(POLICY_WORD_TIER, match->tier_min),
+                 policy_word_text(POLICY_WORD_TIER, match->tier_max));
+    print_words(out, "kinds", POLICY_WORD_KIND, match->kinds);
+    print_words(out, "data_classes", POLICY_WORD_CLASS, match->classes);
+    print_words(out, "actors", POLICY_WORD_ACTOR, match->actors);
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        const size_t size = strlen(policy_text_clause(policy, &rule->clauses[i], text));
+
+        cli_line(cli, "  clause", "%s%s", text,
+                 size + 1 == sizeof text ? "... (truncated)" : "");
+    }
+}
+
+/* Returns false, and prints nothing, if the policy cannot be decoded. */
+static bool print_policy(struct cli *cli, struct bytes encoded)
+{
+    struct tally_hash digest;
+    struct policy policy;
+
+    if (policy_decode(encoded, cli->arena, &policy, NULL) != TALLY_OK) return false;
+    policy_digest(encoded, &digest);
+    for (uint32_t i = 0; i < policy.rules_count; i++)
+        print_rule(cli, &policy, &policy.rules[i]);
+    if (policy.keep_withdrawn_ms != 0)
+        cli_line(cli, "policy", "keep_withdrawn: %s", DURATION_TEXT(policy.keep_withdrawn_ms));
+    cli_line(cli, "policy", "%s, digest %s", policy.name, OUT_HEX(digest.bytes));
+    return true;
+}
+
 /* ---- signing ---- */
 
 static enum tally_err print_json(struct cli *cli, const struct pending *pending, bool added,
@@ -100,6 +173,9 @@ static void print_event(struct cli *cli, const struct event *event, json_t *deta
              out_actor(event->actor));
     json_object_foreach(details, key, value)
     {
+        if (event->type == EVENT_POLICY_PUBLISHED && strcmp(key, "policy") == 0 &&
+            print_policy(cli, event->policy_published.policy))
+            continue;
         char *text = json_dumps(value, JSON_ENCODE_ANY);
 
         (void)fprintf(cli->output->out, "%-10s %s: ", "field", key);
@@ -200,7 +276,9 @@ const struct cli_command command_sign = {
                    "required_signers. Each signer runs this command on that file, on their own "
                    "machine. The command adds the signature and lists the signers that are "
                    "still missing. Signing again with the same key has no effect.\n\n"
-                   "The command first prints the event's fields. "
+                   "The command first prints the event's fields. For a policy, it prints the "
+                   "rules, with long clauses shortened, and the digest, which you can compare "
+                   "with that of 'tally policy compile'. "
                    "If it can reach a node, it also prints the decision that the "
                    "event would get and its effects on what is serving. It does not ask for "
                    "confirmation, so run it with --dry-run first.",
