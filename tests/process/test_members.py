@@ -236,6 +236,8 @@ def main():
             check(cluster.tally("prove", "--index=0", "--out=%s" % early).status == 0, "an early receipt")
             cluster.local("kill", "--node=n3")
             node, url = add_node(cluster)
+            late = cluster.tally("cluster", "transfer", "n4", "--key=" + cluster.key("admin"), "--timeout=4")
+            check(late.status == 10 and "30 s" not in late.text, "a transfer to a learner: %s" % late.text)
             urls = cluster.env["TALLY_CLUSTER"]
             cluster.env["TALLY_CLUSTER"] = cluster.urls[int(follower[1]) - 1]  # any one node is enough
             promoted = change(cluster, "promote", "n4")

@@ -7,7 +7,7 @@
 #include "output/out.h"
 #include "submit/members.h"
 
-enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
+enum { ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
 
 /* A leadership transfer request and its result. */
 struct order {
@@ -56,12 +56,13 @@ static enum tally_err leads_now(struct cli *cli, const struct ledger_member *mem
 
 static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct members *now)
 {
-    const uint64_t until = clock_monotonic_ms() + (uint64_t)TRANSFER_S * 1000;
+    const uint32_t timeout_ms = submit->options.cluster.timeout_ms;
+    const uint64_t until = clock_monotonic_ms() + timeout_ms;
     const struct ledger_member *member = members_find(submit, now);
     struct tally_diag diag = {""};
 
     if (member == NULL) return TALLY_E_NOT_FOUND;
-    while (clock_monotonic_ms() < until) {
+    for (;;) {
         const struct tally_status_result *status = NULL;
         const enum tally_err err = tally_client_status(submit->client, &status, &diag);
 
@@ -69,6 +70,7 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
         const bool leads = status->leader_id == member->id;
         tally_client_result_free(status);
         if (leads) return leads_now(cli, member);
+        if (clock_monotonic_ms() >= until) break;
         struct order order = {
             .signer = &submit->key.signer, .id = member->id, .err = TALLY_E_TIMEOUT};
         cluster_each(&submit->options.cluster, ONE_MS, give_order, &order);
@@ -76,9 +78,9 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
         members_pause();
     }
     return cli_failf(cli, TALLY_E_TIMEOUT,
-                     "%s has not become the leader after %d s; check that it is a voter, is "
+                     "%s has not become the leader after %u s; check that it is a voter, is "
                      "running and has caught up",
-                     member->name, TRANSFER_S);
+                     member->name, timeout_ms / 1000);
 }
 
 /* A transfer records no event, so only the client, key and arena of `submit` are used. */
