@@ -4,6 +4,7 @@
 #include "formats/record/genesis.h"
 #include "governance/authority/in_force.h"
 #include "governance/authority/lapse.h"
+#include "governance/authority/person.h"
 #include "governance/state/member.h"
 #include "governance/state/reading.h"
 #include "ledger/ledger.h"
@@ -198,8 +199,7 @@ static enum tally_err find_role(const struct entries *entries, const uint8_t key
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *held = &principal->roles[i];
 
-        if (bytes_equal(held->name, text_bytes(role)) &&
-            (held->expires_ms == 0 || time_ms < held->expires_ms))
+        if (bytes_equal(held->name, text_bytes(role)) && role_is_live(held, time_ms))
             *ret_may = true;
     }
     return TALLY_OK;
