@@ -182,7 +182,10 @@ class ServiceGenerator(EvidenceGenerator):
         finally:
             self.share = usual
         if version.is_application and self.chance(0.4):  # which leaves its successors to people
-            self.pick((self.block_version, self.fail_test))(version.name)
+            name, step = self.fresh(MODELS[1] + "/version/v"), self.model.records[version.index].step
+            files, inputs = step.artifact, step.names
+            copy = self.chance(0.5) and self.do("register", name, word="adapter", artifact=files, names=inputs)
+            self.pick((self.block_version, self.fail_test))(name if copy else version.name)
 
     def renew_automatically(self) -> None:
         """Promote a version again, after something that may leave the decision to people."""

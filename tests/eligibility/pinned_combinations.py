@@ -202,6 +202,46 @@ def recipe_on_a_base_with_known_weights(script: Script) -> None:
     script.expect(Question("new", "production"), "not_approved")
 
 
+def prompt(script: Script, version: str, folder: str) -> None:
+    script.do("register", version, word="adapter", artifact=prompts(folder, "base"), names=("base/b1",))
+
+
+def recipe_approves_prompts(script: Script, folder: str) -> bool:
+    run, version, artifact = "model/a/run/" + folder, "model/a/version/" + folder, prompts(folder, "base")
+    script.do("run start", run, JOB, names=("base/b1", "dataset/d1"), code=min(script.session.model.code))
+    script.do("run complete", run, JOB, root=artifact.root)
+    script.do("register", version, JOB, word="adapter", artifact=artifact, names=("base/b1",), other=run)
+    script.do("evaluate", version, JOB, word="measured", test=HOLDOUT, metrics=(Metric("auc", "", "0.8"),))
+    return bool(script.generator.do("promote", version, by=JOB, environment="production", other="recipe/r1"))
+
+
+def sibling_is_stopped_through_a_copy(script: Script) -> None:
+    """The order of registration and finding does not matter, nor do further copies and siblings."""
+    script.set_up()
+    delegate(script)
+    train_by_recipe(script, AT_LEAST)
+    prompt(script, B1, "p1")
+    quarantine = script.do("quarantine", B1)
+    assert recipe_approves_prompts(script, "p2")
+    prompt(script, "model/a/version/p1", "p1")
+    assert not recipe_approves_prompts(script, "p3")
+    script.do("release", B1, ("gus", "val"), target=quarantine)
+    script.administer("role grant", "principal/sam", word="reviewer", other="model/b")
+    script.do("quarantine", B1, ("sam",))  # it does not bind model/a
+    assert recipe_approves_prompts(script, "p4")
+    for number in range(4):
+        script.do("model create", f"model/copy{number}")
+        prompt(script, f"model/copy{number}/version/v1", "p1")
+    revocation = script.do("revoke", B1, REVIEWERS)
+    for number in range(256):
+        prompt(script, f"model/a/version/more{number}", f"more{number}")
+    assert not recipe_approves_prompts(script, "p5")
+    script.do("set aside", B1, ("gus", "val"), word="for", other="model/a/version/p1", target=revocation)
+    assert recipe_approves_prompts(script, "p6")
+    script.do("quarantine", "model/a/version/p2")  # newer siblings have displaced it from the list
+    assert not recipe_approves_prompts(script, "p7")
+
+
 def exported(script: Script) -> Trial:
     script.session.driver.flush()
     trial = Trial(script.session, "Agreement", len(script.session.trace) - 1)
@@ -314,6 +354,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), predecessor_of_an_approval_without_results),
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
     (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
+    (6, Policy(services=True, recipe_votes=1), sibling_is_stopped_through_a_copy),
     (6, Policy(), invented_date_of_a_base),
     (6, Policy(), version_that_states_a_hosted_root),
     (6, Policy(), derived_from_a_part_of_the_training_data),

@@ -130,11 +130,11 @@ class Recipes(Adverse, Delegations):
         return next(qualifying, None)
 
     def has_stopped_sibling(self, version: Subject) -> bool:
-        """Does another application of the model, on the same weights, have an open finding of its own?"""
+        """Does another application of the model, on the same weights, have an open finding, or one of a copy?"""
         weights = version.runs_on.own if version.is_application and version.runs_on else frozenset()
         applications = (each for each in self.lineage.subjects.values() if each.is_application and each is not version)
         return any(
-            concern.finding.subject is each
+            concern.finding.subject is each or (concern.binding and concern.finding.weights & each.own)
             for each in applications
             if each.model == version.model and (each.runs_on or each.named[0]).own & weights
             for concern in self.concerns(each)

@@ -54,26 +54,19 @@ enum tally_err hosted_base_put(const struct entries *entries, const struct tally
                      bytes_of(base, strlen(base) + 1));
 }
 
-enum tally_err faulted_get(const struct entries *entries, const char *version,
-                           const struct tally_hash *weights, struct names *ret_applications)
+enum tally_err siblings_get(const struct entries *entries, const char *version,
+                            const struct tally_hash *weights, struct names *ret_applications)
 {
     *ret_applications = (struct names){.count = 0};
     return value_get(entries, model_weights_key("s", version, weights, NEW_KEY),
                      "list of applications", value_decode_names, ret_applications);
 }
 
-enum tally_err faulted_add(const struct entries *entries, const char *version,
-                           const struct tally_hash *weights)
+enum tally_err siblings_put(const struct entries *entries, const char *version,
+                            const struct tally_hash *weights, const struct names *applications)
 {
-    struct names faulted;
-    enum tally_err err = faulted_get(entries, version, weights, &faulted);
-
-    if (err != TALLY_OK || faulted.count == APPLICATIONS_FAULTED_MAX) return err;
-    err = names_add(entries->arena, &faulted, version);
-    return err == TALLY_OK
-               ? value_put(entries, model_weights_key("s", version, weights, NEW_KEY),
-                           value_encode_names, &faulted)
-               : err;
+    return value_put(entries, model_weights_key("s", version, weights, NEW_KEY),
+                     value_encode_names, applications);
 }
 
 /* ---- the approved versions of a hosted model -------------------------------------------- */

@@ -1,5 +1,5 @@
-/* application - Stores the bases behind hosted identifiers, and the applications against which
- * findings were recorded (entry.h). These entries exist from feature level 6 on.
+/* application - Stores the bases behind hosted identifiers, and the applications of a model
+ * on the same weights (entry.h). These entries exist from feature level 6 on.
  *
  *   key                                                  value
  *   'E' "hosted-base/", content key in hex, 0, place     the path of a base
@@ -31,13 +31,15 @@ TALLY_NODISCARD enum tally_err hosted_base_put(const struct entries *entries,
                                                const struct tally_hash *key, struct bytes place,
                                                const char *base);
 
-enum { APPLICATIONS_FAULTED_MAX = 256 }; /* further ones are not listed */
-/* The applications of the version's model, on these weights, that ever had a finding. */
-TALLY_NODISCARD enum tally_err faulted_get(const struct entries *entries, const char *version,
-                                           const struct tally_hash *weights,
-                                           struct names *ret_applications);
-TALLY_NODISCARD enum tally_err faulted_add(const struct entries *entries, const char *version,
-                                           const struct tally_hash *weights);
+enum { SIBLINGS_MAX = 256 };
+/* The applications of the version's model on these weights: those that ever had a finding, and
+ * the newest others. A list with more than SIBLINGS_MAX names has overflowed for good. */
+TALLY_NODISCARD enum tally_err siblings_get(const struct entries *entries, const char *version,
+                                            const struct tally_hash *weights,
+                                            struct names *ret_applications);
+TALLY_NODISCARD enum tally_err siblings_put(const struct entries *entries, const char *version,
+                                            const struct tally_hash *weights,
+                                            const struct names *applications);
 
 /* Lists the approved versions of a hosted model, whatever their files are, in an
  * entry that a status proof can contain.

@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/applications.h"
 
 #include "formats/event/prompts.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
@@ -97,18 +98,44 @@ static enum tally_err find_weights(const struct entries *entries,
     return hashes_add(entries->arena, ret_keys, &id.keys[0]);
 }
 
+/* The findings, open or ended, that can stop what an application owns, under any name. */
+static enum tally_err find_stops(const struct entries *entries, const char *application,
+                                 struct findings *ret_stops)
+{
+    struct registration registration;
+    enum tally_err err = registration_get(entries, application, &registration);
+
+    *ret_stops = (struct findings){.count = 0};
+    for (uint32_t i = 0; err == TALLY_OK && i < registration.own_count; i++) {
+        struct content content;
+
+        err = content_get(entries, &registration.keys.items[i], &content);
+        for (uint32_t k = 0; err == TALLY_OK && k < content.findings.count; k++)
+            if (adverse_table[content.findings.items[k].kind].effect <= ADVERSE_STOPS_LATER)
+                err = findings_add(entries->arena, ret_stops, &content.findings.items[k]);
+    }
+    return err;
+}
+
+/* A finding against a copy must be binding, or any team could stop the recipes of another. */
 static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
                                 const char **ret_text)
 {
     struct concerns concerns = {.count = 0};
-    enum tally_err err = concerns_find(inquiry, sibling, NULL, &concerns);
+    struct findings stops;
+    enum tally_err err = find_stops(inquiry->entries, sibling, &stops);
 
-    for (uint32_t i = 0; i < concerns.count && *ret_text == NULL; i++)
-        if (concerns.items[i].reason != REASON_NONE &&
-            strcmp(concerns.items[i].finding->subject, sibling) == 0)
+    if (err == TALLY_OK && stops.count > 0)
+        err = concerns_find(inquiry, sibling, NULL, &concerns);
+    for (uint32_t i = 0; i < concerns.count && *ret_text == NULL; i++) {
+        const struct finding *finding = concerns.items[i].finding;
+
+        if (findings_at(&stops, finding->index) != NULL &&
+            (concerns.items[i].binding || strcmp(finding->subject, sibling) == 0))
             *ret_text = inquiry_text(
                 inquiry, "%s runs on the same weights, and has an open finding (record %llu)",
-                sibling, (unsigned long long)concerns.items[i].finding->index);
+                sibling, (unsigned long long)finding->index);
+    }
     return err;
 }
 
@@ -123,11 +150,11 @@ enum tally_err applications_faulted(struct inquiry *inquiry, const char *version
     for (uint32_t i = 0; i < weights.count && err == TALLY_OK && *ret_text == NULL; i++) {
         struct names siblings;
 
-        err = faulted_get(inquiry->entries, version, &weights.items[i], &siblings);
-        if (siblings.count == APPLICATIONS_FAULTED_MAX)
+        err = siblings_get(inquiry->entries, version, &weights.items[i], &siblings);
+        if (siblings.count > SIBLINGS_MAX)
             *ret_text = inquiry_text(
                 inquiry, "%d applications of the model on these weights have had findings",
-                APPLICATIONS_FAULTED_MAX);
+                SIBLINGS_MAX);
         for (uint32_t k = 0; k < siblings.count && err == TALLY_OK && *ret_text == NULL; k++)
             if (strcmp(siblings.items[k], version) != 0)
                 err = find_open(inquiry, siblings.items[k], ret_text);
@@ -137,7 +164,28 @@ enum tally_err applications_faulted(struct inquiry *inquiry, const char *version
 
 /* ---- state changes --------------------------------------------------------------------- */
 
-static enum tally_err put_faulted(const struct entries *entries, const char *subject)
+/* In a full list, the application displaces the oldest one that never had a finding. */
+static enum tally_err add_sibling(const struct entries *entries, const char *application,
+                                  const struct tally_hash *weights)
+{
+    struct names all;
+    enum tally_err err = siblings_get(entries, application, weights, &all);
+
+    if (err != TALLY_OK || all.count > SIBLINGS_MAX || names_have(&all, application))
+        return err;
+    for (uint32_t i = 0; err == TALLY_OK && all.count == SIBLINGS_MAX && i < all.count; i++) {
+        struct findings stops;
+
+        err = find_stops(entries, all.items[i], &stops);
+        if (stops.count > 0) continue;
+        all.count--;
+        memmove(&all.items[i], &all.items[i + 1], (all.count - i) * sizeof *all.items);
+    }
+    if (err == TALLY_OK) err = names_add(entries->arena, &all, application);
+    return err == TALLY_OK ? siblings_put(entries, application, weights, &all) : err;
+}
+
+static enum tally_err put_sibling(const struct entries *entries, const char *subject)
 {
     struct registration version;
     struct hashes weights = {.count = 0};
@@ -145,7 +193,7 @@ static enum tally_err put_faulted(const struct entries *entries, const char *sub
 
     if (err == TALLY_OK) err = find_weights(entries, &version, &weights);
     for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++)
-        err = faulted_add(entries, subject, &weights.items[i]);
+        err = add_sibling(entries, subject, &weights.items[i]);
     return err;
 }
 
@@ -186,8 +234,10 @@ enum tally_err applications_change(const struct govern *govern, const struct eve
         return put_base(entries, event, &facts->registration);
     if (event->type == EVENT_STAGE_TRANSITIONED)
         return put_location(entries, event, &facts->usage.provenance.items[0].registration);
-    if (event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
+    /* A finding brings back an application that newer ones have displaced. */
+    if ((event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application) ||
+        event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
         (evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED))
-        return put_faulted(entries, event->subject);
+        return put_sibling(entries, event->subject);
     return TALLY_OK;
 }
