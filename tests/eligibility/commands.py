@@ -17,7 +17,7 @@ OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
     "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible",
 }  # fmt: skip
-TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force", "incident": "occurred"}
+TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force", "incident": "occurred", "observe": "observed"}
 
 
 def short(subject: str) -> str:

@@ -283,7 +283,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return deployment | fault | {"from_root": digest(step.root), "to_root": digest(step.to_root)}
         case "observe":
             mode |= stated(replica=step.replica, stopped=step.word == "stopped")
-            return root | mode | {"method": "OBSERVATION_METHOD_FILES", "observed_ms": state.now}
+            return root | mode | {"method": "OBSERVATION_METHOD_FILES", "observed_ms": step.time or state.now}
         case "monitor":
             kind, outcome = "MONITORING_KIND_" + step.other.upper(), "MONITORING_OUTCOME_" + word
             period = {"from_ms": step.since or START - 1, "to_ms": step.time or state.now}

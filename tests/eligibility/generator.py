@@ -209,7 +209,8 @@ class Generator(ApplicationRegistrations):
 
     def observe(self) -> None:
         root = self.subject("version").root if self.chance(0.9) else "unregistered"
-        self.do("observe", self.endpoint(self.environment()), root=root, word=self.mode())
+        time = self.model.now + self.pick((0, 0, 1, -1, -9 * DAY))
+        self.do("observe", self.endpoint(self.environment()), root=root, word=self.mode(), time=time)
 
     def point_alias(self) -> None:
         version, environment = self.approved()

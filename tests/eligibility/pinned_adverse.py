@@ -231,6 +231,20 @@ def stop_after_an_exemption(script: Script) -> None:
     stop_again(script, "quarantine", "quarantined")
 
 
+def incident_after_a_late_observation(script: Script) -> None:
+    """An observation counts from its stated time, whether or not the endpoint has the artifact when it is recorded."""
+    script.set_up()
+    script.approve(A1)
+    for days in (2, 4):
+        observed = START - days * DAY
+        script.do("observe", "endpoint/web", ("ops",), root=FILES.root, time=observed)
+        for offset in (-1, 0, 1):
+            incident = f"incident/i{observed + offset}"
+            script.do("incident open", incident, ("ops",), other="endpoint/web", time=observed + offset)
+            script.expect(Question(FILES.root, "production"), "", *["incident"] * (offset >= 0))
+            script.do("incident close", incident, ("ops",))
+
+
 BY_TIER = Policy(serves_by_tier=True, drift=(Limit("psi", "", "at_most", "0.2"),))
 PINNED_ADVERSE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), breach_reaches_applications),
@@ -245,6 +259,7 @@ PINNED_ADVERSE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), rejection_by_two_people),
     (6, Policy(), new_grant_restores_no_emergency),
     *((level, Policy(), each) for level in (5, 6) for each in (wider_stop, wider_revocation, stop_after_an_exemption)),
+    (6, Policy(), incident_after_a_late_observation),
     (5, BY_TIER, raised_tier_applies_in_service),
     (6, BY_TIER, raised_tier_applies_in_service),
 ]

@@ -141,7 +141,9 @@ class State:
         states = [(until, roots) for until, place, roots in self.turnovers if place == endpoint and 0 < time <= until]
         present = {each.root for each in self.serving if each.place == endpoint}
         last = next((roots for until, roots in states if until > time), present)
-        return last.union(*(roots for until, roots in states if until == time))
+        late = (each for each in self.all("observe") if each.level > 5 and 0 < each.step.time <= time <= each.time)
+        observed = {each.root for each in late if each.step.subject == endpoint and each.step.word != "stopped"}
+        return last.union(observed, *(roots for until, roots in states if until == time))
 
     def advance(self, time: int) -> None:
         """Let time pass, so that roles expire and a pending policy comes into force."""

@@ -185,6 +185,7 @@ struct event_deployment {
     struct tally_hash to_root;       /* rolled_back: what is live again */
     uint32_t cause;                  /* failed, rolled_back: DeploymentFault */
     uint32_t mode;                   /* activated, observed: ServingMode; 0: it replaces */
+    uint64_t observed_ms;            /* observed: the time that the event states */
     const char *replica;             /* observed; "": the observation names none */
     bool stopped;                    /* observed; with a zero root: everything of the replica */
 };

@@ -263,6 +263,8 @@ static void decode_turnover(struct value_reader *reader, void *ret)
     turnover->time_ms = bytes_get_u64(&reader->bytes);
     value_hashes(reader, &turnover->arrived);
     value_hashes(reader, &turnover->left);
+    turnover->observed_ms = bytes_get_u64(&reader->bytes);
+    value_hashes(reader, &turnover->observed);
 }
 
 static void encode_turnover(struct bytes_writer *writer, const void *from)
@@ -272,12 +274,15 @@ static void encode_turnover(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, turnover->time_ms);
     value_put_hashes(writer, &turnover->arrived);
     value_put_hashes(writer, &turnover->left);
+    bytes_put_u64(writer, turnover->observed_ms);
+    value_put_hashes(writer, &turnover->observed);
 }
 
 enum tally_err turnover_add(const struct entries *entries, const char *path,
                             struct endpoint *endpoint, const struct turnover *turnover)
 {
-    if (turnover->arrived.count + turnover->left.count == 0) return TALLY_OK;
+    if (turnover->arrived.count + turnover->left.count + turnover->observed.count == 0)
+        return TALLY_OK;
     const uint64_t number = endpoint->turnovers++;
 
     return value_put(entries, TURNOVER_KEY(path, number), encode_turnover, turnover);
@@ -287,6 +292,7 @@ enum tally_err turnover_roots_at(const struct entries *entries, const char *path
                                  uint64_t time_ms, struct hashes *ret_roots)
 {
     struct endpoint endpoint;
+    struct hashes observed = {.count = 0};
     enum tally_err err = endpoint_get(entries, path, &endpoint);
     const uint64_t count = time_ms == 0 ? 0 : endpoint.turnovers;
 
@@ -303,6 +309,8 @@ enum tally_err turnover_roots_at(const struct entries *entries, const char *path
             if (hashes_have(&turnover.arrived, &ret_roots->items[k - 1]))
                 ret_roots->items[k - 1] = ret_roots->items[--ret_roots->count];
         err = hashes_add_all(entries->arena, ret_roots, turnover.left);
+        if (err == TALLY_OK && turnover.observed_ms <= time_ms)
+            err = hashes_add_all(entries->arena, &observed, turnover.observed);
     }
-    return err;
+    return err == TALLY_OK ? hashes_add_all(entries->arena, ret_roots, observed) : err;
 }

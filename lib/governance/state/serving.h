@@ -125,6 +125,9 @@ TALLY_NODISCARD enum tally_err endpoint_index_update(const struct entries *entri
 struct turnover {
     uint64_t time_ms;
     struct hashes arrived, left;
+    /* An observation also counts from its stated time until time_ms. */
+    uint64_t observed_ms;
+    struct hashes observed;
 };
 /* Store it as the newest of the endpoint, unless it is empty. The caller stores `endpoint`. */
 TALLY_NODISCARD enum tally_err turnover_add(const struct entries *entries, const char *path,

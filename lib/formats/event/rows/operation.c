@@ -98,7 +98,8 @@ static const struct event_field deployment_observed[] = {
                   "the version that the endpoint reports", MAYBE),
     FIELD_ENUM("method", "the method of observation; required unless it is a stop", MAYBE,
                SHOWN),
-    FIELD_TIME("observed_ms", "1790000000000", "the time of the observation"),
+    FIELD_TIME("observed_ms", "1790000000000", "the time of the observation",
+               INTO(deployment.observed_ms)),
     SERVING_MODE,
     FIELD_SEGMENT("replica", NULL,
                   "the server process that serves it; the observations of other replicas are "

@@ -381,6 +381,21 @@ static enum tally_err index_hosted(const struct entries *entries, const struct e
     return hosted_index_add(entries, registration.hosted, text_bytes(event->subject), version);
 }
 
+/* Add an observation to the turnover, unless the endpoint has had its artifact since the stated
+ * time. Periodic observations thus do not use up the turnovers that an incident can undo. */
+static enum tally_err note_observed(struct arena *arena, const struct event_deployment *payload,
+                                    struct difference *difference)
+{
+    const struct endpoint *before = difference->before;
+
+    for (uint32_t i = 0; i < before->count; i++)
+        if (hash_equal(&before->items[i].manifest_root, &payload->manifest_root) &&
+            before->items[i].time_ms <= payload->observed_ms)
+            return TALLY_OK;
+    difference->turnover.observed_ms = payload->observed_ms;
+    return hashes_add(arena, &difference->turnover.observed, &payload->manifest_root);
+}
+
 /* From feature level 5 on, further entries follow the endpoint. */
 static enum tally_err change_indexed(const struct change *change, const struct event *event,
                                      const struct facts *facts)
@@ -400,7 +415,10 @@ static enum tally_err change_indexed(const struct change *change, const struct e
 
     if (err == TALLY_OK) err = follow(entries, &difference);
     if (err != TALLY_OK || facts->governance.level < LEVEL_APPLICATIONS) return err;
-    err = turnover_add(entries, event->subject, change->endpoint, &difference.turnover);
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED && !event->deployment.stopped)
+        err = note_observed(entries->arena, &event->deployment, &difference);
+    if (err == TALLY_OK)
+        err = turnover_add(entries, event->subject, change->endpoint, &difference.turnover);
     return err == TALLY_OK ? index_hosted(entries, event, facts->version) : err;
 }
 
