@@ -101,6 +101,34 @@ START_TEST(an_older_approval_keeps_its_warnings)
 }
 END_TEST
 
+#define SEATS(count) "{approvals: {role: [approver], count: " count "}}"
+#define RECENT       SEATS("1, max_age: 1d")
+
+static const struct {
+    const char *before, *after, *answer;
+} seats[] = {
+    {ONE_VOTE, REQUIRE(SEATS("1") ", " SEATS("1")), STRICTER},
+    {REQUIRE(SEATS("2")), REQUIRE(SEATS("1") ", " SEATS("1")), "yes"},
+    {REQUIRE(SEATS("2, max_age: 1d")), REQUIRE(SEATS("2") ", " RECENT), STRICTER},
+    {REQUIRE(RECENT ", " SEATS("1")), REQUIRE(SEATS("1") ", " RECENT), "yes"},
+    {REQUIRE(RECENT ", " SEATS("1")), REQUIRE(RECENT ", " RECENT), STRICTER},
+};
+
+START_TEST(the_seats_of_an_older_approval_add_up)
+{
+    begin(LEVEL_EVIDENCE, seats[_i].before);
+    team_do("admin+everyone", "role grant --principal=oda --role=approver");
+    team_do("ann", "request --environment=production --version=m/1");
+    team_do("val", "approve --version=m/1");
+    if (_i > 0) team_do("oda", "approve --version=m/1");
+    team_do("ann", PROMOTE);
+    publish(seats[_i].after);
+    team_answer("a", "yes");
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
+    team_answer("a", seats[_i].answer);
+}
+END_TEST
+
 START_TEST(a_forbidden_licence_gives_a_warning)
 {
     begin((uint32_t)_i, ONLY_MIT);
@@ -525,6 +553,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, NULL, team_close);
     tcase_add_loop_test(all, the_policy_in_force_decides_again, 0, COUNT(policies));
+    tcase_add_loop_test(all, the_seats_of_an_older_approval_add_up, 0, COUNT(seats));
     tcase_add_loop_test(all, an_older_approval_keeps_its_warnings, 0, COUNT(policies));
     tcase_add_loop_test(all, a_forbidden_licence_gives_a_warning, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);

@@ -42,8 +42,29 @@ static bool is_as_strict(const struct requirement *met, const struct requirement
            (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));
 }
 
-/* The first requirement of `wanted` that none of `met` is at least as strict as; or NULL. */
-static const struct requirement *requirements_unmet(const struct requirements *wanted,
+/* Count the seats of the clauses that are at least as strict as this approvals clause. */
+static uint32_t count_seats(const struct requirements *all, const struct requirement *clause)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < all->count; i++)
+        if (is_as_strict(&all->items[i], clause)) seats += all->items[i].count;
+    return seats;
+}
+
+/* A person fills only one seat, so the seats of like clauses add up. Each size is compared,
+ * because the seats of smaller clauses need not have gone to different units or sites. */
+static bool lacks_seats(const struct requirements *wanted, const struct requirements *met,
+                        struct requirement clause)
+{
+    for (; clause.type == POLICY_CLAUSE_APPROVALS && clause.count > 0; clause.count--)
+        if (count_seats(wanted, &clause) > count_seats(met, &clause)) return true;
+    return false;
+}
+
+/* The first requirement of `wanted` that demands more than `met`; or NULL. */
+static const struct requirement *requirements_unmet(const struct inquiry *inquiry,
+                                                    const struct requirements *wanted,
                                                     const struct requirements *met)
 {
     for (uint32_t i = 0; i < wanted->count; i++) {
@@ -51,7 +72,9 @@ static const struct requirement *requirements_unmet(const struct requirements *w
 
         for (uint32_t k = 0; k < met->count && !found; k++)
             found = is_as_strict(&met->items[k], &wanted->items[i]);
-        if (!found) return &wanted->items[i];
+        if (!found ||
+            (inquiry_at_level_6(inquiry) && lacks_seats(wanted, met, wanted->items[i])))
+            return &wanted->items[i];
     }
     return NULL;
 }
@@ -240,7 +263,7 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     if (err == TALLY_OK)
         err = read_requirements(inquiry, verdict, version, environment_kind, requirements);
     if (err != TALLY_OK) return err;
-    unmet = requirements_unmet(requirements, &verdict->terms.requirements);
+    unmet = requirements_unmet(inquiry, requirements, &verdict->terms.requirements);
     if (unmet != NULL)
         WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", note.index,
                         "the policy in force (version %" PRIu64
