@@ -103,6 +103,25 @@ enum tally_err compromise_principal_get(const struct entries *entries,
     return err;
 }
 
+enum tally_err compromise_role_kept(const struct entries *entries,
+                                    const struct compromises *compromises,
+                                    struct bytes principal, const struct held_role *role,
+                                    uint64_t index, bool *ret_kept)
+{
+    uint64_t since = 0, grant = role->granted_index;
+    enum tally_err err =
+        grant > index ? role_since_get(entries, principal, role, &since) : TALLY_OK;
+    bool interrupted = since > index;
+
+    while (err == TALLY_OK && compromises->from != 0 && !interrupted && grant > index) {
+        err = role_renewed_get(entries, grant, &grant);
+        if (err == TALLY_OK)
+            err = compromise_check_record(entries, compromises, grant, &interrupted);
+    }
+    *ret_kept = !interrupted;
+    return err;
+}
+
 enum tally_err compromise_check_retracted(const struct entries *entries,
                                           const struct compromises *compromises,
                                           const struct tally_hash *event, bool *ret_retracted)

@@ -64,17 +64,17 @@ static bool permits(const struct lapse_question *question, enum event_type type,
 static enum tally_err is_permitted(const struct lapse_question *question, enum event_type type,
                                    struct principal *giver, uint64_t index, bool *ret_permitted)
 {
+    const struct compromises compromises = compromises_of(question->governance);
     enum tally_err err = TALLY_OK;
     uint32_t kept = 0;
 
     *ret_permitted = permits(question, type, giver);
     for (uint32_t i = 0; i < giver->roles_count && err == TALLY_OK; i++) {
-        uint64_t since = 0;
+        bool is_kept;
 
-        if (giver->roles[i].granted_index > index)
-            err = role_since_get(question->entries, text_bytes(question->giver),
-                                 &giver->roles[i], &since);
-        if (since <= index) giver->roles[kept++] = giver->roles[i];
+        err = compromise_role_kept(question->entries, &compromises, text_bytes(question->giver),
+                                   &giver->roles[i], index, &is_kept);
+        if (is_kept) giver->roles[kept++] = giver->roles[i];
     }
     if (kept == giver->roles_count) return err;
     giver->roles_count = kept;

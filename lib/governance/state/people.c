@@ -154,6 +154,19 @@ enum tally_err role_since_put(const struct entries *entries, struct bytes princi
     return entry_put_number(entries, key_of_role(principal, role, NEW_KEY), index);
 }
 
+enum tally_err role_renewed_get(const struct entries *entries, uint64_t grant,
+                                uint64_t *ret_renewed)
+{
+    *ret_renewed = 0;
+    return entry_read(entries, KEY_OF_NUMBER('Z', "", grant, 8), "renewal of a role grant",
+                      entry_decode_number, ret_renewed, NULL);
+}
+
+enum tally_err role_renewed_put(const struct entries *entries, uint64_t grant, uint64_t renewed)
+{
+    return entry_put_number(entries, KEY_OF_NUMBER('Z', "", grant, 8), renewed);
+}
+
 /* ---- keys ------------------------------------------------------------------------------ */
 
 /* An entry begins with its Ed25519 key. That of a typed key begins with zeros instead, has this

@@ -6,7 +6,8 @@
  *   'k' key id     struct ledger_key
  *   'p' id         struct principal; `id` is a principal without "principal/"
  *   'z' role name  struct roster
- *   'Z' hash       u64: the record since which a principal has a role: role_since_get() */
+ *   'Z' hash       u64: the record since which a principal has a role: role_since_get()
+ *   'Z' record u64 u64: the grant that this record renewed; from feature level 6 on */
 #ifndef STATE_PEOPLE_H
 #define STATE_PEOPLE_H
 
@@ -54,6 +55,11 @@ TALLY_NODISCARD enum tally_err role_since_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err role_since_put(const struct entries *entries,
                                               struct bytes principal,
                                               const struct held_role *role, uint64_t index);
+/* Read the record of the live grant that the record `grant` replaced; 0 if none is stored. */
+TALLY_NODISCARD enum tally_err role_renewed_get(const struct entries *entries, uint64_t grant,
+                                                uint64_t *ret_renewed);
+TALLY_NODISCARD enum tally_err role_renewed_put(const struct entries *entries, uint64_t grant,
+                                                uint64_t renewed);
 
 /* An enrolled key. */
 struct ledger_key {

@@ -465,6 +465,35 @@ START_TEST(an_override_depends_on_the_grant_of_a_revoking_role)
 }
 END_TEST
 
+/* One of four grants is compromised, and val votes after the second. The compromise is declared
+ * before the last grant, before the promotion, or after it. */
+START_TEST(a_renewal_hides_no_compromised_grant)
+{
+    const int bad = _i % 3, declared = _i / 3 % 3;
+    const bool lost = bad > 0 && _i < 9;
+
+    begin(_i < 9 ? LEVEL_APPLICATIONS : LEVEL_EVIDENCE, ONE_VOTE);
+    team_do("ann", "request --environment=production --version=m/1");
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    for (int i = 0; i < 4; i++) {
+        if (i == 2) team_do("val", "approve --version=m/1");
+        if (i == 3) team_wait(3 * TEAM_DAY_MS);
+        if (i == 3 && declared == 0) team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+        team_do(i == bad ? "admin+rob" : "admin+everyone",
+                "role grant --principal=val --role=approver --expires=%dd", i < 2 ? 4 : 30);
+    }
+    if (declared == 1) team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    if (lost && declared < 2) {
+        team_denied("ann", "gate", PROMOTE);
+        team_do("val", "approve --version=m/1");
+    }
+    team_do("ann", PROMOTE);
+    if (declared == 2) team_do("admin+everyone", COMPROMISE("rob", "rob"), since);
+    team_answer("a", lost && declared == 2 ? "key_compromised" : "yes");
+}
+END_TEST
+
 #define VOTE_OF(roles) "{approvals: {role: [" roles "], count: 1}}"
 
 /* val and oda vote as approvers. Then a key that proves compromised signs a grant for val. */
@@ -583,6 +612,7 @@ int main(void)
     tcase_add_loop_test(all, an_approval_depends_on_a_later_grant_only_if_it_needs_it, 0,
                         2 * COUNT(later_grants));
     tcase_add_loop_test(all, an_override_depends_on_the_grant_of_a_revoking_role, 5, 7);
+    tcase_add_loop_test(all, a_renewal_hides_no_compromised_grant, 0, 18);
     tcase_add_loop_test(all, another_scope_revives_no_vote, 5, 7);
     tcase_add_loop_test(all, an_approval_depends_on_the_renewal_of_a_role, 0, 3);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,

@@ -385,7 +385,7 @@ START_TEST(later_events_reach_an_automatic_approval)
 END_TEST
 
 /* The key of dan signs one of bo's grants. In case 2 it is for another model, and in case 3 bo
- * does not need it. */
+ * does not need it. In case 4 others renew it after bo has approved the recipe. */
 START_TEST(an_approval_depends_on_the_grant_for_its_model)
 {
     open_level(_i == 0 ? LEVEL_EVIDENCE : LEVEL_APPLICATIONS);
@@ -398,10 +398,11 @@ START_TEST(an_approval_depends_on_the_grant_for_its_model)
         team_do((model == 2) == (_i == 2) ? "admin+dan" : ADMINS,
                 "role grant --principal=bo --role=approver --scope=model/c-%d", model);
     team_do("bo", "recipe approve --recipe=r");
+    if (_i == 4) team_do(ADMINS, "role grant --principal=bo --role=approver --scope=model/c-1");
     approve_automatically();
     team_do(ADMINS, "key revoke --principal=dan --public-key=dan.pub --compromised-since=%llu",
             since);
-    team_answer("a", _i == 1 ? "key_compromised" : "yes");
+    team_answer("a", _i == 1 || _i == 4 ? "key_compromised" : "yes");
     team_close();
 }
 END_TEST
@@ -600,7 +601,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
                         sizeof exports / sizeof exports[0]);
     tcase_add_loop_test(newest, ending_the_predecessor_does_not_hide_a_regression, 0, 6);
-    tcase_add_loop_test(newest, an_approval_depends_on_the_grant_for_its_model, 0, 4);
+    tcase_add_loop_test(newest, an_approval_depends_on_the_grant_for_its_model, 0, 5);
     suite_add_tcase(suite, newest);
     return suite;
 }

@@ -400,8 +400,8 @@ static enum tally_err change_key(struct govern *govern, const struct event *even
     return mark_compromised(govern, facts->key.line, since, governance);
 }
 
-/* A role that is renewed before it expires keeps its original start. From feature level 6 on, a
- * grant that depends on a compromised key has interrupted it. */
+/* A role that is renewed before it expires keeps its original start. From feature level 6 on,
+ * the replaced grant stays known, because it can turn out to depend on a compromised key. */
 static enum tally_err keep_beginning(struct govern *govern, const struct event *event,
                                      const struct facts *facts)
 {
@@ -409,14 +409,12 @@ static enum tally_err keep_beginning(struct govern *govern, const struct event *
                                              event->role.role, event->role.scope);
     const struct held_role role = {.name = text_bytes(event->role.role),
                                    .scope = text_bytes(event->role.scope)};
-    bool interrupted = held == NULL || !role_is_live(held, govern->time_ms);
-    enum tally_err err = TALLY_OK;
 
-    if (!interrupted && facts->governance.level >= LEVEL_APPLICATIONS)
-        err = compromise_check_record(&govern->entries, &facts->compromises,
-                                      held->granted_index, &interrupted);
-    if (err != TALLY_OK || !interrupted) return err;
-    return role_since_put(&govern->entries, text_bytes(event->subject), &role, govern->index);
+    if (held == NULL || !role_is_live(held, govern->time_ms))
+        return role_since_put(&govern->entries, text_bytes(event->subject), &role,
+                              govern->index);
+    if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
+    return role_renewed_put(&govern->entries, govern->index, held->granted_index);
 }
 
 enum tally_err people_change(struct govern *govern, const struct event *event,

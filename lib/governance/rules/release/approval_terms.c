@@ -258,40 +258,72 @@ static bool is_denied(const struct govern *govern, const struct policy_view *unc
     return !decision.allowed;
 }
 
-/* Depend on the voter's grants, except those that can be removed from `person` in the view. The
- * roles that began after the vote are tried first, because they do not keep it from lapsing. */
+/* Take the role from the voter, and from its `person` in the view, if the promotion is still
+ * allowed without it. Returns whether it was taken. */
+static bool drop_if_needless(const struct govern *govern, const struct policy_view *view,
+                             const struct principal *voter, struct held_role *role,
+                             struct policy_person *person)
+{
+    const struct policy *policy = &govern->policy.policy;
+    const uint64_t expires_ms = role->expires_ms;
+    char why[POLICY_TEXT_SIZE];
+
+    role->expires_ms = view->now_ms;
+    person->roles = roles_over(policy, voter, view->subject, view->now_ms);
+    if (!is_denied(govern, view) &&
+        (!view->by_recipe || policy_recipe_counted(policy, view, why) != 0))
+        return true;
+    role->expires_ms = expires_ms;
+    person->roles |= role_bit(policy, role);
+    return false;
+}
+
+/* Depend on a grant and on those that it renewed, back to the one in force at record `index`. */
+static enum tally_err add_grants_since(const struct entries *entries, uint64_t grant,
+                                       uint64_t index, struct facts *facts)
+{
+    enum tally_err err = authorisation_add_record(entries, facts, grant);
+
+    while (err == TALLY_OK && grant > index) {
+        err = role_renewed_get(entries, grant, &grant);
+        if (err == TALLY_OK) err = authorisation_add_record(entries, facts, grant);
+    }
+    return err;
+}
+
+/* Depend on the grants of the roles that the voter needs. The roles that began after the vote
+ * are tried first, because they do not keep it from lapsing. */
 static enum tally_err gather_grants(const struct govern *govern, const struct policy_view *view,
                                     const struct approval *vote, struct policy_person *person,
                                     struct facts *facts)
 {
+    const struct entries *entries = &govern->entries;
     const struct policy *policy = &govern->policy.policy;
     const uint64_t asked = policy_gate_roles(policy, view->event);
     struct principal *voter = &facts->view.person;
-    char why[POLICY_TEXT_SIZE];
+    bool kept[PRINCIPAL_ROLES_MAX] = {false};
     enum tally_err err =
-        compromise_principal_get(&govern->entries, &facts->compromises, person->id, voter);
+        compromise_principal_get(entries, &facts->compromises, person->id, voter);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < 2 * voter->roles_count; i++) {
-        struct held_role *role = &voter->roles[i % voter->roles_count];
-        const struct held_role held = *role;
-        uint64_t since = 0;
+    for (uint32_t i = 0; err == TALLY_OK && i < voter->roles_count; i++) {
+        struct held_role *role = &voter->roles[i];
 
         if ((role_bit(policy, role) & asked) == 0 || !role_is_live(role, view->now_ms) ||
             !role_covers(role->scope, view->subject))
             continue;
-        err = role_since_get(&govern->entries, vote->by, role, &since);
-        if (err != TALLY_OK || (since > vote->index) != (i < voter->roles_count)) continue;
+        err = compromise_role_kept(entries, &facts->compromises, vote->by, role, vote->index,
+                                   &kept[i]);
+        if (err == TALLY_OK && !kept[i] && !drop_if_needless(govern, view, voter, role, person))
+            err = authorisation_add_record(entries, facts, role->granted_index);
+    }
+    for (uint32_t i = 0; err == TALLY_OK && i < voter->roles_count; i++) {
+        struct held_role *role = &voter->roles[i];
         /* The vote itself depends on the older grants that cover its subject. */
-        if (role->granted_index > vote->index || (view->by_recipe && role->scope.size > 0)) {
-            role->expires_ms = view->now_ms;
-            person->roles = roles_over(policy, voter, view->subject, view->now_ms);
-            if (!is_denied(govern, view) &&
-                (!view->by_recipe || policy_recipe_counted(policy, view, why) != 0))
-                continue;
-            *role = held;
-            person->roles |= role_bit(policy, role);
-        }
-        err = authorisation_add_record(&govern->entries, facts, role->granted_index);
+        const bool in_vote =
+            role->granted_index <= vote->index && (!view->by_recipe || role->scope.size == 0);
+
+        if (kept[i] && (in_vote || !drop_if_needless(govern, view, voter, role, person)))
+            err = add_grants_since(entries, role->granted_index, vote->index, facts);
     }
     return err;
 }

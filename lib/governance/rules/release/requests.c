@@ -154,15 +154,16 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
 
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &principal->roles[i];
-        uint64_t since = 0;
+        bool kept;
 
         if (!role_covers(role->scope, maker->event->subject)) continue;
         /* Below feature level 6, an expired grant counts if any grant of its role is live. */
         if (maker->facts->governance.level >= LEVEL_APPLICATIONS &&
             !role_is_live(role, maker->to->view.now_ms))
             continue;
-        err = role_since_get(maker->entries, approval->by, role, &since);
-        if (since <= approval->index) roles |= role_bit(maker->policy, role);
+        err = compromise_role_kept(maker->entries, &maker->facts->compromises, approval->by,
+                                   role, approval->index, &kept);
+        if (kept) roles |= role_bit(maker->policy, role);
     }
     roles &= person->roles; /* drop the roles that have expired */
     *ret_roles = principal->reinstated_index <= approval->index ? roles : 0;
