@@ -278,7 +278,7 @@ static bool drop_if_needless(const struct govern *govern, const struct policy_vi
     return false;
 }
 
-/* Depend on a grant and on those that it renewed, back to the one in force at record `index`. */
+/* Depend on a grant and those that it renewed, back to the one in force at record `index`. */
 static enum tally_err add_grants_since(const struct entries *entries, uint64_t grant,
                                        uint64_t index, struct facts *facts)
 {
