@@ -43,6 +43,15 @@ static uint64_t quiet_moment(void)
     return ledger_cluster.run.chain.time_ms - TEAM_DAY_MS;
 }
 
+/* The ledger's clock is days ahead of the command's. */
+static void observe_now(const char *folder)
+{
+    char time[OUT_TIME_SIZE];
+
+    team_do("ops", "observe --endpoint=e --method=files --replica=r1 --root=%s --observed=%s",
+            folder, out_time_ms(ledger_cluster.run.chain.time_ms, time));
+}
+
 static void open_incident(const char *name, uint64_t occurred_ms)
 {
     char time[OUT_TIME_SIZE];
@@ -83,10 +92,10 @@ START_TEST(an_incident_concerns_what_served_then)
     const uint64_t second = quiet_moment();
 
     team_do("ops", "deploy rollback --endpoint=e --cause=capacity");
-    team_do("ops", "observe --endpoint=e --method=files --replica=r1 --root=b");
+    observe_now("b");
     const uint64_t replica = quiet_moment();
 
-    team_do("ops", "observe --endpoint=e --method=files --replica=r1 --root=a");
+    observe_now("a");
     expect_marks(first, "yes incident", "yes");
     expect_marks(rollout, "yes incident", "yes incident");
     expect_marks(second, "yes", "yes incident");
