@@ -22,7 +22,7 @@ struct review_query {
     /* Omit `facts` and `active`, which take several queries each, if more than one request is
      * listed and no version is given. */
     bool brief;
-    /* Add documents and names (review_documents.h). Do not set it for a reader who may not read
+    /* Add documents and names (review.c). Do not set it for a reader who may not read
      * the document store. */
     bool with_documents;
     const struct documents *store; /* replaces the next two members; or NULL */
