@@ -6,9 +6,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 
 /* ---- the warning ----------------------------------------------------------------------- */
 
@@ -73,25 +73,19 @@ enum tally_err recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)
 
 enum tally_err recoveries_learn(json_t *list, const struct event *event)
 {
-    int failed = 0;
-
     if (event->type == EVENT_LEDGER_RECOVERED) {
         if (recoveries_add(list, event->recovered.size, event->recovered.time_ms) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
-        failed = json_object_update_new(json_array_get(list, json_array_size(list) - 1),
-                                        json_pack("{s:s, s:b}", "event_hash",
-                                                  OUT_HEX(event->hash.bytes), "acknowledged",
-                                                  false));
+        (void)json_object_update_new(json_array_get(list, json_array_size(list) - 1),
+                                     json_pack("{s:s, s:b}", "event_hash",
+                                               OUT_HEX(event->hash.bytes), "acknowledged",
+                                               false));
     }
-    for (size_t i = 0; event->type == EVENT_RECOVERY_ACKNOWLEDGED && i < json_array_size(list);
-         i++) {
-        json_t *recovery = json_array_get(list, i);
-
-        if (out_is(recovery, "event_hash",
-                   OUT_HEX(event->recovery_acknowledged.recovery.bytes)))
-            failed |= json_object_set_new(recovery, "acknowledged", json_true());
-    }
-    return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED)
+        out_put(
+            out_find(list, "event_hash", OUT_HEX(event->recovery_acknowledged.recovery.bytes)),
+            "acknowledged", json_true());
+    return TALLY_OK;
 }
 
 static enum tally_err learn_event(void *list, const struct history_event *event)

@@ -10,7 +10,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
@@ -233,13 +232,9 @@ static bool copy_entry(void *context, struct bytes key, struct bytes value)
     const struct impact_entry entry = {arena_copy(impact->copies, key),
                                        arena_copy(impact->copies, value)};
 
-    impact->copied =
-        entry.key.data == NULL || entry.value.data == NULL
-            ? NULL
-            : arena_grow(impact->copies, impact->copied, impact->copied_count, sizeof entry);
-    if (impact->copied != NULL) impact->copied[impact->copied_count] = entry;
-    impact->copied_count++;
-    if (impact->copied != NULL && arena_used(impact->copies) <= budget_get().write_buffers)
+    if (entry.key.data != NULL && entry.value.data != NULL &&
+        ARENA_APPEND(impact->copies, impact->copied, impact->copied_count, entry) == TALLY_OK &&
+        arena_used(impact->copies) <= budget_get().write_buffers)
         return true;
     arena_close(impact->copies);
     impact->copies = NULL;
@@ -314,31 +309,25 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
-    impact->users[impact->count++] = user;
     impact->serving_count += user.serving;
-    return TALLY_OK;
+    return ARENA_APPEND(impact->arena, impact->users, impact->count, user);
 }
 
-struct candidates {
-    struct impact *impact;
-    size_t count, capacity; /* of impact->users, which holds them until they are examined */
-    bool no_memory;
-};
-
-static bool add_candidate(void *context, struct bytes key, struct bytes value)
+static enum tally_err find_users(struct impact *impact)
 {
-    struct candidates *list = context;
-    struct impact *impact = list->impact;
-    const char *subject =
-        (const char *)arena_copy(impact->arena, bytes_of(key.data + 1, key.size - 1)).data;
+    const struct impact_query *query = &impact->query;
+    struct state_keys keys;
+    enum tally_err err = state_keys_read(query->replay, 'O', text_bytes("model/"),
+                                         impact->arena, &keys, query->diag);
 
-    (void)value;
-    list->no_memory =
-        subject == NULL || !ARRAY_RESERVE(impact->users, list->capacity, list->count + 1);
-    if (!list->no_memory && event_subject_kind(subject, NULL) == SUBJECT_VERSION &&
-        strcmp(subject, impact->query.subject) != 0)
-        impact->users[list->count++].version = subject;
-    return !list->no_memory;
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        const char *subject = (const char *)keys.items[i].data;
+
+        if (event_subject_kind(subject, NULL) == SUBJECT_VERSION &&
+            strcmp(subject, query->subject) != 0)
+            err = add_if_user(impact, subject);
+    }
+    return err;
 }
 
 static int compare_users(const void *a, const void *b)
@@ -374,14 +363,7 @@ enum tally_err impact_open(const struct impact_query *query, struct impact *ret_
     impact->reach.ran_code = has_run_code;
     impact->reach.context = query->ran_code;
     if (err == TALLY_OK) err = read_places(impact);
-    struct candidates list = {.impact = impact};
-
-    if (err == TALLY_OK)
-        err = replay_scan(query->replay, text_bytes("Omodel/"), add_candidate, &list,
-                          query->diag);
-    if (list.no_memory) err = TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < list.count && err == TALLY_OK; i++)
-        err = add_if_user(impact, impact->users[i].version);
+    if (err == TALLY_OK) err = find_users(impact);
     if (err == TALLY_OK && impact->count > 1)
         qsort(impact->users, impact->count, sizeof *impact->users, compare_users);
     return err;
@@ -393,7 +375,6 @@ void impact_close(struct impact *impact)
     arena_close(impact->entries.arena);
     arena_close(impact->copies);
     arena_close(impact->arena);
-    free(impact->users);
     *impact = (struct impact){.count = 0};
 }
 

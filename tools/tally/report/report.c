@@ -57,17 +57,13 @@ static void report_documents_list(const struct report_documents *documents,
 
     if (!documents->exists || !report_allowed(item)) return;
     arena_reset(documents->scratch, 0);
-    if (event_documents(&item->event, documents->scratch, &named) != TALLY_OK ||
-        named.count == 0)
-        return;
-    json_t *list = json_array();
+    if (event_documents(&item->event, documents->scratch, &named) != TALLY_OK) return;
     for (uint32_t i = 0; i < named.count; i++)
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:o, s:b, s:o}", "role", named.items[i].role, "hash",
-                            out_json_hex(named.items[i].id.hash.bytes, TALLY_HASH_BYTES),
-                            "salted", named.items[i].id.salted, "event",
-                            out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES)));
-    (void)json_object_set_new(row, "documents", list);
+        out_append(row, "documents",
+                   json_pack("{s:s, s:o, s:b, s:o}", "role", named.items[i].role, "hash",
+                             out_json_hex(named.items[i].id.hash.bytes, TALLY_HASH_BYTES),
+                             "salted", named.items[i].id.salted, "event",
+                             out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES)));
 }
 
 void report_documents_complete(struct report_documents *documents, struct json_t *row)
@@ -272,11 +268,8 @@ json_t *report_details(const struct replay_item *item)
     if (item->event.type == EVENT_LEDGER_GENESIS)
         out_put_authorities(all, "reader_authorities", item->event.genesis.reader_authorities);
     out_put_readers(all, &item->event);
-    for (size_t i = 0; i < COUNT(names); i++) {
-        json_t *value = json_object_get(event, names[i]);
-
-        if (value != NULL) (void)json_object_set(all, names[i], value);
-    }
+    for (size_t i = 0; i < COUNT(names); i++)
+        (void)json_object_set(all, names[i], json_object_get(event, names[i]));
     json_decref(event);
     return all;
 }

@@ -10,6 +10,7 @@
 
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/build/register/model_card.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
@@ -143,10 +144,8 @@ static char *documents_cell(const json_t *row)
         const bool has_text =
             json_object_get(view, "text") != NULL && strcmp(role, MODEL_CARD_KIND) != 0;
 
-        if (json_object_get(by_role, role) == NULL)
-            (void)json_object_set_new(by_role, role, json_array());
-        (void)json_array_append(json_object_get(by_role, role),
-                                json_object_get(view, has_text ? "text" : "state"));
+        out_append(by_role, role,
+                   json_incref(json_object_get(view, has_text ? "text" : "state")));
     }
     char *text = cell_text(by_role, false);
     json_decref(by_role);
@@ -278,11 +277,6 @@ static const char *proof_of(const struct report *report, const struct audit_resu
     return to;
 }
 
-static json_t *json_scope(const struct report_scope *scope)
-{
-    return scope->subject[0] == '\0' ? json_null() : json_string(scope->subject);
-}
-
 static json_t *json_cosigners(const struct source *source)
 {
     json_t *list = json_array();
@@ -302,7 +296,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
 
     json_t *covers = json_pack(
-        "{s:i, s:o, s:s%, s:o, s:b, s:o, s:o, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, "
+        "{s:i, s:o, s:s%, s:o, s:b, s:o, s:o, s:s?, s:o, s:o, s:o, s:o, s:s?, s:s?, "
         "s:b, s:s?, s:s?}",
         "from_size", 0, "to_size", out_json_number(result->size), "origin",
         (const char *)checkpoint->origin.data, checkpoint->origin.size, "root",
@@ -312,9 +306,9 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         report->has_from ? out_json_time(report->from_ms) : json_null(), "to",
         report->has_to ? out_json_time(report->to_ms) : json_null(), "moment",
         report->of_moment ? out_json_time(report_moment(report)) : json_null(), "model",
-        json_scope(&report->scopes[REPORT_MODEL]), "environment",
-        json_scope(&report->scopes[REPORT_ENVIRONMENT]), "complete", why == NULL, "reason", why,
-        "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
+        text_or_null(report->scopes[REPORT_MODEL].subject), "environment",
+        text_or_null(report->scopes[REPORT_ENVIRONMENT].subject), "complete", why == NULL,
+        "reason", why, "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
 
     (void)json_object_set_new(covers, "current", json_boolean(source_is_current(source)));
     (void)json_object_set(covers, "recoveries", report->recoveries);
@@ -396,15 +390,18 @@ static void print_covers(const struct report *report, const struct source *sourc
 
 /* ---- the whole report ---- */
 
-struct printer {
-    struct report *report;
-    enum tally_err (*print)(const struct report *report, const json_t *row);
-};
+static enum tally_err print_in_format(const struct report *report, json_t *row)
+{
+    if (report->output->json) return print_json_row(report, row);
+    if (report->kind->print != NULL) return report->kind->print(report, row);
+    if (report->csv) return print_csv_row(report, row);
+    document_view_rename(row, json_object_get(row, "names"));
+    return print_row(report, row);
+}
 
 static enum tally_err print_entry(void *context, uint64_t number, struct bytes entry)
 {
-    const struct printer *printer = context;
-    struct report *report = printer->report;
+    struct report *report = context;
     json_t *row = json_loadb((const char *)entry.data, entry.size, JSON_ALLOW_NUL, NULL);
     enum tally_err err = TALLY_OK;
 
@@ -412,9 +409,7 @@ static enum tally_err print_entry(void *context, uint64_t number, struct bytes e
     if (row == NULL) return TALLY_E_NO_MEMORY;
     if (report->kind->uncut || report_scope_has(report, row)) {
         report_documents_complete(&report->documents, row);
-        if (printer->print == print_row)
-            document_view_rename(row, json_object_get(row, "names"));
-        err = printer->print(report, row);
+        err = print_in_format(report, row);
         report->printed++;
     }
     json_decref(row);
@@ -424,12 +419,11 @@ static enum tally_err print_entry(void *context, uint64_t number, struct bytes e
 static enum tally_err print_json(struct report *report, const struct source *source,
                                  const struct audit_result *result)
 {
-    struct printer printer = {.report = report, .print = print_json_row};
     FILE *out = report->output->out;
 
     (void)fprintf(out, "{\n  \"report\": \"%s\",\n  \"ok\": true,\n  \"rows\": [",
                   report->kind->command);
-    enum tally_err err = spool_each(&report->rows, print_entry, &printer, &report->refusal);
+    enum tally_err err = spool_each(&report->rows, print_entry, report, &report->refusal);
     if (err != TALLY_OK) return err;
     (void)fprintf(out, "%s],\n  \"covers\": ", report->printed == 0 ? "" : "\n  ");
     json_t *covers = json_covers(report, source, result);
@@ -445,15 +439,13 @@ enum tally_err report_print(struct report *report, const struct source *source,
 {
     struct output *output = report->output;
     const bool csv = report->csv;
-    struct printer printer = {.report = report, .print = csv ? print_csv_row : print_row};
     enum tally_err err;
 
     if (output->json) {
         err = print_json(report, source, result);
     } else {
-        if (report->kind->print != NULL) printer.print = report->kind->print;
         if (csv) print_csv_header(report);
-        err = spool_each(&report->rows, print_entry, &printer, &report->refusal);
+        err = spool_each(&report->rows, print_entry, report, &report->refusal);
         if (err == TALLY_OK)
             print_covers(report, source, result, csv ? output->err : output->out);
     }

@@ -141,7 +141,7 @@ struct inbox {
     struct tally_client *client;
     struct arena *arena;
     struct tally_diag *diag;
-    const struct documents *store; /* or NULL */
+    const struct documents *store; /* NULL: every document is missing */
     const char *me;                /* principal/<id>; "" shows every request */
     json_t *requests;              /* open requests, oldest first */
     json_t *stuck;                 /* requests that can no longer be completed */
@@ -463,30 +463,23 @@ static enum tally_err list_all(struct inbox *inbox)
 
 /* Adds documents and names to the JSON of review_read().
  *
- * Each document is a view (document_view.h). The functions allocate in `arena`, and fail with
+ * Each document is a view (document_view.h). The functions allocate in the arena, and fail with
  * the errors of the client or TALLY_E_NO_MEMORY. One thread. */
-
-struct review_source {
-    struct cluster cluster;
-    const struct documents *store; /* NULL: every document is missing */
-    struct arena *arena;
-    struct tally_diag *diag;
-};
 
 /* The allowed events of one subject, which include the erasures of its documents. */
 struct work {
-    const struct review_source *source;
+    const struct inbox *inbox;
     struct history history;
     struct erasure_index erasures;
     enum tally_err err; /* the first failure */
 };
 
-static struct work work_on(const struct review_source *source, const char *subject)
+static struct work work_on(const struct inbox *inbox, const char *subject)
 {
-    struct work work = {.source = source};
+    struct work work = {.inbox = inbox};
 
-    work.err =
-        history_read(source->cluster, subject, 0, source->arena, &work.history, source->diag);
+    work.err = history_read(cluster_of(inbox->client), subject, 0, inbox->arena, &work.history,
+                            inbox->diag);
     if (work.err != TALLY_OK) work.history.count = 0;
     for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++) {
         const struct history_event *item = &work.history.events[i];
@@ -516,7 +509,7 @@ static struct event_documents documents_of(struct work *work, const struct histo
     struct event_documents named = {0};
 
     if (item != NULL && work->err == TALLY_OK)
-        work->err = event_documents(&item->event, work->source->arena, &named);
+        work->err = event_documents(&item->event, work->inbox->arena, &named);
     return named;
 }
 
@@ -533,7 +526,7 @@ static json_t *view_of(struct work *work, const struct history_event *item, cons
     const struct event_document *named = event_document(&documents, role);
 
     if (named == NULL) return NULL;
-    json_t *view = document_view(work->source->store, named, is_erased(work, item, named));
+    json_t *view = document_view(work->inbox->store, named, is_erased(work, item, named));
     if (view == NULL) work->err = TALLY_E_NO_MEMORY;
     return view;
 }
@@ -550,7 +543,7 @@ static void add_views(struct work *work, const struct history_event *item, json_
         if (strcmp(named->role, NOTES_REASON) == 0 &&
             item->event.type == EVENT_APPROVAL_REQUESTED)
             continue;
-        if (json_array_append_new(list, document_view(work->source->store, named,
+        if (json_array_append_new(list, document_view(work->inbox->store, named,
                                                       is_erased(work, item, named))) != 0)
             work->err = TALLY_E_NO_MEMORY;
     }
@@ -563,14 +556,14 @@ static bool is_proven(struct work *work, const struct history_event *registered)
     const struct event_document *card = event_document(&documents, MODEL_CARD_KIND);
     const struct event_document *files = event_document(&documents, MODEL_CARD_FILES);
     const struct event_artifact *artifact = event_artifact(&registered->event, "adapter");
-    const struct documents *store = work->source->store;
+    const struct documents *store = work->inbox->store;
     struct document text = {0}, list = {0};
     const bool proven =
         card != NULL && files != NULL && artifact != NULL &&
         !is_erased(work, registered, files) &&
         documents_get(store, &card->id, &text, NULL) == TALLY_OK &&
         documents_get(store, &files->id, &list, NULL) == TALLY_OK &&
-        model_card_is_proven(&text, &list, &artifact->files_root, work->source->arena);
+        model_card_is_proven(&text, &list, &artifact->files_root, work->inbox->arena);
 
     document_free(&text);
     document_free(&list);
@@ -618,22 +611,22 @@ static void add_comments(struct work *work, const struct history_event *asked, j
 }
 
 /* The ledger does not check the cause of a request, so `change` includes the model. */
-static enum tally_err add_change(const struct review_source *source, const struct event *asked,
+static enum tally_err add_change(const struct inbox *inbox, const struct event *asked,
                                  json_t *request)
 {
     const struct event_ref *cause = event_ref(asked, REL_CAUSED_BY);
     struct history_event item;
 
     if (cause == NULL) return TALLY_OK;
-    const enum tally_err err =
-        history_event(source->cluster, &cause->event_hash, source->arena, &item, source->diag);
+    const enum tally_err err = history_event(cluster_of(inbox->client), &cause->event_hash,
+                                             inbox->arena, &item, inbox->diag);
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* that event was denied */
     if (err != TALLY_OK || item.event.type != EVENT_CHANGE_REQUESTED) return err;
-    struct work work = work_on(source, item.event.subject);
+    struct work work = work_on(inbox, item.event.subject);
     out_put_pack(request, "change", "{s:s, s:s*, s:s*, s:s, s:o, s:o*}", "subject",
                  item.event.subject, "model",
-                 event_value_text(item.event.bytes, "model", source->arena), "kind",
-                 event_value_text(item.event.bytes, "kind", source->arena), "by",
+                 event_value_text(item.event.bytes, "model", inbox->arena), "kind",
+                 event_value_text(item.event.bytes, "kind", inbox->arena), "by",
                  item.event.actor, "time", out_json_time(item.time_ms), "rationale",
                  view_of(&work, &item, "rationale_digest"));
     return work_end(&work);
@@ -643,10 +636,9 @@ static enum tally_err add_change(const struct review_source *source, const struc
  * time, rationale}, `model_card` (with `proven`), `comments` [{event, type, by, time,
  * comment}], and `documents` to the request itself and to each of its results. Each entry of
  * its `discussion` gets a `comment`. */
-static enum tally_err review_documents_add(const struct review_source *source,
-                                           struct json_t *request)
+static enum tally_err review_documents_add(const struct inbox *inbox, struct json_t *request)
 {
-    struct work work = work_on(source, out_text_in(request, "version"));
+    struct work work = work_on(inbox, out_text_in(request, "version"));
     const struct history_event *asked = event_in(&work, request, "request");
     const json_t *facts = json_object_get(request, "facts");
     json_t *reason = view_of(&work, asked, NOTES_REASON);
@@ -664,7 +656,7 @@ static enum tally_err review_documents_add(const struct review_source *source,
             add_views(&work, event_in(&work, result, "event"), result);
     }
     return work_end(&work) == TALLY_OK && asked != NULL
-               ? add_change(source, &asked->event, request)
+               ? add_change(inbox, &asked->event, request)
                : work.err;
 }
 
@@ -676,21 +668,21 @@ static enum tally_err add_naming(void *index, const struct history_event *item)
 static enum tally_err load_subject(void *context, struct naming_index *index,
                                    const char *subject)
 {
-    const struct review_source *source = context;
-    const enum tally_err err =
-        history_scan_query(source->cluster, &(struct tally_log_query){.subject = subject},
-                           add_naming, index, source->diag);
+    const struct inbox *inbox = context;
+    const enum tally_err err = history_scan_query(cluster_of(inbox->client),
+                                                  &(struct tally_log_query){.subject = subject},
+                                                  add_naming, index, inbox->diag);
 
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 
 /* Add `names` (principal/<id> -> name) for the principals that occur in the review. */
-static enum tally_err review_documents_add_names(const struct review_source *source,
+static enum tally_err review_documents_add_names(const struct inbox *inbox,
                                                  struct json_t *review)
 {
-    struct naming_index index = {.load = load_subject, .context = (void *)source};
+    struct naming_index index = {.load = load_subject, .context = (void *)inbox};
 
-    out_put(review, "names", document_view_names(&index, source->store, review));
+    out_put(review, "names", document_view_names(&index, inbox->store, review));
     naming_free(&index);
     return index.err;
 }
@@ -718,15 +710,13 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
 static enum tally_err add_documents(struct inbox *inbox, json_t *review)
 {
     const json_t *requests = json_object_get(review, "requests");
-    const struct review_source source = {cluster_of(inbox->client), inbox->store, inbox->arena,
-                                         inbox->diag};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; err == TALLY_OK && i < json_array_size(requests); i++) {
         arena_reset(inbox->arena, 0);
-        err = review_documents_add(&source, json_array_get(requests, i));
+        err = review_documents_add(inbox, json_array_get(requests, i));
     }
-    return err == TALLY_OK ? review_documents_add_names(&source, review) : err;
+    return err == TALLY_OK ? review_documents_add_names(inbox, review) : err;
 }
 
 enum tally_err review_read(struct tally_client *client, const struct review_query *query,

@@ -42,10 +42,9 @@ static void add_row(struct listing *listing, enum deadline_kind kind, uint64_t d
     const struct row row = {kind, due_ms, arena_strdup(listing->arena, subject),
                             arena_strdup(listing->arena, environment)};
 
-    listing->rows = arena_grow(listing->arena, listing->rows, listing->count, sizeof row);
     listing->no_memory =
-        listing->rows == NULL || row.subject == NULL || row.environment == NULL;
-    if (!listing->no_memory) listing->rows[listing->count++] = row;
+        row.subject == NULL || row.environment == NULL ||
+        ARENA_APPEND(listing->arena, listing->rows, listing->count, row) != TALLY_OK;
 }
 
 /* Only a yes with the warning data_withdrawal can end before its approval expires. */

@@ -37,9 +37,8 @@ static bool add_row(void *context, const struct tally_serving *item)
     json_t *row = serving_json(item);
 
     memcpy(served.manifest_root.bytes, item->manifest_root, TALLY_HASH_BYTES);
-    listing->items = arena_grow(listing->arena, listing->items, listing->count, sizeof served);
-    if (listing->items != NULL) listing->items[listing->count++] = served;
-    return json_array_append_new(listing->rows, row) == 0 && listing->items != NULL &&
+    return json_array_append_new(listing->rows, row) == 0 &&
+           ARENA_APPEND(listing->arena, listing->items, listing->count, served) == TALLY_OK &&
            json_object_set_new(row, "differs", json_false()) == 0;
 }
 
@@ -108,27 +107,6 @@ static enum tally_err mark_rows(struct tally_client *client, const struct listin
             if (mismatch_is(&endpoint, ever, &listing->items[i]))
                 mark_row(json_array_get(listing->rows, i), listing->items[i].index, strict);
     }
-    return err;
-}
-
-/* Appends the rows to the JSON array `rows`, in the node's order. Each is an object of
- * serving_json() with the flag "differs". A mismatch is also a warning of its row, and so makes
- * the row a no if the query is strict. Errors, reported: those of serving_each() and
- * history_read(). */
-static enum tally_err serving_rows_read(struct output *output, struct tally_client *client,
-                                        struct tally_serving_query query, json_t *rows)
-{
-    struct listing listing = {.rows = rows};
-    struct tally_diag diag = {""};
-    enum tally_err err = arena_open(0, &listing.arena);
-
-    if (err != TALLY_OK) return output_fail(output, err, NULL);
-    err = serving_each(output, client, query, add_row, &listing);
-    if (err == TALLY_OK) {
-        err = mark_rows(client, &listing, query.strict, &diag);
-        if (err != TALLY_OK) err = cluster_fail(output, err, &diag);
-    }
-    arena_close(listing.arena);
     return err;
 }
 
@@ -206,18 +184,29 @@ static json_t *count_open(struct tally_client *client, const char *me, json_t *d
     return pages.err == TALLY_OK ? json_integer(count) : NULL;
 }
 
+/* Each row is an object of serving_json() with the flag "differs". A mismatch is also a warning
+ * of its row, and so makes the row a no if the query is strict. */
 enum tally_err overview_read_serving(struct output *output, struct tally_client *client,
                                      struct tally_serving_query query, json_t **ret_overview)
 {
-    json_t *rows = json_array();
-    enum tally_err err = serving_rows_read(output, client, query, rows);
+    struct listing listing = {.count = 0};
+    struct tally_diag diag = {""};
+    enum tally_err err = arena_open(0, &listing.arena);
 
+    if (err != TALLY_OK) return output_fail(output, err, NULL);
+    listing.rows = json_array();
+    err = serving_each(output, client, query, add_row, &listing);
     if (err == TALLY_OK) {
-        json_t *serving = sorted(rows);
+        err = mark_rows(client, &listing, query.strict, &diag);
+        if (err != TALLY_OK) err = cluster_fail(output, err, &diag);
+    }
+    if (err == TALLY_OK) {
+        json_t *serving = sorted(listing.rows);
 
         *ret_overview = json_pack("{s:o, s:o}", "live", live_of(serving), "serving", serving);
     }
-    json_decref(rows);
+    json_decref(listing.rows);
+    arena_close(listing.arena);
     return err;
 }
 

@@ -14,6 +14,7 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
+#include "base/text/text.h"
 
 enum {
     LOCAL_SIZE = 30, /* the headers of an entry, before its name */
@@ -198,9 +199,7 @@ static const char *folder_of(const char *name)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789._@-";
 
-    if (strcmp(name, PACK_PAGE) == 0) return "";
-    for (size_t i = 0; i < COUNT(optional); i++)
-        if (strcmp(name, optional[i]) == 0) return "";
+    if (strcmp(name, PACK_PAGE) == 0 || text_among(name, optional, COUNT(optional))) return "";
     for (size_t i = 0; i < COUNT(folders); i++) {
         const size_t size = strlen(folders[i]);
 

@@ -6,7 +6,6 @@
 #include "crypto/hash.h"
 #include "evidence/page/page.h"
 #include "formats/event/delegation.h"
-#include "formats/event/event_values.h"
 #include "formats/event/level.h"
 #include "formats/event/outcome.h"
 
@@ -178,22 +177,6 @@ static bool decides(const struct event *event, enum meaning meaning)
     }
 }
 
-static enum tally_err learn_level(struct page *page, const struct event *event)
-{
-    enum { VALUES_MAX = 8 };
-    struct event_value values[VALUES_MAX];
-    uint32_t count = 0;
-    enum tally_err err = TALLY_OK;
-
-    if (event->type == EVENT_LEDGER_GENESIS) page->level = event->genesis.feature_level;
-    if (event->type == EVENT_LEDGER_UPGRADED)
-        err = event_values(event->bytes, page->scratch, values, VALUES_MAX, &count);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        if (strcmp(values[i].name, "feature_level") == 0)
-            page->level = (uint32_t)values[i].number;
-    return err;
-}
-
 const struct page_event *page_delegation_of(const struct page *page,
                                             const struct replay_item *item)
 {
@@ -247,7 +230,9 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
         corrected->retracted = true;
     if (event->type == EVENT_VERSION_REGISTERED)
         to->artifact = event_artifact(event, "adapter");
-    return learn_level(page, event);
+    if (event->type == EVENT_LEDGER_GENESIS) page->level = event->genesis.feature_level;
+    if (event->type == EVENT_LEDGER_UPGRADED) page->level = event->upgraded.level;
+    return TALLY_OK;
 }
 
 static const struct event_artifact *artifact_of(const struct page *page, const char *version)

@@ -9,6 +9,7 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_values.h"
@@ -276,18 +277,11 @@ static void put_members(struct page *page, const json_t *object)
     }
 }
 
-static bool is_time(const char *name)
-{
-    const char *end = strrchr(name, '_');
-
-    return end != NULL && strcmp(end, "_ms") == 0;
-}
-
 /* Writes a field of edition 1 with all its nested values, such as "report digest 1a2b...". */
 static void put_json(struct page *page, const char *name, const json_t *value)
 {
     const char *text = json_string_value(value);
-    const size_t size = strlen(name) - (is_time(name) ? strlen("_ms") : 0);
+    const size_t size = strlen(name) - (text_ends(name, "_ms") ? strlen("_ms") : 0);
 
     for (size_t k = 0; k < size; k++) (void)fputc(name[k] == '_' ? ' ' : name[k], page->to);
     if (name[0] != '\0') (void)fputc(' ', page->to);
@@ -297,7 +291,7 @@ static void put_json(struct page *page, const char *name, const json_t *value)
         (void)fprintf(page->to, "(%zu characters, in the receipt)", strlen(text));
     } else if (text != NULL) {
         html_word(page->to, text);
-    } else if (json_is_integer(value) && is_time(name)) {
+    } else if (json_is_integer(value) && text_ends(name, "_ms")) {
         (void)fputs(PAGE_TIME((uint64_t)json_integer_value(value)), page->to);
     } else if (json_is_integer(value)) {
         (void)fprintf(page->to, "%lld", (long long)json_integer_value(value));

@@ -63,16 +63,14 @@ enum tally_err former_members_take(struct past_configs *past, const struct recor
     }
     if (!genesis && record->kind != RECORD_CONFIG) return TALLY_OK;
     next.encoded = arena_copy(arena, genesis ? event->genesis.config : record->config);
-    past->list = arena_grow(arena, past->list, past->count, sizeof *past->list);
-    if (past->list == NULL || next.encoded.data == NULL) return TALLY_E_NO_MEMORY;
+    if (next.encoded.data == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = ledger_config_decode(next.encoded, arena, &past->config, NULL);
 
     if (err != TALLY_OK) return err;
     next.version = past->config.version;
     if (next.recovered) next.replaced = past->recovery;
     past->recovery = (struct trust_end){0};
-    past->list[past->count++] = next;
-    return TALLY_OK;
+    return ARENA_APPEND(arena, past->list, past->count, next);
 }
 
 bool former_members_need_proofs(const struct past_configs *past, const struct trust *old)

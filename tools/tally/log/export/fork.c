@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/merkle/tile_tree.h"
@@ -335,17 +336,15 @@ json_t *fork_report_json(const struct fork_verdict *verdict)
 
 static void print_side(struct output *output, const char *label, const struct fork_signed *side)
 {
-    char hex[OUT_HEX_SIZE], names[TRUST_WITNESSES_MAX * (LIMIT_KEY_NAME_SIZE + 2) + 1] = "";
-    struct bytes_writer writer = bytes_writer((uint8_t *)names, sizeof names - 1);
+    char names[TRUST_WITNESSES_MAX * (LIMIT_KEY_NAME_SIZE + 2) + 1];
+    struct text text = text_begin(names, sizeof names);
 
-    for (uint32_t i = 0; i < side->trust.witnesses_count; i++) {
-        if ((side->witnesses >> i & 1) == 0) continue;
-        if (writer.at > 0) bytes_put_text(&writer, ", ");
-        bytes_put_text(&writer, side->trust.witnesses[i].name);
-    }
+    for (uint32_t i = 0; i < side->trust.witnesses_count; i++)
+        if ((side->witnesses >> i & 1) != 0)
+            text_put(&text, "%s%s", text.at == 0 ? "" : ", ", side->trust.witnesses[i].name);
     out_line(output, label, "%llu records, root %s", (unsigned long long)side->checkpoint.size,
-             out_hex(side->checkpoint.root.bytes, hex));
-    if (writer.at > 0) out_line(output, "", "cosigned by %s", names);
+             OUT_HEX(side->checkpoint.root.bytes));
+    if (text.at > 0) out_line(output, "", "cosigned by %s", names);
 }
 
 void fork_report_print(struct output *output, const struct fork_verdict *verdict)

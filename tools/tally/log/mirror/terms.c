@@ -195,13 +195,10 @@ static bool take_row(void *context, struct bytes key, struct bytes value)
         if (match.index < query->from || (query->allowed && !match.allowed) ||
             (query->type != 0 && query->type != match.type))
             continue;
-        found->items =
-            found->count == UINT32_MAX
-                ? NULL
-                : arena_grow(search->arena, found->items, (uint32_t)found->count, sizeof match);
-        search->no_memory = found->items == NULL;
+        search->no_memory =
+            found->count == UINT32_MAX ||
+            ARENA_APPEND(search->arena, found->items, found->count, match) != TALLY_OK;
         if (search->no_memory) return false;
-        found->items[found->count++] = match;
         if (search->ordered && found->count == query->limit) return false;
     }
     return true;

@@ -241,26 +241,6 @@ struct source_remote {
     struct tile_tree tree;
 };
 
-/* Creates a reader with its own connection to `log`. Returns NULL if memory runs out. */
-static struct source_remote *source_remote_open(const struct remote_log *log)
-{
-    struct source_remote *reader = calloc(1, sizeof *reader);
-
-    if (reader == NULL) return NULL;
-    reader->tree.read = remote_log_tile;
-    reader->tree.context = reader->log = remote_log_copy(log);
-    if (reader->log != NULL) return reader;
-    free(reader);
-    return NULL;
-}
-
-/* NULL is accepted. */
-static void source_remote_close(struct source_remote *reader)
-{
-    if (reader != NULL) remote_log_close(reader->log);
-    free(reader);
-}
-
 static enum tally_err fetch_bundle(struct source_remote *reader,
                                    const struct checkpoint *checkpoint,
                                    struct source_page *page, struct tally_diag *diag)
@@ -491,8 +471,8 @@ static enum tally_err ask_checkpoint(struct source *source, bool current,
 /* A page that is prefetched while an earlier page is processed. */
 struct source_ahead {
     struct source *source;
-    struct tally_client *client;  /* NULL until first needed */
-    struct source_remote *remote; /* likewise, in its place */
+    struct tally_client *client; /* NULL until first needed */
+    struct source_remote remote; /* in its place; `log` is NULL until first needed */
     pthread_t thread;
     bool asked; /* the thread is running, or its page is ready */
     struct source_page page;
@@ -693,7 +673,7 @@ void source_close(struct source *source)
     ahead_end(source);
     for (size_t i = 0; i < SOURCE_AHEAD && source->ahead != NULL; i++) {
         tally_client_close(source->ahead[i].client);
-        source_remote_close(source->ahead[i].remote);
+        remote_log_close(source->ahead[i].remote.log);
     }
     remote_log_close(source->remote);
     free(source->ahead);
@@ -729,17 +709,18 @@ static enum tally_err page_of_directory(struct source *source, struct source_pag
 static bool ahead_connect(struct source *source, struct source_ahead *ahead)
 {
     ahead->source = source;
-    if (ahead->client != NULL || ahead->remote != NULL) return true;
+    if (ahead->client != NULL || ahead->remote.log != NULL) return true;
     if (source->remote == NULL) return source_connect(source, &ahead->client, NULL) == TALLY_OK;
-    ahead->remote = source_remote_open(source->remote);
-    return ahead->remote != NULL;
+    ahead->remote.tree.read = remote_log_tile;
+    ahead->remote.tree.context = ahead->remote.log = remote_log_copy(source->remote);
+    return ahead->remote.log != NULL;
 }
 
-static enum tally_err page_of_slot(const struct source_ahead *ahead, struct source_page *page,
+static enum tally_err page_of_slot(struct source_ahead *ahead, struct source_page *page,
                                    struct tally_diag *diag)
 {
-    return ahead->remote != NULL
-               ? page_of_server(ahead->remote, &ahead->source->checkpoint.checkpoint, page,
+    return ahead->remote.log != NULL
+               ? page_of_server(&ahead->remote, &ahead->source->checkpoint.checkpoint, page,
                                 diag)
                : page_of_nodes(ahead->source, ahead->client, page, diag);
 }

@@ -143,15 +143,14 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
-static enum tally_err find_principal(struct call *call, struct tally_client *client,
-                                     const struct credential *credential,
+static enum tally_err find_principal(struct call *call, const struct credential *credential,
                                      char ret_principal[LIMIT_SUBJECT_SIZE + 1])
 {
     const struct tally_key_result *key = NULL;
     struct tally_hash id;
 
     pubkey_id(pubkey_bytes(&credential->key), &id);
-    const enum tally_err err = tally_client_key(client, id.bytes, &key, &call->diag);
+    const enum tally_err err = tally_client_key(call->client, id.bytes, &key, &call->diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_principal, LIMIT_SUBJECT_SIZE + 1, "%s", key->principal);
     tally_client_result_free(key);
@@ -185,12 +184,11 @@ static enum tally_err encode_note(struct call *call, const struct credential *cr
 
 /* A dry run applies the ledger's own rules about signers, which every event has to pass. The
  * other rules, such as those about roles, do not matter here. */
-static enum tally_err find_fault(struct call *call, struct tally_client *client,
-                                 struct bytes note, const char **ret_fault)
+static enum tally_err find_fault(struct call *call, struct bytes note, const char **ret_fault)
 {
     const struct tally_ask_result *result = NULL;
     const enum tally_err err =
-        tally_client_ask(client, note.data, note.size, &result, &call->diag);
+        tally_client_ask(call->client, note.data, note.size, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < result->outcome.failed_rules_count && *ret_fault == NULL; i++) {
@@ -216,9 +214,9 @@ enum tally_err key_callers_confirm(struct call *call)
         return unauthorised(call);
     enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = find_principal(call, call->client, &credential, principal);
+    if (err == TALLY_OK) err = find_principal(call, &credential, principal);
     if (err == TALLY_OK) err = encode_note(call, &credential, principal, &note);
-    if (err == TALLY_OK) err = find_fault(call, call->client, note, &fault);
+    if (err == TALLY_OK) err = find_fault(call, note, &fault);
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {

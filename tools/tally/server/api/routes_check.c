@@ -200,14 +200,14 @@ static void end_group(struct group *group)
 }
 
 /* Sets the call's response or problem, or defers the call. Either way, the response comes from
- * a run of `handler` that begins after this function was entered. It must depend neither on the
- * caller nor on any part of the request but its body. */
-static void check_groups_run(struct call *call, enum tally_err (*handler)(struct call *call))
+ * a run of answer_check() that begins after this function was entered. It must depend neither
+ * on the caller nor on any part of the request but its body. */
+static enum tally_err post_check(struct call *call)
 {
     struct group group;
 
-    if (!begin_group(call, &group)) return;
-    const enum tally_err err = handler(call);
+    if (!begin_group(call, &group)) return TALLY_OK;
+    const enum tally_err err = answer_check(call);
 
     if (err != TALLY_OK) (void)call_problem(call, 0, err, NULL);
     end_group(&group);
@@ -215,11 +215,6 @@ static void check_groups_run(struct call *call, enum tally_err (*handler)(struct
         group.joined[i]->response = http_response_clone(&call->response);
         call_answer(group.joined[i], TALLY_OK);
     }
-}
-
-static enum tally_err post_check(struct call *call)
-{
-    check_groups_run(call, answer_check);
     return TALLY_OK;
 }
 

@@ -95,18 +95,15 @@ SCHEMA(runs_on, "DiffRunsOn", "What two versions run on, if either consists of p
        PART("files", &files, "Their files, if they are different versions.", MAYBE),
        PART("weights", &weights, "Their weights, in the same case.", MAYBE));
 
-static const struct api_field diff_fields[] = {
-    PART("from", &side, "The old version. Without one, everything is added.", MAYBE),
-    PART("to", &side, "The new version."),
-    PART("files", &files, "The files."),
-    PART("weights", &weights, "The weights."),
-    PART("hosted", &hosted, "The identifiers, if either version is hosted.", MAYBE),
-    PART("runs_on", &runs_on, "The sources, if either version consists of prompts.", MAYBE),
-    PART("inputs", &diff_inputs_schema, "The bases, data sets and sources.", MAYBE),
-    PART("training", &diff_training_schema, "The training runs.", MAYBE),
-};
-const struct api_schema diff_schema = {"Diff", "The output of `tally diff --json`.",
-                                       API_FIELDS(diff_fields)};
+SHARED_SCHEMA(diff_schema, "Diff", "The output of `tally diff --json`.",
+              PART("from", &side, "The old version. Without one, everything is added.", MAYBE),
+              PART("to", &side, "The new version."), PART("files", &files, "The files."),
+              PART("weights", &weights, "The weights."),
+              PART("hosted", &hosted, "The identifiers, if either version is hosted.", MAYBE),
+              PART("runs_on", &runs_on, "The sources, if either version consists of prompts.",
+                   MAYBE),
+              PART("inputs", &diff_inputs_schema, "The bases, data sets and sources.", MAYBE),
+              PART("training", &diff_training_schema, "The training runs.", MAYBE));
 
 static enum tally_err answer_diff(struct call *call)
 {

@@ -267,23 +267,13 @@ static enum tally_err get_inventory(struct call *call)
 #define UNKNOWN_ENVIRONMENT {404, .text = "The environment is not registered."}
 
 static const struct api_field list_parameters[] = {FILTERS, LIST_PARAMETERS};
-const struct route route_inventory = {
-    "GET",
-    "/v1/inventory",
-    "getInventory",
-    "List the model inventory",
+READ_ROUTE(
+    route_inventory, get_inventory, "/v1/inventory", "getInventory", "List the model inventory",
     "Lists every model, with what serves where and whether it may run. The models that serve "
     "something which may not run come first, and each part is in the order of the names.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(list_parameters),
-    .response = &page_schema,
-    .errors =
-        (const struct route_error[]){
-            UNKNOWN_ENVIRONMENT,
-            {409, .text = "The log lacks records that the cursor covers."},
-            {0}},
-    .handle = get_inventory,
-};
+    ROUTE_PARAMETERS(list_parameters), .response = &page_schema,
+    ROUTE_ERRORS(UNKNOWN_ENVIRONMENT,
+                 {409, .text = "The log lacks records that the cursor covers."}));
 
 /* ---- CSV ---- */
 
@@ -301,28 +291,17 @@ static enum tally_err respond_csv(struct request *request)
 {
     struct model_page page = {.take = take_rows};
     struct call *call = request->call;
-    char *text = NULL, time[OUT_TIME_SIZE], disposition[64];
-    size_t size = 0;
+    /* The end of a day is named after that day. */
+    const bool ends_day = call_text(call, "on") != NULL;
+    char disposition[64];
 
-    request->csv = open_memstream(&text, &size);
-    if (request->csv == NULL) return TALLY_E_NO_MEMORY;
+    request->csv = call_stream(call, "text/csv; charset=utf-8");
+    (void)snprintf(disposition, sizeof disposition,
+                   "attachment; filename=\"inventory-%.10s.csv\"",
+                   OUT_TIME_MS(request->cursor.time_ms - ends_day));
+    http_response_header(&call->response, "Content-Disposition", disposition);
     model_inventory_csv_header(request->csv);
-    enum tally_err err = read_models(request, &page);
-    const bool failed = ferror(request->csv) != 0;
-
-    if ((fclose(request->csv) != 0 || failed) && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) {
-        /* The end of a day is named after that day. */
-        const bool ends_day = call_text(call, "on") != NULL;
-
-        (void)snprintf(disposition, sizeof disposition,
-                       "attachment; filename=\"inventory-%.10s.csv\"",
-                       out_time_ms(request->cursor.time_ms - ends_day, time));
-        err = call_bytes(call, "text/csv; charset=utf-8", bytes_of(text, size));
-        http_response_header(&call->response, "Content-Disposition", disposition);
-    }
-    free(text);
-    return err;
+    return read_models(request, &page);
 }
 
 static enum tally_err get_inventory_csv(struct call *call)
@@ -331,15 +310,8 @@ static enum tally_err get_inventory_csv(struct call *call)
 }
 
 static const struct api_field csv_parameters[] = {FILTERS};
-const struct route route_inventory_csv = {
-    "GET",
-    "/v1/inventory.csv",
-    "getInventoryCsv",
-    "Download the model inventory",
-    "Returns all matching rows, as `tally report inventory --csv` prints them.",
-    .access = ACCESS_FULL,
-    ROUTE_PARAMETERS(csv_parameters),
-    .response_type = "text/csv",
-    .errors = (const struct route_error[]){UNKNOWN_ENVIRONMENT, {0}},
-    .handle = get_inventory_csv,
-};
+READ_ROUTE(route_inventory_csv, get_inventory_csv, "/v1/inventory.csv", "getInventoryCsv",
+           "Download the model inventory",
+           "Returns all matching rows, as `tally report inventory --csv` prints them.",
+           ROUTE_PARAMETERS(csv_parameters), .response_type = "text/csv",
+           ROUTE_ERRORS(UNKNOWN_ENVIRONMENT));

@@ -105,18 +105,6 @@ enum tally_err routes_drop_settled(struct call *call)
     return err;
 }
 
-static bool lists(const json_t *entry, const char *member, const char *principal)
-{
-    const json_t *list = json_object_get(entry, member);
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *item = json_string_value(json_array_get(list, i));
-
-        if (item != NULL && principal != NULL && strcmp(item, principal) == 0) return true;
-    }
-    return false;
-}
-
 /* Outside the caller's scope, the file of an event with documents is left out too. Whoever
  * knows a hash before the log has it could name the document first (guard.h). */
 static enum tally_err add_entry(struct call *call, json_t *entry, json_t *list)
@@ -266,7 +254,7 @@ static enum tally_err add_signers(struct call *call, const struct pending *pendi
     for (uint32_t i = 0; i < missing_count && err == TALLY_OK; i++)
         err = add_owner(call, &missing[i].key_id, entry, "waiting_for");
     if (err != TALLY_OK) return err;
-    if (!lists(entry, "signed_by", pending->event.actor))
+    if (!out_has(json_object_get(entry, "signed_by"), json_object_get(entry, "actor")))
         return call_fail(call, TALLY_E_SIGNERS,
                          "the event's actor has not signed it; add that signature first");
     if (json_array_size(json_object_get(entry, "waiting_for")) > 0) return TALLY_OK;

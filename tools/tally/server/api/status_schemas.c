@@ -4,21 +4,16 @@
 
 /* ---- answers ---- */
 
-static const struct api_field input_fields[] = {
-    TEXT("subject", "The subject of the input."),
-    HASH("manifest_root", "Its manifest root."),
-};
-static const struct api_schema input = {"Input", "A base model or a data set.",
-                                        API_FIELDS(input_fields)};
+SCHEMA(input, "Input", "A base model or a data set.",
+       TEXT("subject", "The subject of the input."),
+       HASH("manifest_root", "Its manifest root."));
 
-static const struct api_field warning_fields[] = {
+SHARED_SCHEMA(
+    check_warning_schema, "Warning", "A fact that does not prevent a yes.",
     TEXT("type", "The kind of warning, such as incident, reused_report or missed_other_tests. "
                  "Later releases may add kinds."),
     TEXT("text", "The warning, for people."),
-    NUMBER("index", "The record that caused it, or 0.", MAYBE),
-};
-const struct api_schema check_warning_schema = {
-    "Warning", "A fact that does not prevent a yes.", API_FIELDS(warning_fields)};
+    NUMBER("index", "The record that caused it, or 0.", MAYBE));
 
 /* The members of answer_add_json(), and those that name the artifact and the environment. */
 #define ANSWER_FIELDS RESULT_FIELDS, ARTIFACT_FIELDS
@@ -41,34 +36,28 @@ const struct api_schema check_warning_schema = {
         HASH("manifest_root", "The manifest root of the artifact."),                           \
         TEXT("version", "The subject of the version, or an empty string.")
 
-static const struct api_field answer_fields[] = {
-    FLAG("approved", "The artifact may run."),
-    FLAG("verified", "A status proof shows this answer."),
-    TEXT("unverified", "Why the answer is not verified, or an empty string."),
-    ANSWER_FIELDS,
-    TEXT("approvers", "The principals that approved the version.", .list = true),
-    FLAG("any_prompt", "The prompts of the hosted model were not compared.", MAYBE),
-    TEXT("same_weights", "This is empty, because the gateway does not see the files."),
-    NUMBER("index", "The record that approved the version.", MAYBE),
-    TIME("time", "The time of that record.", MAYBE),
-    NUMBER("policy_version", "The policy that decided that record.", MAYBE),
-    TIME("as_of", "The time of the status proof that the gateway verified.", MAYBE),
-    NUMBER("as_of_ms", "The same in milliseconds since 1970.", MAYBE),
-    NUMBER("config_version", "The version of the configuration at that time.", MAYBE),
-    NUMBER("policy_in_force", "The version of the policy at that time.", MAYBE),
-    HASH("policy_digest", "The digest of that policy.", MAYBE),
-};
-const struct api_schema answer_schema = {"Answer", "The output of `tally check --json`.",
-                                         API_FIELDS(answer_fields)};
+SHARED_SCHEMA(answer_schema, "Answer", "The output of `tally check --json`.",
+              FLAG("approved", "The artifact may run."),
+              FLAG("verified", "A status proof shows this answer."),
+              TEXT("unverified", "Why the answer is not verified, or an empty string."),
+              ANSWER_FIELDS,
+              TEXT("approvers", "The principals that approved the version.", .list = true),
+              FLAG("any_prompt", "The prompts of the hosted model were not compared.", MAYBE),
+              TEXT("same_weights",
+                   "This is empty, because the gateway does not see the files."),
+              NUMBER("index", "The record that approved the version.", MAYBE),
+              TIME("time", "The time of that record.", MAYBE),
+              NUMBER("policy_version", "The policy that decided that record.", MAYBE),
+              TIME("as_of", "The time of the status proof that the gateway verified.", MAYBE),
+              NUMBER("as_of_ms", "The same in milliseconds since 1970.", MAYBE),
+              NUMBER("config_version", "The version of the configuration at that time.", MAYBE),
+              NUMBER("policy_in_force", "The version of the policy at that time.", MAYBE),
+              HASH("policy_digest", "The digest of that policy.", MAYBE));
 
-static const struct api_field brief_answer_fields[] = {
-    FLAG("may_run", "The artifact may run."),
-    RESULT_FIELDS,
-    TEXT("approvers", "The principals that approved the version.", .list = true),
-};
-const struct api_schema brief_answer_schema = {"BriefAnswer",
-                                               "The answer of `tally check`, without a proof.",
-                                               API_FIELDS(brief_answer_fields)};
+SHARED_SCHEMA(brief_answer_schema, "BriefAnswer",
+              "The answer of `tally check`, without a proof.",
+              FLAG("may_run", "The artifact may run."), RESULT_FIELDS,
+              TEXT("approvers", "The principals that approved the version.", .list = true));
 
 /* ---- status ---- */
 
@@ -79,141 +68,99 @@ const struct api_schema brief_answer_schema = {"BriefAnswer",
         TEXT("replica", "The name of the observed replica, or an empty string."),              \
         TEXT("alias", "The name of the alias, or an empty string.")
 
-static const struct api_field serving_fields[] = {
-    PLACE_FIELDS,
-    FLAG("may_run", "The artifact may run there."),
-    FLAG("differs", "The artifact was observed there, but is not deployed there."),
-    ANSWER_FIELDS,
-};
-static const struct api_schema serving = {"Serving", "An artifact that is serving.",
-                                          API_FIELDS(serving_fields)};
+SCHEMA(serving, "Serving", "An artifact that is serving.", PLACE_FIELDS,
+       FLAG("may_run", "The artifact may run there."),
+       FLAG("differs", "The artifact was observed there, but is not deployed there."),
+       ANSWER_FIELDS);
 
 #define LIVE_FIELDS                                                                            \
     LIST("live", &serving, "The live versions, and every other entry that may not run."),      \
         LIST("serving", &serving, "All entries. Those that may not run come first.")
 
-static const struct api_field live_fields[] = {LIVE_FIELDS};
-const struct api_schema live_schema = {"Live", "The artifacts that are serving.",
-                                       API_FIELDS(live_fields)};
+SHARED_SCHEMA(live_schema, "Live", "The artifacts that are serving.", LIVE_FIELDS);
 
-static const struct api_field due_fields[] = {
+SHARED_SCHEMA(
+    task_schema, "Task", "An emergency to review, an erasure or a recipe to approve.",
     TEXT("event", "The type of the event that created the task."),
-    TEXT("subject", "The subject of that event."),
-    TIME("due", "When the task is due."),
+    TEXT("subject", "The subject of that event."), TIME("due", "When the task is due."),
     FLAG("late", "That time has passed. Only the status has this member.", MAYBE),
     TEXT("by", "The actor of that event. Only the pending list has this member.", MAYBE),
-    TEXT("answer", "The command for the task. Only the pending list has this member.", MAYBE),
-};
-const struct api_schema task_schema = {
-    "Task", "An emergency to review, an erasure or a recipe to approve.",
-    API_FIELDS(due_fields)};
+    TEXT("answer", "The command for the task. Only the pending list has this member.", MAYBE));
 
 SCHEMA(newer_rule, "NewerRule", "A rule that differs in the newer edition.",
        NUMBER("id", "Its number."), TEXT("rule", "Its name."),
        TEXT("change", "This is new, changed or gone."),
        TEXT("asks", "Its clauses, for people.", .list = true));
 
-static const struct api_field newer_fields[] = {
-    TEXT("policy", "The name of the built-in policy."),
-    NUMBER("version", "The version that is in force."),
-    LIST("rules", &newer_rule, "The rules that differ."),
-};
-static const struct api_schema newer = {"NewerPolicy", "A newer edition of the policy.",
-                                        API_FIELDS(newer_fields)};
+SCHEMA(newer, "NewerPolicy", "A newer edition of the policy.",
+       TEXT("policy", "The name of the built-in policy."),
+       NUMBER("version", "The version that is in force."),
+       LIST("rules", &newer_rule, "The rules that differ."));
 
-static const struct api_field recovery_fields[] = {
-    NUMBER("size", "The number of records that were recovered."),
-    TIME("time", "The time of the recovery."),
-    TEXT("subject", "The subject of its event."),
-    HASH("event_hash", "The hash of its event."),
-};
-static const struct api_schema recovery = {"Recovery", "A disaster recovery.",
-                                           API_FIELDS(recovery_fields)};
+SCHEMA(recovery, "Recovery", "A disaster recovery.",
+       NUMBER("size", "The number of records that were recovered."),
+       TIME("time", "The time of the recovery."), TEXT("subject", "The subject of its event."),
+       HASH("event_hash", "The hash of its event."));
 
-static const struct api_field delegation_fields[] = {
-    TEXT("principal", "The service."),
-    TEXT("giver", "The person who delegated."),
-    TEXT("status", "Whether the delegation is active, or why it is not."),
-    TIME("since", "When it got this status, if that is known.", MAYBE),
-    TEXT("scopes", "The subjects that it covers.", .list = true),
-    TEXT("events", "The event types that it covers.", .list = true),
-    TIME("granted", "When it was granted."),
-    TIME("expires", "When it expires."),
-    NUMBER("index", "The record of the grant."),
-    HASH("event_hash", "The hash of the grant."),
-};
-static const struct api_schema delegation = {"Delegation", "A delegation to a service.",
-                                             API_FIELDS(delegation_fields)};
+SCHEMA(delegation, "Delegation", "A delegation to a service.",
+       TEXT("principal", "The service."), TEXT("giver", "The person who delegated."),
+       TEXT("status", "Whether the delegation is active, or why it is not."),
+       TIME("since", "When it got this status, if that is known.", MAYBE),
+       TEXT("scopes", "The subjects that it covers.", .list = true),
+       TEXT("events", "The event types that it covers.", .list = true),
+       TIME("granted", "When it was granted."), TIME("expires", "When it expires."),
+       NUMBER("index", "The record of the grant."),
+       HASH("event_hash", "The hash of the grant."));
 
-static const struct api_field status_fields[] = {
-    LIVE_FIELDS,
-    PART("newer_policy", &newer, "A newer edition is installed with the gateway.", MAYBE),
-    NUMBER("open_requests", "The number of open approval requests.", MAYBE),
-    LIST("due", &task_schema, "The tasks that are due."),
-    PART("unacknowledged_recovery", &recovery,
-         "No administrator has acknowledged this recovery.", MAYBE),
-    LIST("delegations_at_risk", &delegation, "The delegations that need attention.", MAYBE),
-};
-const struct api_schema status_schema = {"Status", "The output of `tally status --json`.",
-                                         API_FIELDS(status_fields)};
+SHARED_SCHEMA(status_schema, "Status", "The output of `tally status --json`.", LIVE_FIELDS,
+              PART("newer_policy", &newer, "A newer edition is installed with the gateway.",
+                   MAYBE),
+              NUMBER("open_requests", "The number of open approval requests.", MAYBE),
+              LIST("due", &task_schema, "The tasks that are due."),
+              PART("unacknowledged_recovery", &recovery,
+                   "No administrator has acknowledged this recovery.", MAYBE),
+              LIST("delegations_at_risk", &delegation, "The delegations that need attention.",
+                   MAYBE));
 
 /* ---- effects ---- */
 
-static const struct api_field environment_answer_fields[] = {
-    TEXT("environment", "The name of the environment."),
-    FLAG("may_run", "The version may run there."),
-    RESULT_FIELDS,
-};
-const struct api_schema environment_answer_schema = {"EnvironmentAnswer",
-                                                     "The answer in one environment.",
-                                                     API_FIELDS(environment_answer_fields)};
+SHARED_SCHEMA(environment_answer_schema, "EnvironmentAnswer", "The answer in one environment.",
+              TEXT("environment", "The name of the environment."),
+              FLAG("may_run", "The version may run there."), RESULT_FIELDS);
 
-static const struct api_field effect_answer_fields[] = {
-    FLAG("may_run", "The artifact may run there."),
-    RESULT_FIELDS,
-};
-static const struct api_schema effect_answer = {
-    "EffectAnswer", "The answer without or with an event.", API_FIELDS(effect_answer_fields)};
+SCHEMA(effect_answer, "EffectAnswer", "The answer without or with an event.",
+       FLAG("may_run", "The artifact may run there."), RESULT_FIELDS);
 
-static const struct api_field effect_fields[] = {
-    TEXT("effect", "This is changes (the answer or its warnings), stops or starts (serving)."),
-    PLACE_FIELDS,
-    ARTIFACT_FIELDS,
-    TIME("from", "When a delayed policy causes the effect.", .nullable = true),
-    NUMBER("from_ms", "The same in milliseconds since 1970.", .nullable = true),
-    PART("before", &effect_answer, "The answer without the event; null if it starts serving.",
-         .nullable = true),
-    PART("after", &effect_answer, "The answer with the event; null if it stops serving.",
-         .nullable = true),
-};
-static const struct api_schema effect = {
-    "Effect", "What an event does to one artifact that is serving.", API_FIELDS(effect_fields)};
+SCHEMA(effect, "Effect", "What an event does to one artifact that is serving.",
+       TEXT("effect",
+            "This is changes (the answer or its warnings), stops or starts (serving)."),
+       PLACE_FIELDS, ARTIFACT_FIELDS,
+       TIME("from", "When a delayed policy causes the effect.", .nullable = true),
+       NUMBER("from_ms", "The same in milliseconds since 1970.", .nullable = true),
+       PART("before", &effect_answer,
+            "The answer without the event; null if it starts serving.", .nullable = true),
+       PART("after", &effect_answer, "The answer with the event; null if it stops serving.",
+            .nullable = true));
 
-static const struct api_field effects_fields[] = {
-    FLAG("known", "A dry run has reported the effects. Otherwise the event may have any."),
-    FLAG("complete", "The effects are known, and there are no more than `total`."),
-    NUMBER("total", "The number of effects, including those that `items` omits.",
-           .nullable = true),
-    NUMBER("refused", "How many of them turn a yes into a no, or start with a no.",
-           .nullable = true),
-    LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
-         .nullable = true),
-};
-const struct api_schema effects_schema = {"Effects",
-                                          "The unverified result of a dry run. An event has no "
-                                          "effects only if `complete` is true and "
-                                          "`total` is 0.",
-                                          API_FIELDS(effects_fields)};
+SHARED_SCHEMA(effects_schema, "Effects",
+              "The unverified result of a dry run. An event has no "
+              "effects only if `complete` is true and "
+              "`total` is 0.",
+              FLAG("known",
+                   "A dry run has reported the effects. Otherwise the event may have any."),
+              FLAG("complete", "The effects are known, and there are no more than `total`."),
+              NUMBER("total", "The number of effects, including those that `items` omits.",
+                     .nullable = true),
+              NUMBER("refused", "How many of them turn a yes into a no, or start with a no.",
+                     .nullable = true),
+              LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
+                   .nullable = true));
 
 /* ---- denials ---- */
 
-static const struct api_field rule_fields[] = {
-    NUMBER("id", "The number of the rule."),
-    TEXT("name", "The name of the rule."),
-    TEXT("text", "Why the rule failed."),
-    TEXT("remedy", "What to do about it.", MAYBE),
-    TEXT("details", "Why no delegation covers the event, or why votes have lapsed.",
-         .list = true, MAYBE),
-};
-const struct api_schema rule_schema = {"FailedRule", "A rule that denied an event.",
-                                       API_FIELDS(rule_fields)};
+SHARED_SCHEMA(rule_schema, "FailedRule", "A rule that denied an event.",
+              NUMBER("id", "The number of the rule."), TEXT("name", "The name of the rule."),
+              TEXT("text", "Why the rule failed."),
+              TEXT("remedy", "What to do about it.", MAYBE),
+              TEXT("details", "Why no delegation covers the event, or why votes have lapsed.",
+                   .list = true, MAYBE));

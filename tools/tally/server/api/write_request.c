@@ -257,12 +257,10 @@ static enum tally_err take_digests(const json_t *list, struct weight_digests *we
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
         struct tally_hash digest = {{0}};
-        bool valid = bytes_unhex(text, strlen(text), digest.bytes, sizeof digest.bytes) &&
-                     !hash_is_zero(&digest) && weights->count < WEIGHTS_DIGESTS_MAX;
 
-        for (uint32_t k = 0; k < weights->count; k++)
-            valid = valid && !hash_equal(&weights->digests[k], &digest);
-        if (!valid)
+        if (!bytes_unhex(text, strlen(text), digest.bytes, sizeof digest.bytes) ||
+            hash_is_zero(&digest) || weights->count >= WEIGHTS_DIGESTS_MAX ||
+            hash_among(&digest, weights->digests, weights->count))
             return fail(diag, TALLY_E_INVALID,
                         "'weights' must list at most 64 distinct digests that are not zero");
         weights->digests[weights->count++] = digest;

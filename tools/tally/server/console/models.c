@@ -9,6 +9,7 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/history.h"
+#include "diff/records.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/record/record.h"
@@ -46,13 +47,6 @@ struct model_scope {
     struct json_t *undecided; /* incident/<id> -> the model, if the records show no link */
 };
 
-struct reading {
-    struct model_scope *scope;
-    struct cluster cluster;
-    struct arena *arena;
-    struct tally_diag *diag;
-};
-
 /* Returns the version of the model that has this artifact, or NULL. */
 static const char *model_scope_version(const struct model_scope *scope,
                                        const struct tally_hash *root)
@@ -72,15 +66,15 @@ static const char *version_within(const struct model_scope *scope,
 }
 
 /* If several versions have one artifact, the version that is the scope takes precedence. */
-static enum tally_err read_roots(const struct reading *reading, const char *model)
+static enum tally_err read_roots(const struct model_scope *scope, struct records records,
+                                 const char *model)
 {
-    const struct model_scope *scope = reading->scope;
     struct history history;
     char versions[LIMIT_SUBJECT_SIZE + sizeof "/version"];
 
     (void)snprintf(versions, sizeof versions, "%s/version", model);
-    enum tally_err err = history_read(reading->cluster, versions, EVENT_VERSION_REGISTERED,
-                                      reading->arena, &history, reading->diag);
+    enum tally_err err = history_read(records.cluster, versions, EVENT_VERSION_REGISTERED,
+                                      records.arena, &history, records.diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
@@ -112,20 +106,19 @@ static void apply_deployment(const struct model_scope *scope, const struct event
 }
 
 /* An incident concerns the whole model if several of its versions were live at the endpoint. */
-static enum tally_err add_at_endpoint(const struct reading *reading,
+static enum tally_err add_at_endpoint(const struct model_scope *scope, struct records records,
                                       const struct history_event *opened)
 {
     static const enum event_type types[] = {
         EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, 0};
-    const struct model_scope *scope = reading->scope;
     struct history history;
     struct arena *arena = NULL;
     json_t *live = json_object();
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK)
-        err = history_read_types(reading->cluster, opened->event.incident.about, types, arena,
-                                 &history, reading->diag);
+        err = history_read_types(records.cluster, opened->event.incident.about, types, arena,
+                                 &history, records.diag);
     for (uint32_t i = 0;
          err == TALLY_OK && i < history.count && history.events[i].index < opened->index; i++)
         apply_deployment(scope, &history.events[i].event, live);
@@ -139,14 +132,14 @@ static enum tally_err add_at_endpoint(const struct reading *reading,
     return err;
 }
 
-static enum tally_err read_incidents(const struct reading *reading, const char *model)
+static enum tally_err read_incidents(const struct model_scope *scope, struct records records,
+                                     const char *model)
 {
     static const enum event_type types[] = {EVENT_VERSION_QUARANTINED, EVENT_VERSION_REVOKED,
                                             0};
-    const struct model_scope *scope = reading->scope;
     struct history history;
-    enum tally_err err = history_read(reading->cluster, NULL, EVENT_INCIDENT_OPENED,
-                                      reading->arena, &history, reading->diag);
+    enum tally_err err = history_read(records.cluster, NULL, EVENT_INCIDENT_OPENED,
+                                      records.arena, &history, records.diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
@@ -155,13 +148,14 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
         if (text_is_below(about, scope->subject) || strcmp(about, model) == 0)
             out_set_text(scope->incidents, event->subject, about);
         else if (text_is_below(about, "endpoint") && event->incident.occurred_ms == 0)
-            err = add_at_endpoint(reading, &history.events[i]); /* else the state decides */
+            err = add_at_endpoint(scope, records,
+                                  &history.events[i]); /* else the state decides */
         if (err == TALLY_OK && json_object_get(scope->incidents, event->subject) == NULL)
             out_set_text(scope->undecided, event->subject, model);
     }
     if (err == TALLY_OK)
-        err = history_read_types(reading->cluster, scope->subject, types, reading->arena,
-                                 &history, reading->diag);
+        err = history_read_types(records.cluster, scope->subject, types, records.arena,
+                                 &history, records.diag);
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
         const char *incident = event->bytes_changed.named;
@@ -177,14 +171,14 @@ static enum tally_err read_incidents(const struct reading *reading, const char *
 static enum tally_err model_scope_read(struct cluster cluster, const char *subject,
                                        struct model_scope *ret_scope, struct tally_diag *diag)
 {
-    struct reading reading = {.scope = ret_scope, .cluster = cluster, .diag = diag};
+    struct records records = {.cluster = cluster, .diag = diag};
     const char *model = SUBJECT_TOP(subject);
 
     *ret_scope = (struct model_scope){subject, json_object(), json_object(), json_object()};
-    enum tally_err err = arena_open(0, &reading.arena);
-    if (err == TALLY_OK) err = read_roots(&reading, model);
-    if (err == TALLY_OK) err = read_incidents(&reading, model);
-    arena_close(reading.arena);
+    enum tally_err err = arena_open(0, &records.arena);
+    if (err == TALLY_OK) err = read_roots(ret_scope, records, model);
+    if (err == TALLY_OK) err = read_incidents(ret_scope, records, model);
+    arena_close(records.arena);
     return err;
 }
 
@@ -350,17 +344,12 @@ static enum tally_err add_filters(struct listing *listing, const char *types, bo
         for (size_t i = 0; related && i < RELATED_TYPES; i++)
             add_filter(listing, related_types[i], true, query);
     }
-    while (types != NULL && types[0] != '\0') {
-        const size_t size = strcspn(types, ",");
-        char name[64];
-
-        (void)snprintf(name, sizeof name, "%.*s", (int)size, types);
+    for (char name[64]; text_part(&types, name, sizeof name);) {
         const struct event_type_info *info = event_type_named(name);
         if (info == NULL || query->filters_count == NEWEST_FILTERS_MAX)
             return call_fail(listing->call, TALLY_E_INVALID,
                              "'type' must list at most 32 known event types");
         add_filter(listing, (uint32_t)info->type, related, query);
-        types += size + (types[size] == ',');
     }
     return TALLY_OK;
 }
@@ -448,17 +437,12 @@ static enum tally_err add_answer(struct call *call, const char *version,
 enum tally_err models_states(struct call *call)
 {
     const char *names = call_text(call, "environments"), *version = NULL;
+    char name[LIMIT_SUBJECT_SIZE + 1];
     json_t *states = json_object();
     enum tally_err err = begin_version(call, &version);
 
-    while (err == TALLY_OK && names != NULL && names[0] != '\0') {
-        const size_t size = strcspn(names, ",");
-        char name[LIMIT_SUBJECT_SIZE + 1];
-
-        (void)snprintf(name, sizeof name, "%.*s", (int)size, names);
+    while (err == TALLY_OK && text_part(&names, name, sizeof name))
         err = add_answer(call, version, name, states);
-        names += size + (names[size] == ',');
-    }
     if (err == TALLY_OK)
         err = catalog_add_reviews(cluster_of(call->client), version, states, &call->diag);
     return call_result(call, err, states);

@@ -173,14 +173,6 @@ static enum tally_err fail_replay(struct status_replay *replay, enum tally_err e
 
 /* ---- advancing ---- */
 
-static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
-                                struct tally_hash *ret_hashes, struct tally_diag *diag)
-{
-    const struct source *source = context;
-
-    return export_tile_read(source->directory, level, index, width, ret_hashes, diag);
-}
-
 static enum tally_err read_last_record(struct status_replay *replay, struct tally_diag *diag)
 {
     const uint64_t last = replay->parts.index;
@@ -211,7 +203,7 @@ static enum tally_err prepare_parts(struct status_replay *replay, struct tally_d
     if (links.count > 0)
         parts->extra.chain = links.list + links.count - parts->extra.chain_count;
     replay->tree = (struct tile_tree){
-        .read = read_tile, .context = &replay->source, .size = size, .diag = diag};
+        .read = tile_folder_hashes, .context = replay->folder, .size = size, .diag = diag};
     const struct merkle_reader reader = tile_tree_reader(&replay->tree);
     const enum tally_err err = merkle_prove_inclusion(&reader, size - 1, size, &replay->path);
 
@@ -510,14 +502,12 @@ static enum tally_err run_replay(void *context)
  * The loop that follows the nodes reports their outages. */
 static void request_checkpoint(struct tiles_follow *follow)
 {
-    const struct cluster_options cluster = source_cluster(&follow->log);
-    const struct tally_client_options options = {
-        .urls = cluster.urls, .ca_file = cluster_ca(&cluster), .timeout_ms = RENEW_MS};
+    struct cluster_options cluster = source_cluster(&follow->log);
     const struct tally_subject_result *result = NULL;
     struct tally_client *client = NULL;
 
-    if (tally_client_open_as(&options, cluster_certificate(&cluster), &client, NULL) ==
-            TALLY_OK &&
+    cluster.timeout_ms = RENEW_MS;
+    if (cluster_connect(&cluster, false, &client, NULL) == TALLY_OK &&
         tally_client_subject_proof(client, "ledger", &result, NULL) == TALLY_OK)
         follower_wake(follow->follower);
     tally_client_result_free(result);

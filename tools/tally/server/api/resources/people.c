@@ -130,25 +130,18 @@ static enum tally_err check_role(struct view *view, const struct item *items, si
                      "listed principal has it");
 }
 
-static const struct api_field role_fields[] = {
-    TEXT("role", "The name of the role."),
-    TEXT("scope", "The first segments of the subjects that it covers; empty for all."),
-    TIME("expires", "When it expires.", OR_NULL),
-    TEXT("state", "A role is compromised if its grant depends on a compromised key.",
-         .words = role_states),
-    NUMBER("index", "The record that granted it."),
-};
-static const struct api_schema role = {"PersonRole", "A role that was not revoked.",
-                                       API_FIELDS(role_fields)};
-static const struct api_field key_fields[] = {
-    HASH("id", "The id of the key."),
-    TEXT("type", "The type of the key, such as ed25519 or passkey-es256."),
-    FLAG("passkey", "It is a passkey."),
-    FLAG("compromised", "Its enrolment depends on a compromised key, so it cannot sign."),
-    NUMBER("index", "The record that enrolled it."),
-};
-static const struct api_schema key = {"PersonKey", "A key that was not revoked.",
-                                      API_FIELDS(key_fields)};
+SCHEMA(role, "PersonRole", "A role that was not revoked.",
+       TEXT("role", "The name of the role."),
+       TEXT("scope", "The first segments of the subjects that it covers; empty for all."),
+       TIME("expires", "When it expires.", OR_NULL),
+       TEXT("state", "A role is compromised if its grant depends on a compromised key.",
+            .words = role_states),
+       NUMBER("index", "The record that granted it."));
+SCHEMA(key, "PersonKey", "A key that was not revoked.", HASH("id", "The id of the key."),
+       TEXT("type", "The type of the key, such as ed25519 or passkey-es256."),
+       FLAG("passkey", "It is a passkey."),
+       FLAG("compromised", "Its enrolment depends on a compromised key, so it cannot sign."),
+       NUMBER("index", "The record that enrolled it."));
 static const struct api_field people_fields[] = {
     ITEM_FIELDS,
     TEXT("kind", "The kind of principal.", .words = policy_words[POLICY_WORD_ACTOR]),

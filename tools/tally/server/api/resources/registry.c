@@ -168,17 +168,15 @@ static json_t *json_names(const struct names *names, enum tally_err *err)
     return list;
 }
 
-static const struct api_field finding_fields[] = {
-    TEXT("kind", "The kind of finding.", .words = finding_kinds),
-    TEXT("subject", "The subject against which it was recorded."),
-    TEXT("through",
-         "The item itself, or its input, that has the weights or data of `subject`."),
-    NUMBER("index", "The record of the finding."),
-    TEXT("by", "The actor of that record.", OR_NULL),
-    TIME("effective", "When a withdrawal takes effect, which may be in the future.", OR_NULL),
-};
-static const struct api_schema finding = {"ItemFinding", "A finding that has not ended.",
-                                          API_FIELDS(finding_fields)};
+SCHEMA(finding, "ItemFinding", "A finding that has not ended.",
+       TEXT("kind", "The kind of finding.", .words = finding_kinds),
+       TEXT("subject", "The subject against which it was recorded."),
+       TEXT("through",
+            "The item itself, or its input, that has the weights or data of `subject`."),
+       NUMBER("index", "The record of the finding."),
+       TEXT("by", "The actor of that record.", OR_NULL),
+       TIME("effective", "When a withdrawal takes effect, which may be in the future.",
+            OR_NULL));
 #define ARTIFACT_FIELDS(states)                                                                \
     ITEM_FIELDS, HASH("manifest_root", "Its manifest root."),                                  \
         TEXT("hosted", "The identifier of a hosted model.", OR_NULL),                          \
@@ -375,17 +373,15 @@ static enum tally_err describe_version(struct view *view, const struct item *ite
     return accept_artifact(view, &concerns, state, members, err);
 }
 
-static const struct api_field stage_fields[] = {
+SCHEMA(
+    stage, "VersionStage", "A version in one environment.",
     TEXT("environment", "The name of the environment."),
     TEXT("stage",
          "It is approved only if it may run there now, and refused if it has an approval but "
          "may not run.",
          .words = stages),
     HASH("request", "The open request, which may be for a renewal.", OR_NULL),
-    PART("answer", &brief_answer_schema, "Whether it may run there."),
-};
-static const struct api_schema stage = {"VersionStage", "A version in one environment.",
-                                        API_FIELDS(stage_fields)};
+    PART("answer", &brief_answer_schema, "Whether it may run there."));
 static const struct api_field versions_fields[] = {
     ARTIFACT_FIELDS(version_states),
     TEXT("model", "The subject of its model."),

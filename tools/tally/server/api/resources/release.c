@@ -189,21 +189,14 @@ static enum tally_err describe_request(struct view *view, const struct item *ite
     return accept_request(view, &judged);
 }
 
-static const struct api_field vote_fields[] = {
-    TEXT("by", "The approver."),
-    TIME("time", "The time of the approval."),
-    HASH("event", "The hash of its event."),
-    FLAG("counts", "Whether it counts; null unless the request is open.", OR_NULL),
-    TEXT("lost", "Why it has stopped counting.", OR_NULL),
-};
-static const struct api_schema vote = {"RequestApproval", "An approval that was not withdrawn.",
-                                       API_FIELDS(vote_fields)};
-static const struct api_field demand_fields[] = {
-    TEXT("text", "The requirement, for people."),
-    TEXT("lacks", "What is missing, or null if it is met.", OR_NULL),
-};
-static const struct api_schema demand = {"RequestRequirement", "A condition of the promotion.",
-                                         API_FIELDS(demand_fields)};
+SCHEMA(vote, "RequestApproval", "An approval that was not withdrawn.",
+       TEXT("by", "The approver."), TIME("time", "The time of the approval."),
+       HASH("event", "The hash of its event."),
+       FLAG("counts", "Whether it counts; null unless the request is open.", OR_NULL),
+       TEXT("lost", "Why it has stopped counting.", OR_NULL));
+SCHEMA(demand, "RequestRequirement", "A condition of the promotion.",
+       TEXT("text", "The requirement, for people."),
+       TEXT("lacks", "What is missing, or null if it is met.", OR_NULL));
 static const struct api_field requests_fields[] = {
     ITEM_FIELDS,
     TEXT("environment", "The name of the environment."),
@@ -305,17 +298,14 @@ static enum tally_err describe_endpoint(struct view *view, const struct item *it
     return err;
 }
 
-static const struct api_field served_fields[] = {
-    TEXT("how", "How the artifact is serving.", .words = ways),
-    TEXT("name", "The name of the deployment, or of the observed replica.", OR_NULL),
-    TEXT("version", "The subject of the version, if one is known.", OR_NULL),
-    HASH("manifest_root", "The manifest root of the artifact."),
-    NUMBER("index", "The record since which it is serving in this way."),
-    TIME("time", "The time of that record."),
-    PART("answer", &brief_answer_schema, "Whether it may run there."),
-};
-static const struct api_schema served = {"EndpointArtifact", "An artifact at an endpoint.",
-                                         API_FIELDS(served_fields)};
+SCHEMA(served, "EndpointArtifact", "An artifact at an endpoint.",
+       TEXT("how", "How the artifact is serving.", .words = ways),
+       TEXT("name", "The name of the deployment, or of the observed replica.", OR_NULL),
+       TEXT("version", "The subject of the version, if one is known.", OR_NULL),
+       HASH("manifest_root", "The manifest root of the artifact."),
+       NUMBER("index", "The record since which it is serving in this way."),
+       TIME("time", "The time of that record."),
+       PART("answer", &brief_answer_schema, "Whether it may run there."));
 static const struct api_field endpoints_fields[] = {
     ITEM_FIELDS,
     TEXT("environment", "The name of its environment."),
