@@ -73,9 +73,8 @@ static json_t *done_under(const struct history *all, const struct event *opening
             (closing != NULL && item->index > closing->index) ||
             json_array_size(list) == payload->uses_max)
             continue;
-        (void)json_array_append_new(list,
-                                    json_sprintf("%llu:%s:%s", (unsigned long long)item->index,
-                                                 event_type_name(event->type), event->subject));
+        out_pushf(list, "%llu:%s:%s", (unsigned long long)item->index,
+                  event_type_name(event->type), event->subject);
     }
     return list;
 }
@@ -114,7 +113,7 @@ static enum tally_err add_emergency(struct report *report, struct arena *arena,
         out_json_time(opening->breakglass.review_due_ms), "reviewed", time_of(review),
         "reviewed_by", review == NULL ? "" : out_actor(review->event.actor), "finding",
         finding == NULL ? "" : finding, "index", out_json_number(opened->index), "event_hash",
-        out_json_hex(opening->hash.bytes, sizeof opening->hash.bytes));
+        out_json_hash(opening->hash.bytes));
 
     json_decref(payload);
     json_decref(found);

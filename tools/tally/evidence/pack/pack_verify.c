@@ -200,7 +200,7 @@ static enum tally_err compare_documents(struct check *check)
     while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
         at += strlen("href=\"");
         (void)snprintf(stem, sizeof stem, "%.*s", (int)strcspn(at, ".\""), at);
-        (void)json_object_set_new(linked, stem, json_stringn(at, strcspn(at, "\"")));
+        out_put(linked, stem, json_stringn(at, strcspn(at, "\"")));
     }
     for (uint32_t i = 0; i < pack->documents_count; i++) {
         const struct pack_file *file = pack->documents[i].file;
@@ -296,7 +296,7 @@ static enum tally_err compare_model(struct check *check)
             continue;
         if (memcmp(subject->files_root, model->manifest->root.bytes, TALLY_HASH_BYTES) == 0 ||
             (has_whole && memcmp(subject->files_root, whole.root.bytes, TALLY_HASH_BYTES) == 0))
-            (void)json_array_append_new(check->matches, json_string(subject->name));
+            out_push(check->matches, json_string(subject->name));
     }
     tally_manifest_free(&whole);
     folder_tell(&check->output->reporter, model->manifest);
@@ -346,16 +346,14 @@ static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *
     const uint64_t until_ms = answer->valid_until_ms;
 
     for (size_t i = 0; i < answer->inputs_count; i++)
-        (void)json_array_append_new(
-            inputs,
-            json_pack("{s:s, s:o}", "subject", answer->inputs[i].subject, "manifest_root",
-                      out_json_hex(answer->inputs[i].manifest_root, TALLY_HASH_BYTES)));
+        out_push_pack(inputs, "{s:s, s:o}", "subject", answer->inputs[i].subject,
+                      "manifest_root", out_json_hash(answer->inputs[i].manifest_root));
     for (size_t i = 0; i < answer->warnings_count; i++) {
-        (void)json_array_append_new(warnings, json_string(answer->warnings[i].type));
-        (void)json_array_append_new(texts, json_string(answer->warnings[i].text));
+        out_push(warnings, json_string(answer->warnings[i].type));
+        out_push(texts, json_string(answer->warnings[i].text));
     }
     for (size_t i = 0; i < answer->check.approvers_count; i++)
-        (void)json_array_append_new(approvers, json_string(answer->check.approvers[i]));
+        out_push(approvers, json_string(answer->check.approvers[i]));
     return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o?}", "version",
                      verdict->version, "environment", verdict->environment, "may_run",
                      reason[0] == '\0', "reason", reason, "why", answer->check.why, "recipe",
@@ -374,13 +372,11 @@ static json_t *documents_json(const struct pack *pack)
         const bool present = pack_document_present(document);
         const char *state = document->erased_by != 0 ? "erased" : "absent";
 
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:s, s:o, s:s, s:s?}", "record",
-                            out_json_number(pack->records[document->position].index), "role",
-                            document->role, "hash",
-                            out_json_hex(document->file->id.hash.bytes, TALLY_HASH_BYTES),
-                            "state", present ? "verified" : state, "file",
-                            present ? document->file->path : NULL));
+        out_push_pack(list, "{s:o, s:s, s:o, s:s, s:s?}", "record",
+                      out_json_number(pack->records[document->position].index), "role",
+                      document->role, "hash", out_json_hash(document->file->id.hash.bytes),
+                      "state", present ? "verified" : state, "file",
+                      present ? document->file->path : NULL);
     }
     return list;
 }
@@ -414,10 +410,9 @@ static enum tally_err print_json(const struct check *check, enum tally_err err)
     json_t *complete = json_array(), *verdicts = json_array();
 
     for (uint32_t i = 0; err == TALLY_OK && i < pack->verdicts_count; i++)
-        (void)json_array_append_new(verdicts, verdict_json(pack, &pack->verdicts[i]));
+        out_push(verdicts, verdict_json(pack, &pack->verdicts[i]));
     for (uint32_t i = 0; err == TALLY_OK && i < pack->subjects_count; i++)
-        if (pack->subjects[i].complete)
-            (void)json_array_append_new(complete, json_string(pack->subjects[i].name));
+        if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
     return out_json(
         check->output,
         json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O}", "ok",

@@ -309,11 +309,10 @@ static void put_json(struct page *page, const char *name, const json_t *value)
 /* "trained on record 12; base record 5" */
 static void put_refs(struct page *page, const json_t *refs)
 {
-    for (size_t i = 0; i < json_array_size(refs); i++) {
-        const json_t *ref = json_array_get(refs, i);
+    JSON_EACH (refs, ref) {
         const char *rel = out_text_or_null(ref, "rel");
 
-        if (i > 0) (void)fputs("; ", page->to);
+        if (ref_at > 0) (void)fputs("; ", page->to);
         for (const char *c = rel + strlen("REL_"); *c != '\0'; c++)
             (void)fputc(*c == '_' ? ' ' : tolower((unsigned char)*c), page->to);
         (void)fputc(' ', page->to);

@@ -538,12 +538,11 @@ json_t *use_json(struct survey *survey, struct use *use)
         "how", how_of(use), "serving", target != NULL, "environment", use->environment,
         "endpoint", target == NULL ? "" : target->endpoint, "alias",
         target == NULL ? "" : target->alias, "version", use->version, "manifest_root",
-        out_json_hex(use->root.bytes, TALLY_HASH_BYTES), "since", survey_time(use->time_ms),
-        "observed", survey_time(use->seen == NULL ? 0 : use->seen->time_ms), "differs",
-        use->differs, "may_run", "reason", "", "why", "", "valid_until", "warnings",
-        "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
-        "tier", "", "hosted", "", "inputs", "evaluations", "monitoring", "breaches",
-        "incidents");
+        out_json_hash(use->root.bytes), "since", survey_time(use->time_ms), "observed",
+        survey_time(use->seen == NULL ? 0 : use->seen->time_ms), "differs", use->differs,
+        "may_run", "reason", "", "why", "", "valid_until", "warnings", "checked_version", "",
+        "approvers", "recipe", "", "approved", "approval_expires", "tier", "", "hosted", "",
+        "inputs", "evaluations", "monitoring", "breaches", "incidents");
 
     if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
     if (use->ended && use->environment[0] == '\0')

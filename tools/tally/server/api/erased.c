@@ -53,7 +53,6 @@ static enum tally_err add_erasure(void *context, const struct history_event *ite
 {
     const struct event_erasure *erasure = &item->event.erasure;
     struct scan *scan = context;
-    char hex[OUT_HEX_SIZE];
     int status = 0;
 
     if (!scan->joined) {
@@ -64,7 +63,7 @@ static enum tally_err add_erasure(void *context, const struct history_event *ite
     (void)pthread_mutex_lock(&scan->erased->lock);
     for (uint32_t i = 0; i < erasure->commitments_count; i++)
         status |= json_object_set_new(scan->erased->listed,
-                                      out_hex(erasure->commitments[i].bytes, hex), json_true());
+                                      OUT_HEX(erasure->commitments[i].bytes), json_true());
     (void)pthread_mutex_unlock(&scan->erased->lock);
     if (status != 0) return TALLY_E_NO_MEMORY;
     *scan->place = (struct place){item->index, item->event.hash};
@@ -90,7 +89,6 @@ static enum tally_err is_listed(struct call *call, const struct tally_hash *hash
                                 bool *ret_listed, uint64_t *ret_last_index)
 {
     struct erased *erased = call->api->erased;
-    char hex[OUT_HEX_SIZE];
 
     (void)pthread_mutex_lock(&erased->lock);
     struct place place = erased->last_erasure;
@@ -103,7 +101,7 @@ static enum tally_err is_listed(struct call *call, const struct tally_hash *hash
     }
     (void)pthread_mutex_lock(&erased->lock);
     erased->last_erasure = place;
-    *ret_listed = json_object_get(erased->listed, out_hex(hash->bytes, hex)) != NULL;
+    *ret_listed = json_object_get(erased->listed, OUT_HEX(hash->bytes)) != NULL;
     (void)pthread_mutex_unlock(&erased->lock);
     *ret_last_index = place.index;
     return err;
@@ -196,9 +194,8 @@ static enum tally_err find_verified(struct call *call, const struct document_id 
     if (err != TALLY_OK) return err;
     *ret_erased = forms[id->salted] != 0;
     (void)pthread_mutex_lock(&erased->lock);
-    (void)json_object_set_new(
-        erased->listed, hex,
-        json_pack("[IIbb]", (json_int_t)records, (json_int_t)generation, forms[0], forms[1]));
+    out_put_pack(erased->listed, hex, "[IIbb]", (json_int_t)records, (json_int_t)generation,
+                 forms[0], forms[1]);
     (void)pthread_mutex_unlock(&erased->lock);
     return TALLY_OK;
 }

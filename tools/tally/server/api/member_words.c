@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "output/out.h"
 
 struct phrase {
     const char *flags, *members;
@@ -87,12 +88,10 @@ json_t *member_words_remark(const char *text)
 
 json_t *member_words_rules(json_t *rules)
 {
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        json_t *rule = json_array_get(rules, i);
+    JSON_EACH (rules, rule) {
         const char *remedy = out_text_or_null(rule, "remedy");
 
-        if (remedy != NULL)
-            (void)json_object_set_new(rule, "remedy", member_words_remedy(remedy));
+        if (remedy != NULL) out_put(rule, "remedy", member_words_remedy(remedy));
     }
     return rules;
 }

@@ -11,6 +11,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "output/out.h"
 #include "server/api/routes.h"
 #include "server/api/write_request.h"
 
@@ -41,9 +42,9 @@ static json_t *describe_words(const struct workflow *row, const struct event_fie
     json_t *list = json_array();
 
     while (text_part(&rest, word, sizeof word))
-        (void)json_array_append_new(list, json_string(word + strspn(word, " ")));
+        out_push(list, json_string(word + strspn(word, " ")));
     if (workflow_is_none(row, field, "none") && !workflow_word_in(words, "none"))
-        (void)json_array_append_new(list, json_string("none"));
+        out_push(list, json_string("none"));
     return json_pack("{s:s, s:o}", "type", "string", "enum", list);
 }
 
@@ -103,7 +104,7 @@ static json_t *describe_option(const struct workflow *row, const struct workflow
         text_put(&text, " Separate several values with commas.");
     if (form == REMOTE_DOCUMENT) text_put(&text, " Give the SHA-256 of an uploaded document.");
     if (form == REMOTE_REPORT) text_put(&text, " The gateway reads it if it was uploaded.");
-    (void)json_object_set_new(schema, "description", json_string(line));
+    out_put(schema, "description", json_string(line));
     return schema;
 }
 
@@ -116,16 +117,15 @@ static json_t *describe_own_options(const struct workflow *row, bool exact, json
 
     for (size_t n = 0; workflow_option_at(row, n, &option); n++) {
         if (remote_form(row, &option) == REMOTE_REFUSED) continue;
-        (void)json_object_set_new(properties, option.name,
-                                  describe_option(row, &option, exact));
-        if (option.required) (void)json_array_append_new(required, json_string(option.name));
+        out_put(properties, option.name, describe_option(row, &option, exact));
+        if (option.required) out_push(required, json_string(option.name));
     }
-    (void)json_object_set_new(
-        components, command_identifier("", row, exact ? "Arguments" : "Options", component),
-        json_pack("{s:s, s:s, s:s++, s:o, s:o, s:b}", "type", "object", "x-tally-command",
-                  write_command_name(row, name), "description",
-                  "The options of the command to ", write_command_summary(row), ".",
-                  "properties", properties, "required", required, "additionalProperties", 0));
+    out_put_pack(components,
+                 command_identifier("", row, exact ? "Arguments" : "Options", component),
+                 "{s:s, s:s, s:s++, s:o, s:o, s:b}", "type", "object", "x-tally-command",
+                 write_command_name(row, name), "description", "The options of the command to ",
+                 write_command_summary(row), ".", "properties", properties, "required",
+                 required, "additionalProperties", 0);
     return schema_reference(component);
 }
 
@@ -135,7 +135,7 @@ static json_t *describe_options(json_t *components)
     const struct workflow *row;
 
     for (size_t n = 0; (row = write_command_at(n)) != NULL; n++)
-        (void)json_array_append_new(choices, describe_own_options(row, false, components));
+        out_push(choices, describe_own_options(row, false, components));
     return json_pack("{s:o}", "anyOf", choices);
 }
 
@@ -153,14 +153,12 @@ static json_t *narrow_request(const struct workflow *row, json_t *request, json_
     const json_t *own =
         json_object_get(components, strrchr(out_text_or_null(options, "$ref"), '/') + 1);
 
-    (void)json_object_set_new(properties, "options", options);
+    out_put(properties, "options", options);
     if (event_type_info(row->type)->artifact == NULL)
         (void)json_object_del(properties, "artifact");
     else if (json_object_get(json_object_get(own, "properties"), "hosted") == NULL)
-        (void)json_array_append_new(json_object_get(request, "required"),
-                                    json_string("artifact"));
-    (void)json_object_set_new(request, "description",
-                              json_sprintf("A request to %s.", write_command_summary(row)));
+        out_push(json_object_get(request, "required"), json_string("artifact"));
+    out_putf(request, "description", "A request to %s.", write_command_summary(row));
     return request;
 }
 
@@ -174,10 +172,9 @@ static json_t *describe_request(const struct workflow *row, const struct api_sch
 
     json_decref(schema_describe(general, true, components));
     if (json_object_get(components, command_identifier("", row, suffix, name)) == NULL)
-        (void)json_object_set_new(
-            components, name,
-            narrow_request(row, json_deep_copy(json_object_get(components, general->name)),
-                           components));
+        out_put(components, name,
+                narrow_request(row, json_deep_copy(json_object_get(components, general->name)),
+                               components));
     return schema_reference(name);
 }
 
@@ -229,13 +226,12 @@ static json_t *describe_responses(const struct route *route, json_t *schemas)
             route->admit_content == NULL)
             continue;
         (void)snprintf(status, sizeof status, "%u", common_errors[i].status);
-        (void)json_object_set_new(
-            responses, status, json_pack("{s:s+}", "$ref", "#/components/responses/", status));
+        out_put_pack(responses, status, "{s:s+}", "$ref", "#/components/responses/", status);
     }
     for (const struct route_error *error = route->errors; error != NULL && error->status != 0;
          error++) {
         (void)snprintf(status, sizeof status, "%u", error->status);
-        (void)json_object_set_new(responses, status, describe_error(error, schemas));
+        out_put(responses, status, describe_error(error, schemas));
     }
     return responses;
 }
@@ -249,11 +245,10 @@ static json_t *describe_parameters(const struct route *route, json_t *schemas)
         json_t *schema = schema_describe_field(field, true, schemas);
 
         (void)json_object_del(schema, "description");
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:b, s:o}", "name", field->name, "in",
-                            i == 0 && strchr(route->path, '{') != NULL ? "path" : "query",
-                            "description", field->text, "required", !field->optional, "schema",
-                            schema));
+        out_push_pack(list, "{s:s, s:s, s:s, s:b, s:o}", "name", field->name, "in",
+                      i == 0 && strchr(route->path, '{') != NULL ? "path" : "query",
+                      "description", field->text, "required", !field->optional, "schema",
+                      schema);
     }
     return list;
 }
@@ -310,8 +305,7 @@ static void add_commands(const struct route *route, json_t *paths, json_t *schem
     for (size_t n = 0; (row = write_command_at(n)) != NULL; n++) {
         (void)snprintf(path, sizeof path, "%.*s%s", (int)strcspn(route->path, "{"), route->path,
                        write_command_name(row, name));
-        (void)json_object_set_new(paths, path,
-                                  describe_command(route, row, responses, schemas));
+        out_put(paths, path, describe_command(route, row, responses, schemas));
     }
     json_decref(responses);
 }
@@ -329,18 +323,15 @@ json_t *openapi_describe(bool read_only)
 
         if (read_only && route->writes) continue;
         if (json_object_get(paths, route->path) == NULL)
-            (void)json_object_set_new(paths, route->path, json_object());
-        (void)json_object_set_new(json_object_get(paths, route->path), method,
-                                  describe_route(route, schemas));
+            out_put(paths, route->path, json_object());
+        out_put(json_object_get(paths, route->path), method, describe_route(route, schemas));
         if (route->per_command.verb != NULL) add_commands(route, paths, schemas);
     }
-    (void)json_object_set_new(
-        responses, "Failure",
-        describe_error(&(struct route_error){.text = "The request failed."}, schemas));
+    out_put(responses, "Failure",
+            describe_error(&(struct route_error){.text = "The request failed."}, schemas));
     for (size_t i = 0; i < COUNT(common_errors); i++) {
         (void)snprintf(status, sizeof status, "%u", common_errors[i].status);
-        (void)json_object_set_new(responses, status,
-                                  describe_error(&common_errors[i], schemas));
+        out_put(responses, status, describe_error(&common_errors[i], schemas));
     }
     return json_pack(
         "{s:s, s:{s:s, s:s, s:s}, s:[{s:[]}, {s:[]}], s:o, s:{s:{s:{s:s, s:s}, s:{s:s}}, s:o, "

@@ -246,9 +246,8 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
     if (err != TALLY_OK) return err;
     return call_json(
         call,
-        json_pack("{s:o, s:b, s:o, s:o*}", "hash",
-                  out_json_hex(id->hash.bytes, TALLY_HASH_BYTES), "salted", id->salted, "size",
-                  out_json_number(document->size), "salt",
+        json_pack("{s:o, s:b, s:o, s:o*}", "hash", out_json_hash(id->hash.bytes), "salted",
+                  id->salted, "size", out_json_number(document->size), "salt",
                   id->salted ? out_json_hex(document->salt, sizeof document->salt) : NULL));
 }
 

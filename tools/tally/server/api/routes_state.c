@@ -42,11 +42,10 @@ static enum tally_err get_ledger(struct call *call)
     enum tally_err err = cluster_calls->status(call->client, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
-    err =
-        call_json(call, json_pack("{s:s, s:o, s:o, s:o}", "ledger", result->ledger, "ledger_id",
-                                  out_json_hex(result->ledger_id, TALLY_HASH_BYTES),
-                                  "feature_level", out_json_number(result->feature_level),
-                                  "records", out_json_number(result->records)));
+    err = call_json(call, json_pack("{s:s, s:o, s:o, s:o}", "ledger", result->ledger,
+                                    "ledger_id", out_json_hash(result->ledger_id),
+                                    "feature_level", out_json_number(result->feature_level),
+                                    "records", out_json_number(result->records)));
     cluster_calls->free_result(result);
     return err;
 }

@@ -8,6 +8,7 @@
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
 #include "base/text/text.h"
+#include "output/out.h"
 
 /* ---- validating ---- */
 
@@ -225,7 +226,7 @@ static json_t *describe_value(const struct api_field *field, bool request, json_
     json_t *words = field->words == NULL ? NULL : json_array();
 
     for (size_t i = 0; words != NULL && field->words[i] != NULL; i++)
-        (void)json_array_append_new(words, json_string(field->words[i]));
+        out_push(words, json_string(field->words[i]));
     return json_pack("{s:s, s:o*, s:o*}", "type", "string", "minLength",
                      request ? json_integer(1) : NULL, "enum", words);
 }
@@ -236,18 +237,17 @@ json_t *schema_describe_field(const struct api_field *field, bool request, json_
     const bool counted = field->type != API_NUMBER;
 
     if (field->example != NULL)
-        (void)json_object_set_new(
-            schema, "examples",
-            json_pack("[o]", field->type == API_NUMBER
-                                 ? json_loads(field->example, JSON_DECODE_ANY, NULL)
-                                 : json_string(field->example)));
+        out_put_pack(schema, "examples", "[o]",
+                     field->type == API_NUMBER
+                         ? json_loads(field->example, JSON_DECODE_ANY, NULL)
+                         : json_string(field->example));
     if (field->list)
         schema = json_pack(
             "{s:s, s:o, s:o*, s:o*}", "type", "array", "items", schema, "minItems",
             counted && field->min > 0 ? json_integer((json_int_t)field->min) : NULL, "maxItems",
             counted && field->max > 0 ? json_integer((json_int_t)field->max) : NULL);
     if (field->nullable) schema = json_pack("{s:[o, {s:s}]}", "anyOf", schema, "type", "null");
-    (void)json_object_set_new(schema, "description", json_string(field->text));
+    out_put(schema, "description", json_string(field->text));
     return schema;
 }
 
@@ -259,9 +259,8 @@ static json_t *describe_fields(const struct api_schema *schema, bool request,
     for (size_t i = 0; i < schema->fields_count; i++) {
         const struct api_field *field = &schema->fields[i];
 
-        (void)json_object_set_new(properties, field->name,
-                                  schema_describe_field(field, request, components));
-        if (!field->optional) (void)json_array_append_new(required, json_string(field->name));
+        out_put(properties, field->name, schema_describe_field(field, request, components));
+        if (!field->optional) out_push(required, json_string(field->name));
     }
     return json_pack("{s:s, s:o, s:o, s:o*}", "type", "object", "properties", properties,
                      "required", required, "additionalProperties",
@@ -276,8 +275,8 @@ json_t *schema_describe(const struct api_schema *schema, bool request, json_t *c
 
         if (schema->keywords != NULL)
             (void)json_object_update_new(object, json_loads(schema->keywords, 0, NULL));
-        (void)json_object_set_new(object, "description", json_string(schema->text));
-        (void)json_object_set_new(components, schema->name, object);
+        out_put(object, "description", json_string(schema->text));
+        out_put(components, schema->name, object);
     }
     return schema_reference(schema->name);
 }

@@ -17,6 +17,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/event_leaks.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "server/api/call.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
@@ -33,7 +34,7 @@ static void take_message(void *context, enum tally_err err, const char *text)
     if (err != TALLY_OK && strlen(text) < sizeof draft->diag->text) return;
     (void)snprintf(line, sizeof line, "%s", text);
     (void)inert_copy(bytes_of(line, strlen(line)), false, line);
-    (void)json_array_append_new(draft->notes, json_string(line));
+    out_push(draft->notes, json_string(line));
 }
 
 /* A store can still hold a document that the ledger has erased. */
@@ -195,13 +196,11 @@ json_t *write_draft_salts(const struct write_draft *draft)
         const bool comment = strcmp(kind, NOTES_COMMENT) == 0;
 
         if (document->id.salted)
-            (void)json_array_append_new(
-                list,
-                json_pack("{s:s, s:o, s:o, s:s*}", "kind", kind, "hash",
-                          out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salt",
+            out_push_pack(list, "{s:s, s:o, s:o, s:s*}", "kind", kind, "hash",
+                          out_json_hash(document->id.hash.bytes), "salt",
                           out_json_hex(document->salt, sizeof document->salt), "text",
                           comment && (strstr(text, LEAK_MARKER) || strchr(text, '*')) ? text
-                                                                                      : NULL));
+                                                                                      : NULL);
     }
     return list;
 }

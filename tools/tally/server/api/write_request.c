@@ -275,7 +275,6 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                  *weights = json_object_get(object, "weights");
     struct remote_artifact *artifact = arena_zalloc(arena, 1, sizeof *artifact);
     struct tally_hash root;
-    char hex[OUT_HEX_SIZE];
 
     if (artifact == NULL) return TALLY_E_NO_MEMORY;
     const bool has_root = out_hash_in(object, "manifest_root", &root);
@@ -288,7 +287,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
     if (has_root && !hash_equal(&root, &artifact->manifest.root))
         return fail(diag, TALLY_E_INVALID,
                     "'manifest_root' is not the root of 'files', which is %s",
-                    out_hex(artifact->manifest.root.bytes, hex));
+                    OUT_HEX(artifact->manifest.root.bytes));
     if (out_hash_in(object, "behaviour", &artifact->weights.behaviour) &&
         (weights == NULL || hash_is_zero(&artifact->weights.behaviour)))
         return fail(diag, TALLY_E_INVALID,

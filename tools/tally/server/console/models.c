@@ -51,9 +51,7 @@ struct model_scope {
 static const char *model_scope_version(const struct model_scope *scope,
                                        const struct tally_hash *root)
 {
-    char hex[OUT_HEX_SIZE];
-
-    return out_text_or_null(scope->roots, out_hex(root->bytes, hex));
+    return out_text_or_null(scope->roots, OUT_HEX(root->bytes));
 }
 
 /* Returns the version that has this artifact, if that version is in the scope. */
@@ -79,12 +77,10 @@ static enum tally_err read_roots(const struct model_scope *scope, struct records
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
         const struct event_artifact *artifact = event_artifact(event, "adapter");
-        char hex[OUT_HEX_SIZE];
 
         if (artifact != NULL && (text_is_below(event->subject, scope->subject) ||
                                  version_within(scope, &artifact->manifest_root) == NULL))
-            out_set_text(scope->roots, out_hex(artifact->manifest_root.bytes, hex),
-                         event->subject);
+            out_set_text(scope->roots, OUT_HEX(artifact->manifest_root.bytes), event->subject);
     }
     return err;
 }
@@ -94,15 +90,14 @@ static void apply_deployment(const struct model_scope *scope, const struct event
                              json_t *live)
 {
     const struct tally_hash *root = &event->deployment.manifest_root;
-    char hex[OUT_HEX_SIZE];
 
     if (event->type != EVENT_DEPLOYMENT_ACTIVATED)
-        (void)json_object_del(live, out_hex(root->bytes, hex));
+        (void)json_object_del(live, OUT_HEX(root->bytes));
     else if (event->deployment.mode == 0)
         (void)json_object_clear(live);
     if (event->type == EVENT_DEPLOYMENT_RETIRED) return;
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) root = &event->deployment.to_root;
-    out_set_text(live, out_hex(root->bytes, hex), version_within(scope, root));
+    out_set_text(live, OUT_HEX(root->bytes), version_within(scope, root));
 }
 
 /* An incident concerns the whole model if several of its versions were live at the endpoint. */

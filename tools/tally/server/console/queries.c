@@ -264,13 +264,12 @@ static enum tally_err answer_growth(struct call *call)
     const struct tally_prove_result *result = NULL;
     const enum tally_err err =
         tally_client_prove_many(call->client, &query, &result, &call->diag);
-    char hex[OUT_HEX_SIZE];
 
     if (err != TALLY_OK) return err;
     FILE *out = call_stream(call, type_text);
 
     for (size_t i = 0; i < result->growth_count; i++)
-        (void)fprintf(out, "%s\n", out_hex(result->growth[i].bytes, hex));
+        (void)fprintf(out, "%s\n", OUT_HEX(result->growth[i].bytes));
     (void)fwrite(result->proof.data, 1, result->proof.size, out);
     tally_client_result_free(result);
     return TALLY_OK;

@@ -38,13 +38,12 @@ static void swap_separators(char *text)
 static size_t message_of(const struct link *link, const char *host, char to[MESSAGE_SIZE])
 {
     struct text message = text_begin(to, MESSAGE_SIZE);
-    char hex[OUT_HEX_SIZE];
     struct tally_hash scope;
 
     hash_sha256(link->scope, strlen(link->scope), &scope);
     text_put(&message, "tally/link/v1\n%s\n%llu.%s", host, (unsigned long long)link->until_s,
              link->name);
-    if (link->scope[0] != '\0') text_put(&message, "\n%s", out_hex(scope.bytes, hex));
+    if (link->scope[0] != '\0') text_put(&message, "\n%s", OUT_HEX(scope.bytes));
     return message.at;
 }
 
