@@ -9,7 +9,6 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "compare/compare.h"
-#include "output/out.h"
 
 enum { CONTEXT_LINES = 3 };
 
@@ -100,8 +99,9 @@ static void add_run(json_t *runs, const char *op, const struct text_lines *lines
     const struct bytes text = compare_span(lines, first, end);
 
     if (first < end)
-        out_push_pack(runs, "{s:s, s:o}", "op", op, "text",
-                      json_stringn_nocheck((const char *)text.data, text.size));
+        (void)json_array_append_new(
+            runs, json_pack("{s:s, s:o}", "op", op, "text",
+                            json_stringn_nocheck((const char *)text.data, text.size)));
 }
 
 /* Edits whose contexts would touch share a hunk. */
@@ -120,10 +120,11 @@ static json_t *hunks_of(const struct line_script *script, bool coarse)
             const size_t before = (size_t)min_u64(edit.from, CONTEXT_LINES);
 
             runs = json_array();
-            out_push_pack(hunks, "{s:I, s:I, s:o*, s:o}", "from_line",
-                          (json_int_t)(edit.from - before) + 1, "to_line",
-                          (json_int_t)(edit.to - before) + 1, "coarse",
-                          coarse ? json_true() : NULL, "runs", runs);
+            (void)json_array_append_new(
+                hunks, json_pack("{s:I, s:I, s:o*, s:o}", "from_line",
+                                 (json_int_t)(edit.from - before) + 1, "to_line",
+                                 (json_int_t)(edit.to - before) + 1, "coarse",
+                                 coarse ? json_true() : NULL, "runs", runs));
             add_run(runs, " ", &script->from, edit.from - before, edit.from);
         }
         add_run(runs, "-", &script->from, edit.from, edit.from_end);
