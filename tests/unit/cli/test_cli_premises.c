@@ -250,6 +250,28 @@ START_TEST(a_failure_stays_cleared_if_the_data_are_stopped_later)
 }
 END_TEST
 
+#define ON_SOURCE "evaluate --version=m/1 --category=quality --suite=s --tests=report "
+#define ON_MERGE  "--environment=production --version=m/2"
+
+/* One pass is on stopped data, and the other does not meet the clause. Each bit adds one. */
+START_TEST(two_unfit_passes_clear_no_failure)
+{
+    begin(LEVEL_NEWEST, REQUIRE("{evidence: {kind: quality, test_data: not_training}}"));
+    team_whole("merged", 2);
+    team_register("m/2", "merged", "--merges=m/1");
+    team_do("eve", "evaluate --version=m/2 --category=quality --suite=own --result=passed "
+                   "--tests=report");
+    team_do("eve", ON_SOURCE "--result=failed");
+    if (_i & 1) team_do("eve", ON_SOURCE "--result=passed --tested-on=exam");
+    if (_i & 2) team_do("eve", ON_SOURCE "--result=passed --tested-on=train");
+    team_do("ria", "dataset quarantine --dataset=exam --cause=integrity");
+    team_denied("ops", "bytes_failed", "promote " ON_MERGE);
+    team_do("eve", ON_SOURCE "--result=passed --tested-on=d");
+    team_do("ops", "promote " ON_MERGE);
+    team_answer("merged", "yes");
+}
+END_TEST
+
 static const char *const changes[][2] = {
     {"ria+rob", CORRECT "dataset/train --licence=proprietary"},
     {"ria+rob", CORRECT "environment/production --kind=staging"},
@@ -596,6 +618,7 @@ int main(void)
     tcase_add_test(all, a_failure_on_stopped_data_stands);
     tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
     tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);
+    tcase_add_loop_test(all, two_unfit_passes_clear_no_failure, 1, 4);
     tcase_add_loop_test(all, a_vote_is_about_the_facts_of_its_review, 0, COUNT(changes));
     tcase_add_loop_test(all, an_approval_depends_on_the_corrections_that_it_needed, 0,
                         COUNT(corrected_to_mit));
