@@ -263,6 +263,7 @@ static void decode_turnover(struct value_reader *reader, void *ret)
     turnover->time_ms = bytes_get_u64(&reader->bytes);
     value_hashes(reader, &turnover->arrived);
     value_hashes(reader, &turnover->left);
+    if (bytes_reader_done(&reader->bytes)) return;
     turnover->observed_ms = bytes_get_u64(&reader->bytes);
     value_hashes(reader, &turnover->observed);
 }
@@ -274,6 +275,7 @@ static void encode_turnover(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, turnover->time_ms);
     value_put_hashes(writer, &turnover->arrived);
     value_put_hashes(writer, &turnover->left);
+    if (turnover->observed.count == 0) return;
     bytes_put_u64(writer, turnover->observed_ms);
     value_put_hashes(writer, &turnover->observed);
 }
