@@ -234,11 +234,13 @@ static const struct rule_info rules[] = {
     {RULE_BYTES_REVOKED, "bytes_revoked", AUTHORITY,
      .text = "the weights or prompts are revoked, under this or another name",
      .remedy = "replace the weights or, if an application is revoked, its prompts; two people "
-               "can override a mistaken revocation with 'tally override'"},
+               "can override a mistaken revocation with 'tally override'; a further revocation "
+               "is allowed only if it stops more, and only from feature level 6 on"},
     {RULE_BYTES_QUARANTINED, "bytes_quarantined", AUTHORITY,
      .text = "the weights or data are in quarantine, under this or another name",
-     .remedy = "if the cause is resolved, end the quarantine with 'tally release' or 'tally "
-               "dataset release'"},
+     .remedy = "if the cause is resolved, end each quarantine with 'tally release' or 'tally "
+               "dataset release'; a further quarantine is allowed only if it stops more, and "
+               "only from feature level 6 on"},
     {RULE_BYTES_TAINTED, "bytes_tainted", AUTHORITY,
      .text = "an input, such as the base or a source version, is revoked",
      .remedy = "train or merge again without the revoked input"},
