@@ -152,6 +152,8 @@ def main():
         without_a_role(person)
         record(f"role grant {ROLE}approver")
         offers(person, VERSION, buttons=("quarantine", "revoke"), withheld=("assess",))  # revoking needs two
+        record("revoke --key=bob --with=carol --version=scorer/2 --cause=safety")
+        offers(person, "subject/model%2Fscorer%2Fversion%2F2", buttons=("revoke",))  # others may reach further
         change_first(person)
         fresh_concerns(person)
         one_permit_is_enough(person)

@@ -53,7 +53,7 @@ function versionRow({ id, closed, stops }, { version, why, places }) {
     h.li(later(idleStates(version, places))),
   ];
   const actions = [
-    !closed && !revoked && quarantineVersionButton(version, id),
+    !closed && quarantineVersionButton(version, id),
     !closed && places.filter((row) => row.how === 'live').map((row) => later(rollBackButton(row.endpoint, version, id))),
     !revoked && releaseButton(version, stops),
   ];

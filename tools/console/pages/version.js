@@ -138,8 +138,7 @@ export async function versionPage(subject) {
   const title = `${name} ${number}`;
   if (!version) return [pageHeader(title, { breadcrumbs }), h.p('The ledger has no such version.')];
   const states = await readStates(subject, environments, Promise.resolve(serving), Promise.resolve(setbacks));
-  const has = (/** @type {string} */ reason) => states.some(({ answer }) => answer.reason === reason);
-  const mayRun = states.some(({ answer }) => !answer.reason); // a quarantine under an emergency has one environment
+  const isRevoked = states.some(({ answer }) => answer.reason === 'revoked');
   const others = newest.map((row) => row.subject).filter((other) => other !== subject);
   const live = serving.find(
     (row) => row.how === 'live' && row.version !== subject && registry.modelOf(row.version) === model,
@@ -153,10 +152,8 @@ export async function versionPage(subject) {
       actions: [
         packButton(subject),
         openIncidentButton(subject),
-        !has('revoked') && [
-          releaseButton(subject, version.rows),
-          statusButtons(subject, { quarantined: has('quarantined') && !mayRun }),
-        ],
+        !isRevoked && releaseButton(subject, version.rows),
+        statusButtons(subject),
       ],
     }),
     mustStop(states),

@@ -346,11 +346,11 @@ function report(command, subject) {
 }
 
 /**
- * Returns the buttons that quarantine and revoke a version.
+ * Returns the buttons that quarantine and revoke a version. A stopped version needs them too, because a further stop
+ * can reach copies that the first one does not.
  * @param {string} subject Such as "model/scorer/version/2".
- * @param {{quarantined?: boolean}} [state] A version that is quarantined gets no button for that.
  */
-export function statusButtons(subject, { quarantined = false } = {}) {
+export function statusButtons(subject) {
   /** @type {(command: 'quarantine' | 'revoke', text: string) => Element} */
   const action = (command, text) =>
     actionButton(command, text, () => report(command, subject), 'danger', {
@@ -358,9 +358,5 @@ export function statusButtons(subject, { quarantined = false } = {}) {
       options: { version: subject, cause: 'safety' },
       stop: true,
     });
-  return h.div(
-    { class: 'row' },
-    !quarantined && action('quarantine', 'Quarantine'),
-    action('revoke', 'Revoke'),
-  );
+  return h.div({ class: 'row' }, action('quarantine', 'Quarantine'), action('revoke', 'Revoke'));
 }
