@@ -106,17 +106,19 @@ enum tally_err compromise_principal_get(const struct entries *entries,
 enum tally_err compromise_role_kept(const struct entries *entries,
                                     const struct compromises *compromises,
                                     struct bytes principal, const struct held_role *role,
-                                    uint64_t index, bool *ret_kept)
+                                    uint64_t index, bool is_vote, bool *ret_kept)
 {
+    const bool follows = is_vote || compromises->from != 0;
     uint64_t since = 0, grant = role->granted_index;
     enum tally_err err =
         grant > index ? role_since_get(entries, principal, role, &since) : TALLY_OK;
     bool interrupted = since > index;
 
-    while (err == TALLY_OK && compromises->from != 0 && !interrupted && grant > index) {
+    for (uint32_t i = 0; err == TALLY_OK && follows && !interrupted && grant > index; i++) {
         err = role_renewed_get(entries, grant, &grant);
         if (err == TALLY_OK)
             err = compromise_check_record(entries, compromises, grant, &interrupted);
+        if (i == RENEWALS_MAX) interrupted = true;
     }
     *ret_kept = !interrupted;
     return err;

@@ -54,13 +54,17 @@ TALLY_NODISCARD enum tally_err compromise_principal_get(const struct entries *en
                                                         const struct compromises *compromises,
                                                         const char *subject,
                                                         struct principal *ret_principal);
+enum { RENEWALS_MAX = 1024 }; /* of one role that a decision follows back */
 /* Has a checked principal held the role ever since record `index`? A grant that depends on a
- * compromised key interrupts the role, even if it was renewed before that became known. */
+ * compromised key interrupts the role, even if it was renewed before that became known. So do
+ * more than RENEWALS_MAX renewals, if they must be read: once any key is compromised, and
+ * always for a vote, because a promotion depends on them. */
 TALLY_NODISCARD enum tally_err compromise_role_kept(const struct entries *entries,
                                                     const struct compromises *compromises,
                                                     struct bytes principal,
                                                     const struct held_role *role,
-                                                    uint64_t index, bool *ret_kept);
+                                                    uint64_t index, bool is_vote,
+                                                    bool *ret_kept);
 /* Was this event retracted by a retraction that still counts? */
 TALLY_NODISCARD enum tally_err compromise_check_retracted(const struct entries *entries,
                                                           const struct compromises *compromises,

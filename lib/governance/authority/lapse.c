@@ -73,7 +73,7 @@ static enum tally_err is_permitted(const struct lapse_question *question, enum e
         bool is_kept;
 
         err = compromise_role_kept(question->entries, &compromises, text_bytes(question->giver),
-                                   &giver->roles[i], index, &is_kept);
+                                   &giver->roles[i], index, false, &is_kept);
         if (is_kept) giver->roles[kept++] = giver->roles[i];
     }
     if (kept == giver->roles_count) return err;

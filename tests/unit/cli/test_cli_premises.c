@@ -7,6 +7,7 @@
 
 #include "base/count.h"
 #include "formats/event/level.h"
+#include "governance/authority/compromise.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -516,6 +517,65 @@ START_TEST(a_renewal_hides_no_compromised_grant)
 }
 END_TEST
 
+/* The limit bounds the entries that one decision reads. */
+START_TEST(a_vote_outlasts_a_limited_number_of_renewals)
+{
+    static const enum fixture_who second[] = {FIXTURE_EVERYONE, FIXTURE_PEOPLE};
+    const struct fixture_spec grant = {.type = EVENT_ROLE_GRANTED,
+                                       .who = FIXTURE_ADMIN,
+                                       .subject = "principal/val",
+                                       .role = "approver"};
+
+    begin(LEVEL_NEWEST, ONE_VOTE);
+    team_do("ann", "request --environment=production --version=m/1");
+    team_do("val", "approve --version=m/1");
+    for (int i = 0; i <= RENEWALS_MAX; i++) {
+        if (i == RENEWALS_MAX) team_do("ann", PROMOTE " --dry-run");
+        policy_run_expect(&ledger_cluster.run, grant, second, (const uint16_t[]){0});
+    }
+    team_denied("ann", "gate", PROMOTE);
+    team_do("val", "approve --version=m/1");
+    team_do("ann", PROMOTE);
+}
+END_TEST
+
+#define STOP_COPY " --version=other/1 --cause=safety"
+
+static const char *const stops[][4] = {
+    {"quarantine" STOP_COPY, "quarantined", "release --version=other/1 --report=report",
+     "quarantine"},
+    {"revoke" STOP_COPY, "revoked", "override --subject=model/other/version/1 --file=report",
+     "event"},
+};
+
+/* The same people repeat a command after they have gained a wider role. */
+START_TEST(each_stop_of_a_subject_needs_its_own_ending)
+{
+    const char *const *stop = stops[_i];
+    char option[96];
+
+    team_open(LEVEL_NEWEST);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_approve("m/1");
+    team_do("oda", "register --model=other --version=1 --base=base/b a");
+    team_do("oda+ole", "%s", stop[0]);
+    team_answer("a", "yes outside_finding");
+    team_do("admin+everyone", "role grant --principal=oda --role=reviewer");
+    team_do("admin+everyone", "role grant --principal=ole --role=reviewer");
+    team_do("oda+ole", "%s", stop[0]);
+    team_denied("ria+rob", "only if it stops more", stop[0]);
+    ck_assert_int_ne(cli_run("%s --key=ria --with=rob --cluster=u", stop[2]), 0);
+    cli_must_say("2 events match");
+    ck_assert_int_eq(sscanf(strstr(cli_run_err, stop[3]), "%95[^:]", option), 1);
+    team_do("ria+rob", "%s --%s", stop[2], option);
+    cli_must_say("still");
+    team_answer("a", stop[1]);
+    team_do("ria+rob", "%s", stop[2]);
+    team_answer("a", "yes");
+}
+END_TEST
+
 #define VOTE_OF(roles) "{approvals: {role: [" roles "], count: 1}}"
 
 /* val and oda vote as approvers. Then a key that proves compromised signs a grant for val. */
@@ -636,6 +696,8 @@ int main(void)
                         2 * COUNT(later_grants));
     tcase_add_loop_test(all, an_override_depends_on_the_grant_of_a_revoking_role, 5, 7);
     tcase_add_loop_test(all, a_renewal_hides_no_compromised_grant, 0, 18);
+    tcase_add_test(all, a_vote_outlasts_a_limited_number_of_renewals);
+    tcase_add_loop_test(all, each_stop_of_a_subject_needs_its_own_ending, 0, COUNT(stops));
     tcase_add_loop_test(all, another_scope_revives_no_vote, 5, 7);
     tcase_add_loop_test(all, an_approval_depends_on_the_renewal_of_a_role, 0, 3);
     tcase_add_loop_test(all, an_approval_depends_on_the_grants_that_its_clauses_need, 0,

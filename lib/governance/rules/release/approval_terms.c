@@ -313,7 +313,7 @@ static enum tally_err gather_grants(const struct govern *govern, const struct po
             !role_covers(role->scope, view->subject))
             continue;
         err = compromise_role_kept(entries, &facts->compromises, vote->by, role, vote->index,
-                                   &kept[i]);
+                                   true, &kept[i]);
         if (err == TALLY_OK && !kept[i] && !drop_if_needless(govern, view, voter, role, person))
             err = authorisation_add_record(entries, facts, role->granted_index);
     }

@@ -162,7 +162,7 @@ enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval 
             !role_is_live(role, maker->to->view.now_ms))
             continue;
         err = compromise_role_kept(maker->entries, &maker->facts->compromises, approval->by,
-                                   role, approval->index, &kept);
+                                   role, approval->index, true, &kept);
         if (kept) roles |= role_bit(maker->policy, role);
     }
     roles &= person->roles; /* drop the roles that have expired */
