@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "artifact/weights/classify.h"
-#include "artifact/weights/documentation.h"
 #include "base/text/text.h"
 
 /* Many models keep their chat template in this file, behind thousands of added tokens. An

@@ -1,4 +1,7 @@
 #include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +12,6 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "client/forks.h"
 #include "client/members.h"
 #include "client/perform.h"
 #include "client/reach.h"
@@ -72,6 +74,32 @@ struct call {
     enum tally_err refusal; /* the last refusal that did not end the call, or TALLY_OK */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
 };
+
+/* ---- forked processes ---- */
+
+static atomic_bool used, forked;
+
+static void after_fork(void)
+{
+    atomic_store(&forked, atomic_load(&used));
+}
+
+static void watch_forks(void)
+{
+    (void)pthread_atfork(NULL, NULL, after_fork);
+}
+
+enum tally_err forks_check(struct tally_diag *diag)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, watch_forks);
+    atomic_store(&used, true);
+    if (!atomic_load(&forked)) return TALLY_OK;
+    return fail(diag, TALLY_E_INVALID,
+                "cannot use the Tally client in a process that was forked after its parent "
+                "opened one; open clients only after the fork, or start the child with exec");
+}
 
 /* ---- opening and closing ---- */
 

@@ -17,6 +17,10 @@ struct result {
     struct rpc_response response;
 };
 
+/* Returns TALLY_E_INVALID if this process was forked after its parent called this function. The
+ * library's threads do not exist in the child, so a call there would hang. Thread-safe. */
+TALLY_NODISCARD enum tally_err forks_check(struct tally_diag *diag);
+
 /* Decodes a response. Errors: those of rpc_response_decode(). */
 TALLY_NODISCARD enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
                                                  struct tally_diag *diag);

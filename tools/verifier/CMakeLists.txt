@@ -65,11 +65,11 @@ set(patterns
   lib/base/text/{redact,text}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
-  lib/artifact/{claim,faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights,weights/*}.c
+  lib/artifact/{claim,faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,build/workflow,read/names}.c
-  lib/client/build/register/{contents,folder,model_card,prompts}.c
+  lib/client/build/register/{contents,folder,prompts}.c
   lib/client/documents/{document,documents}.c
   lib/client/gate/{cache,gate,gate_files,kept,result}.c
   lib/{config/config,ledger/replay/replay,ledger/views/serving}.c

@@ -23,6 +23,11 @@ TALLY_NODISCARD enum tally_err classify_file(int root, const char *location,
                                              enum file_class *ret_class);
 /* Is it a README, a licence, a model card or the like? */
 bool classify_is_documentation(const char *path);
+/* Is it a README, a licence, a model card or an image for one, which the behaviour digest
+ * leaves out? This list is narrower, because a file that is wrongly left out lets a changed
+ * model keep its passes. docs/reference/formats.md, "Behaviour digest", defines it, and it must
+ * not change. */
+bool documentation_path(const char *path);
 /* Is it a trainer's intermediate copy, such as a file in checkpoint-500/? */
 bool classify_is_checkpoint(const char *path);
 /* Is it a file that different models can share, such as a tokenizer, a trainer's state, or a

@@ -21,7 +21,6 @@
 #include "artifact/weights.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
-#include "artifact/weights/documentation.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"

@@ -23,7 +23,6 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "client/forks.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate.h"
 #include "client/gate/result.h"

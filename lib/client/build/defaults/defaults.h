@@ -111,7 +111,7 @@ enum tally_err find_alias(struct workflow_run *run);
 enum tally_err find_previous_segment(struct workflow_run *run);
 
 /* Turn --root and --hosted into the manifest root of the application that they name, if they
- * name one (served.c). */
+ * name one. */
 enum tally_err take_served(struct workflow_run *run);
 /* The same, or the manifest root of the version of --version. */
 enum tally_err take_version(struct workflow_run *run);

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "artifact/file_list.h"
@@ -50,6 +51,32 @@ static enum content_state stated_state(const struct json_t *object)
         if (strcmp(word, content_state_word((enum content_state)state)) == 0)
             return (enum content_state)state;
     return CONTENT_DAMAGED;
+}
+
+/* ---- the model card -------------------------------------------------------------------- */
+
+const struct tally_manifest_file *model_card_find(const struct tally_manifest_file *files,
+                                                  size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcasecmp(files[i].path, "README.md") == 0) return &files[i];
+    return NULL;
+}
+
+bool model_card_is_proven(const struct document *card, const struct document *files,
+                          const struct tally_hash *manifest_root, struct arena *arena)
+{
+    const struct tally_manifest_file *list = NULL, *file = NULL;
+    struct tally_hash digest;
+    size_t count = 0;
+
+    if (files->size > MODEL_CARD_SIZE_MAX ||
+        file_list_parse(bytes_of(files->data, (size_t)files->size), manifest_root->bytes, arena,
+                        &list, &count, NULL) != TALLY_OK)
+        return false;
+    file = model_card_find(list, count);
+    hash_sha256(card->data, (size_t)card->size, &digest);
+    return file != NULL && hash_equal(&file->digest, &digest);
 }
 
 /* ---- reading: the list of tensors -------------------------------------------------------- */

@@ -23,15 +23,6 @@ static inline bool register_is_hosted(const struct command_context *context)
  * of folder_read() and contents_take(). */
 TALLY_NODISCARD enum tally_err register_hosted(struct workflow_run *run, const char *role);
 
-/* Does a remote caller declare a pickle, or list a file that is named like one? */
-struct remote_artifact;
-bool register_describes_pickle(const struct remote_artifact *artifact);
-
-/* Finds the pickles among the prompts that run->manifest lists, and warns about each. The
- * result lives in run->arena. Errors, reported: those of adapter_read_files(). */
-TALLY_NODISCARD enum tally_err register_find_pickles(struct workflow_run *run,
-                                                     struct adapter *ret_files);
-
 /* Connect the registration of a data set with other data sets: add the digests of its files,
  * the names of those that it overlaps, and its file list. Call it once the event has its
  * artifact. Below feature level 5 it adds nothing. Errors, reported: TALLY_E_LEVEL,
