@@ -88,7 +88,7 @@ enum tally_err file_list_parse(struct bytes list, const uint8_t *root, struct ar
                                const struct tally_manifest_file **ret_files, size_t *ret_count,
                                struct tally_diag *diag)
 {
-    char *text = arena_alloc(arena, list.size + 1);
+    char *text = (char *)(uintptr_t)arena_copy(arena, list).data;
     struct tally_manifest_file *files;
     struct tally_hash found;
     size_t lines = 0, count = 0;
@@ -96,8 +96,6 @@ enum tally_err file_list_parse(struct bytes list, const uint8_t *root, struct ar
     for (size_t i = 0; i < list.size; i++) lines += list.data[i] == '\n' ? 1 : 0;
     files = arena_zalloc(arena, lines, sizeof *files);
     if (text == NULL || files == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(text, list.data, list.size);
-    text[list.size] = '\0';
     for (char *end; count < lines; text = end + 1) {
         end = strchr(text, '\n');
         if (end != NULL) *end = '\0';

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "artifact/file_names.h"
+#include "artifact/manifest.h"
 #include "base/count.h"
 #include "base/text/text.h"
 
@@ -138,6 +139,21 @@ bool leftover(const char *path, bool is_folder, uint64_t size)
         if (row_applies(row, path, is_folder, size) && matches(row->pattern, name)) return true;
     }
     return false;
+}
+
+bool leftover_covers(const char *path, uint64_t file_size)
+{
+    char above[MANIFEST_PATH_MAX];
+
+    for (const char *slash = strchr(path, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        const size_t size = (size_t)(slash - path);
+
+        if (size >= sizeof above) return false;
+        memcpy(above, path, size);
+        above[size] = '\0';
+        if (leftover(above, true, 0)) return true;
+    }
+    return leftover(path, false, file_size);
 }
 
 bool leftover_always(const char *path)

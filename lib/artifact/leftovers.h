@@ -16,6 +16,8 @@
 /* Is this a leftover? `path` is relative and uses '/'. A leftover folder is ignored with all
  * its content. `size` is the size of a file. */
 bool leftover(const char *path, bool is_folder, uint64_t size);
+/* Is the file, or one of its parent folders, a leftover? Size 0: unknown. */
+bool leftover_covers(const char *path, uint64_t file_size);
 /* Is this a top-level entry that every manifest ignores (git's files and receipts)? */
 bool leftover_always(const char *path);
 /* Is this a leftover that Python may run instead of the source files beside it? */

@@ -110,7 +110,7 @@ bool manifest_copy_ignores(const struct tally_manifest *original, const char *na
 enum { FILES_MAX = 10 * 1000 * 1000 };
 
 struct walk {
-    const char *directory;
+    struct manifest_hash how;           /* the walk sets its root and its size */
     bool whole;                         /* include leftovers */
     const struct tally_manifest *copy;  /* what the folder is a copy of, or NULL */
     const struct tally_manifest *known; /* files that were read before, or NULL */
@@ -118,18 +118,13 @@ struct walk {
     const char **directories, **ignored; /* relative paths, in the arena */
     struct tally_manifest_file *files;   /* without digests */
     size_t directories_count, ignored_count, files_count, files_capacity;
-    uint64_t size; /* bytes of all files */
-    unsigned threads;
-    const struct manifest_reader *reader;
-    tally_manifest_progress *progress;
-    void *context;
     struct tally_diag *diag;
 };
 
 static enum tally_err refuse_entry(const struct walk *walk, enum tally_err err,
                                    const char *path, const char *why)
 {
-    return fail(walk->diag, err, "%s/%s: %s", walk->directory, path, why);
+    return fail(walk->diag, err, "%s/%s: %s", walk->how.directory, path, why);
 }
 
 static enum tally_err refuse_errno(const struct walk *walk, const char *path)
@@ -186,12 +181,13 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
         return TALLY_E_NO_MEMORY;
     walk->files[walk->files_count++] =
         (struct tally_manifest_file){.path = path, .size = (uint64_t)target.st_size};
-    walk->size += (uint64_t)target.st_size;
+    walk->how.size += (uint64_t)target.st_size;
     return TALLY_OK;
 }
 
-static enum tally_err read_directory(struct walk *walk, int root, const char *path)
+static enum tally_err read_directory(struct walk *walk, const char *path)
 {
+    const int root = walk->how.root;
     const int follow = volume_links_directory(root, path) ? 0 : O_NOFOLLOW;
     const int fd =
         openat(root, path[0] == '\0' ? "." : path, O_RDONLY | O_DIRECTORY | follow | O_CLOEXEC);
@@ -305,22 +301,9 @@ static size_t reuse_known(const struct tally_manifest *known, struct tally_manif
     return rest_count;
 }
 
-static struct manifest_hash hashing_of(const struct walk *walk, int root)
-{
-    return (struct manifest_hash){.root = root,
-                                  .directory = walk->directory,
-                                  .threads = walk->threads,
-                                  .reader = walk->reader,
-                                  .size = walk->size,
-                                  .progress = walk->progress,
-                                  .context = walk->context};
-}
-
 /* Hash the files, and the tree over them. */
-static enum tally_err hash_files(const struct walk *walk, int root,
-                                 struct tally_manifest *manifest)
+static enum tally_err hash_files(const struct walk *walk, struct tally_manifest *manifest)
 {
-    const struct manifest_hash how = hashing_of(walk, root);
     const size_t count = walk->files_count;
     struct tally_manifest_file *files = arena_zalloc(walk->arena, count, sizeof *files);
     struct tally_manifest_file *rest = walk->files;
@@ -330,7 +313,7 @@ static enum tally_err hash_files(const struct walk *walk, int root,
     if (files == NULL) return TALLY_E_NO_MEMORY;
     memcpy(files, walk->files, count * sizeof *files);
     rest_count = reuse_known(walk->known, files, count, rest);
-    if (rest_count > 0) err = manifest_hash(&how, rest, rest_count, walk->diag);
+    if (rest_count > 0) err = manifest_hash(&walk->how, rest, rest_count, walk->diag);
     if (err != TALLY_OK) return err;
     for (size_t i = 0, next = 0; i < count; i++) {
         if (next < rest_count && files[i].path == rest[next].path) files[i] = rest[next++];
@@ -342,18 +325,17 @@ static enum tally_err hash_files(const struct walk *walk, int root,
     return TALLY_OK;
 }
 
-static enum tally_err read_all(struct walk *walk, int root, struct tally_manifest *manifest)
+static enum tally_err read_all(struct walk *walk, struct tally_manifest *manifest)
 {
     walk->ignored = arena_list(walk->arena, 0, sizeof *walk->ignored);
-    enum tally_err err =
-        walk->ignored == NULL ? TALLY_E_NO_MEMORY : read_directory(walk, root, "");
+    enum tally_err err = walk->ignored == NULL ? TALLY_E_NO_MEMORY : read_directory(walk, "");
 
     for (size_t next = 0; err == TALLY_OK && next < walk->directories_count; next++)
-        err = read_directory(walk, root, walk->directories[next]);
+        err = read_directory(walk, walk->directories[next]);
     if (err != TALLY_OK) return err;
     if (walk->files_count == 0)
         return fail(walk->diag, TALLY_E_NOT_FOUND, "%s: the folder contains no files%s",
-                    walk->directory,
+                    walk->how.directory,
                     walk->ignored_count == 0
                         ? ""
                         : " other than ignored ones, such as caches and version control data");
@@ -366,27 +348,28 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
     qsort(walk->ignored, walk->ignored_count, sizeof *walk->ignored, text_compare);
     manifest->ignored = walk->ignored;
     manifest->ignored_count = walk->ignored_count;
-    return hash_files(walk, root, manifest);
+    return hash_files(walk, manifest);
 }
 
 /* The caller sets the options in `walk`, and this function fills in the rest. */
 static enum tally_err read_folder(struct walk *walk, struct tally_manifest *ret_manifest)
 {
-    if (walk->copy == NULL && location_is_virtual(walk->directory))
-        return location_read(hashing_of(walk, -1), ret_manifest, walk->diag);
+    if (walk->copy == NULL && location_is_virtual(walk->how.directory))
+        return location_read(walk->how, ret_manifest, walk->diag);
     struct tally_manifest manifest = {0};
-    const int root = open(walk->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int root = open(walk->how.directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum tally_err err;
 
     if (root < 0) {
-        tally_diag_set(walk->diag, "%.150s: %s", walk->directory,
+        tally_diag_set(walk->diag, "%.150s: %s", walk->how.directory,
                        errno == ENOTDIR
                            ? "this is a file, not a folder; pass the folder that contains it"
                            : strerror(errno));
         return errno == ENOENT || errno == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
     }
+    walk->how.root = root;
     err = arena_open(0, &walk->arena);
-    if (err == TALLY_OK) err = read_all(walk, root, &manifest);
+    if (err == TALLY_OK) err = read_all(walk, &manifest);
     close(root);
     free(walk->files);
     if (err != TALLY_OK) {
@@ -402,12 +385,10 @@ enum tally_err manifest_read(const char *directory, unsigned threads,
                              tally_manifest_progress *progress, void *context,
                              struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {.directory = directory,
-                        .whole = true,
-                        .threads = threads,
-                        .progress = progress,
-                        .context = context,
-                        .diag = diag};
+    struct walk walk = {
+        {-1, directory, .threads = threads, .progress = progress, .context = context},
+        .whole = true,
+        .diag = diag};
 
     return read_folder(&walk, ret_manifest);
 }
@@ -415,7 +396,8 @@ enum tally_err manifest_read(const char *directory, unsigned threads,
 enum tally_err manifest_read_whole(const char *directory, const struct tally_manifest *known,
                                    struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {.directory = directory, .whole = true, .known = known, .diag = diag};
+    struct walk walk = {
+        .how.directory = directory, .whole = true, .known = known, .diag = diag};
 
     return read_folder(&walk, ret_manifest);
 }
@@ -423,7 +405,8 @@ enum tally_err manifest_read_whole(const char *directory, const struct tally_man
 enum tally_err manifest_read_copy(const char *directory, const struct tally_manifest *original,
                                   struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {.directory = directory, .whole = true, .copy = original, .diag = diag};
+    struct walk walk = {
+        .how.directory = directory, .whole = true, .copy = original, .diag = diag};
 
     return read_folder(&walk, ret_manifest);
 }
@@ -439,10 +422,7 @@ enum tally_err manifest_read_with(const char *directory, const struct manifest_r
                                   tally_manifest_progress *progress, void *context,
                                   struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {.directory = directory,
-                        .reader = reader,
-                        .progress = progress,
-                        .context = context,
+    struct walk walk = {{-1, directory, reader, .progress = progress, .context = context},
                         .diag = diag};
 
     return read_folder(&walk, ret_manifest);
@@ -493,29 +473,15 @@ static const char *fault_of(const char *path)
     return "its directories are nested too deeply";
 }
 
-typedef bool folder_test(const char *folder, const struct tally_manifest *manifest);
-
-static bool is_ignored(const char *folder, const struct tally_manifest *manifest)
-{
-    (void)manifest;
-    return leftover(folder, true, 0);
-}
-
-static bool is_file(const char *folder, const struct tally_manifest *manifest)
-{
-    return manifest_find(manifest, folder) != NULL;
-}
-
-/* Returns whether `test` holds for one of the folders that lead to `path`. */
-static bool any_folder(const char *path, folder_test *test,
-                       const struct tally_manifest *manifest)
+/* Returns whether one of the folders that lead to `path` is listed as a file. */
+static bool is_below_file(const char *path, const struct tally_manifest *manifest)
 {
     char folder[MANIFEST_PATH_MAX + 1];
 
     for (const char *end = strchr(path, '/'); end != NULL; end = strchr(end + 1, '/')) {
         memcpy(folder, path, (size_t)(end - path));
         folder[end - path] = '\0';
-        if (test(folder, manifest)) return true;
+        if (manifest_find(manifest, folder) != NULL) return true;
     }
     return false;
 }
@@ -535,8 +501,7 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
         const char *fault = fault_of(file.path);
 
         if (fault != NULL) return refuse_listed(file.path, fault, diag);
-        if (leftover(file.path, false, file.size) || any_folder(file.path, is_ignored, NULL))
-            continue;
+        if (leftover_covers(file.path, file.size)) continue;
         if (file.size > INT64_MAX - manifest.size)
             return refuse_listed(file.path, "the total size exceeds 2^63 - 1 bytes", diag);
         manifest.size += file.size;
@@ -550,7 +515,7 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
     if (twin != NULL)
         return refuse_listed(twin, "it is listed twice, perhaps in another letter case", diag);
     for (size_t i = 0; i < manifest.files_count; i++)
-        if (any_folder(files[i].path, is_file, &manifest))
+        if (is_below_file(files[i].path, &manifest))
             return refuse_listed(files[i].path, "one of its folders is listed as a file", diag);
     manifest_root(files, manifest.files_count, &manifest.root);
     *ret_manifest = manifest;

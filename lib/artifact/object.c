@@ -33,14 +33,13 @@ const char *object_string(struct bytes written, struct arena *arena)
 static const char *find_twice(const struct object *object)
 {
     const char **names = arena_zalloc(object->arena, object->count, sizeof *names);
-    const char *twice = NULL;
 
     if (names == NULL) return "";
     for (uint32_t i = 0; i < object->count; i++) names[i] = object->members[i].name;
-    if (object->count > 0) qsort(names, object->count, sizeof *names, text_compare);
-    for (uint32_t i = 1; i < object->count && twice == NULL; i++)
-        if (strcmp(names[i - 1], names[i]) == 0) twice = names[i];
-    return twice;
+    qsort(names, object->count, sizeof *names, text_compare);
+    for (uint32_t i = 1; i < object->count; i++)
+        if (strcmp(names[i - 1], names[i]) == 0) return names[i];
+    return NULL;
 }
 
 /* Read the next member of the current object, including nested values. Its name is decoded only

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <tally/client.h>
-#include <time.h>
 
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "formats/note/trust.h"
@@ -118,15 +118,12 @@ struct expiry expiry_notice_read(enum expiry_kind kind, const char *path)
 void expiry_notice_text(enum expiry_kind kind, const char *name, struct expiry expiry,
                         uint64_t now_s, struct tally_diag *ret_text)
 {
-    const time_t end = (time_t)expiry.end_s;
-    char time[32] = "", quoted[88] = "";
-    struct tm fields;
+    char quoted[88] = "";
 
-    if (gmtime_r(&end, &fields) != NULL)
-        (void)strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%SZ", &fields);
     if (name != NULL) (void)snprintf(quoted, sizeof quoted, " '%.84s'", name);
     tally_diag_set(ret_text, "%s%s %s at %s; %s", kinds[kind].what, quoted,
-                   now_s < expiry.end_s ? "expires" : "expired", time, kinds[kind].remedy);
+                   now_s < expiry.end_s ? "expires" : "expired", OUT_TIME_S(expiry.end_s),
+                   kinds[kind].remedy);
 }
 
 bool tally_expiry_warning(const struct tally_certificate *certificate, const void *trust,

@@ -99,29 +99,29 @@ struct made {
     struct arena *arena;
 };
 
-/* Encode the events, and decode them, which checks them. */
+/* Encode the events, and decode them, which checks them. The batch gets only its events. */
 static enum tally_err make_events(const char *const *json, size_t count,
                                   const struct draft_fill *fill, struct arena *arena,
-                                  struct bytes **ret_events, struct tally_diag *diag)
+                                  struct bytes **ret_events, struct batch *ret_batch,
+                                  struct tally_diag *diag)
 {
-    struct bytes *events = NULL;
-
     if (count == 0 || count > LIMIT_BLOCK_EVENTS)
         return fail(diag, count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE,
                     "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS, count);
-    events = arena_zalloc(arena, count, sizeof *events);
-    if (events == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes *events = arena_zalloc(arena, count, sizeof *events);
+    struct event *decoded = arena_zalloc(arena, count, sizeof *decoded);
+    if (events == NULL || decoded == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
         struct tally_diag detail = {""};
-        struct event event;
         enum tally_err err =
             draft_text_encode(text_bytes(json[i]), fill, arena, &events[i], &detail);
 
-        if (err == TALLY_OK) err = event_decode(events[i], arena, &event, &detail);
+        if (err == TALLY_OK) err = event_decode(events[i], arena, &decoded[i], &detail);
         if (err != TALLY_OK) return fail(diag, err, "event %zu: %s", i, detail.text);
         if (detail.text[0] != '\0') tally_diag_set(diag, "%s", detail.text);
     }
     *ret_events = events;
+    *ret_batch = (struct batch){.events = decoded, .events_count = (uint32_t)count};
     return TALLY_OK;
 }
 
@@ -146,20 +146,6 @@ static enum tally_err describe_batch(const struct batch *batch, struct arena *ar
     return TALLY_OK;
 }
 
-/* Fills in only the events of a batch. */
-static enum tally_err unsigned_batch(const struct bytes *events, uint32_t count,
-                                     struct arena *arena, struct batch *ret_batch,
-                                     struct tally_diag *diag)
-{
-    struct event *decoded = arena_zalloc(arena, count, sizeof *decoded);
-    enum tally_err err = decoded == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = event_decode(events[i], arena, &decoded[i], diag);
-    *ret_batch = (struct batch){.events = decoded, .events_count = count};
-    return err;
-}
-
 static enum tally_err make_batch(const void *trust, size_t trust_size, const char *const *json,
                                  size_t count, const struct tally_signer *signers,
                                  size_t signers_count, bool sign,
@@ -179,11 +165,10 @@ static enum tally_err make_batch(const void *trust, size_t trust_size, const cha
     if (err == TALLY_OK && trust != NULL)
         err = receipt_judge_open(bytes_of(trust, trust_size), &judge, diag);
     if (judge != NULL) fill.ledger_id = &receipt_judge_trust(judge)->ledger_id;
-    if (err == TALLY_OK) err = make_events(json, count, &fill, arena, &events, diag);
-    if (err == TALLY_OK)
-        err = sign ? sign_batch(events, (uint32_t)count, signers, fill.signers_count,
-                                fill.ledger_id, arena, &batch, diag)
-                   : unsigned_batch(events, (uint32_t)count, arena, &batch, diag);
+    if (err == TALLY_OK) err = make_events(json, count, &fill, arena, &events, &batch, diag);
+    if (err == TALLY_OK && sign)
+        err = sign_batch(events, (uint32_t)count, signers, fill.signers_count, fill.ledger_id,
+                         arena, &batch, diag);
     if (err == TALLY_OK) err = describe_batch(&batch, arena, ret_batch);
     receipt_judge_close(judge);
     if (err != TALLY_OK) arena_close(arena);

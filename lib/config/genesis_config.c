@@ -1,8 +1,7 @@
 #include "config/genesis_config.h"
 
-#include <string.h>
-
 #include "base/limits.h"
+#include "base/text/text.h"
 
 enum { PATH_MAX_SIZE = 1024 };
 
@@ -58,25 +57,20 @@ static const struct config_field genesis_fields[] = {
 static const struct config_table genesis_table =
     CONFIG_TABLE(genesis_fields, struct genesis_config);
 
-static bool same(const struct config_text *a, const struct config_text *b)
+/* Adds a fault, and returns true, if `text` repeats `earlier`. */
+static bool check_repeat(struct config *config, const struct config_text *text,
+                         const struct config_text *earlier)
 {
-    return a->text != NULL && b->text != NULL && a->text[0] != '\0' &&
-           strcmp(a->text, b->text) == 0;
-}
-
-static void twice(struct config *config, const struct config_text *text)
-{
+    if (text_or_null(text->text) == NULL || !text_same(text->text, earlier->text)) return false;
     config_fault(config, text->location, "'%.80s' appears twice", text->text);
+    return true;
 }
 
 static void check_list(struct config *config, const struct config_texts *texts)
 {
     for (uint32_t i = 0; i < texts->count; i++)
         for (uint32_t j = 0; j < i; j++)
-            if (same(&texts->items[i], &texts->items[j])) {
-                twice(config, &texts->items[i]);
-                break;
-            }
+            if (check_repeat(config, &texts->items[i], &texts->items[j])) break;
 }
 
 static void check_members(struct config *config, const struct config_maps *maps)
@@ -85,8 +79,8 @@ static void check_members(struct config *config, const struct config_maps *maps)
 
     for (uint32_t i = 0; i < maps->count; i++)
         for (uint32_t j = 0; j < i; j++) {
-            if (same(&members[i].name, &members[j].name)) twice(config, &members[i].name);
-            if (same(&members[i].key, &members[j].key)) twice(config, &members[i].key);
+            (void)check_repeat(config, &members[i].name, &members[j].name);
+            (void)check_repeat(config, &members[i].key, &members[j].key);
         }
 }
 
@@ -107,7 +101,7 @@ enum tally_err genesis_config_read(struct config *config, struct genesis_config 
         check_list(config, &principals[i].keys);
         check_list(config, &principals[i].roles);
         for (uint32_t j = 0; j < i; j++)
-            if (same(&principals[i].id, &principals[j].id)) twice(config, &principals[i].id);
+            (void)check_repeat(config, &principals[i].id, &principals[j].id);
     }
     if (ret_config->root.threshold.value > ret_config->root.keys.count &&
         ret_config->root.keys.location.line != 0)

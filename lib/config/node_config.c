@@ -182,12 +182,9 @@ static const struct config_field peers_tls_fields[] = {
 static const struct config_table peers_tls_table =
     CONFIG_TABLE(peers_tls_fields, struct node_config_tls);
 
-static const struct config_field clients_tls_fields[] = {
-    FILE_PATH("cert", struct node_config_tls, cert),
-    FILE_PATH("key", struct node_config_tls, key),
-};
+/* The clients have every field except the authority. */
 static const struct config_table clients_tls_table = {
-    clients_tls_fields, COUNT(clients_tls_fields), sizeof(struct node_config_tls)};
+    peers_tls_fields, COUNT(peers_tls_fields) - 1, sizeof(struct node_config_tls)};
 
 static const struct config_field tls_fields[] = {
     CONFIG_KEY("peers", struct tls_section, peers, MAP, .table = &peers_tls_table),

@@ -266,22 +266,6 @@ static enum compare_match match_at(const struct beside *comparison,
     return file->claim->holds ? COMPARE_MATCHES : COMPARE_DIFFERS;
 }
 
-/* Is the path, or one of its parent folders, a leftover (leftovers.h)? Size 0: unknown. */
-static bool is_leftover(const char *path, uint64_t file_size)
-{
-    char above[MANIFEST_PATH_MAX];
-
-    for (const char *slash = strchr(path, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        const size_t size = (size_t)(slash - path);
-
-        if (size >= sizeof above) return false;
-        memcpy(above, path, size);
-        above[size] = '\0';
-        if (leftover(above, true, 0)) return true;
-    }
-    return leftover(path, false, file_size);
-}
-
 static enum compare_match match_file(const struct beside *comparison,
                                      const struct statement_file *file)
 {
@@ -294,7 +278,7 @@ static enum compare_match match_file(const struct beside *comparison,
     if (position < count) {
         comparison->named[position] = true;
         found = match_at(comparison, file, position);
-    } else if (is_model && is_leftover(file->name, file->size)) {
+    } else if (is_model && leftover_covers(file->name, file->size)) {
         return COMPARE_NO_PART;
     } else if (!file->is_sha256 && (alone || (file->claim == NULL && !is_model))) {
         found = COMPARE_NOT_COMPARED;

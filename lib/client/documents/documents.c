@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -29,9 +30,8 @@ static const char *area_of(bool salted)
 
 const char *documents_name(const struct document_id *id, bool salt, char to[DOCUMENT_NAME_SIZE])
 {
-    char hex[HEX_DIGITS + 1];
+    const char *hex = OUT_HEX(id->hash.bytes);
 
-    bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
     (void)snprintf(to, DOCUMENT_NAME_SIZE, "%s/%.2s/%s%s", area_of(id->salted), hex, hex,
                    salt ? ".salt" : "");
     return to;
@@ -84,7 +84,6 @@ enum tally_err documents_open_default(const struct tally_hash *ledger_id,
 {
     const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
     const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
-    char hex[HEX_DIGITS + 1];
 
     *ret_store = (struct documents){.configured = false};
     if (ledger_id == NULL || (!has_data && (home == NULL || home[0] != '/')))
@@ -92,10 +91,9 @@ enum tally_err documents_open_default(const struct tally_hash *ledger_id,
                     "there is no default document store, because %s; set %s",
                     ledger_id == NULL ? "the ledger's id is unknown" : "HOME is not set",
                     DOCUMENTS_VARIABLE);
-    bytes_hex(ledger_id->bytes, TALLY_HASH_BYTES, hex);
-    const int size =
-        snprintf(ret_store->path, sizeof ret_store->path, "%s%s/tally/documents/%s",
-                 has_data ? data : home, has_data ? "" : "/.local/share", hex);
+    const int size = snprintf(ret_store->path, sizeof ret_store->path,
+                              "%s%s/tally/documents/%s", has_data ? data : home,
+                              has_data ? "" : "/.local/share", OUT_HEX(ledger_id->bytes));
     return check_length(ret_store, size, diag);
 }
 
@@ -246,12 +244,11 @@ enum tally_err documents_end_read(const struct documents *store, const struct do
                                   bool has_content, enum tally_err err,
                                   struct document *document, struct tally_diag *diag)
 {
-    char hex[HEX_DIGITS + 1];
 
     if (err == TALLY_OK && hash_equal(&document->id.hash, &id->hash)) return TALLY_OK;
     document_free(document);
     if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
-    bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
+    const char *hex = OUT_HEX(id->hash.bytes);
     if (!has_content)
         return fail(diag, TALLY_E_NOT_FOUND, "document %s is not in the store %s", hex,
                     store->path);

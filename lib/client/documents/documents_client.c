@@ -104,7 +104,7 @@ static enum tally_err read_trust(const char *path, struct ledger *ledger,
     return err;
 }
 
-static const struct documents_backend *server_backend(void);
+static const struct documents_backend server_backend;
 
 static enum tally_err open_server(struct documents_client *client, const char *url,
                                   bool from_trust, const struct ledger *ledger,
@@ -132,7 +132,7 @@ static enum tally_err open_server(struct documents_client *client, const char *u
         client->server->ledger_id = ledger->id;
     }
     ret_store->server = client->server;
-    ret_store->backend = server_backend();
+    ret_store->backend = &server_backend;
     (void)snprintf(ret_store->path, sizeof ret_store->path, "%s", base);
     return TALLY_OK;
 }
@@ -442,9 +442,7 @@ static enum tally_err send_once(struct documents_server *server, const struct re
 
 static bool states(const struct http_reply *reply, const char *state)
 {
-    const char *stated = http_reply_header(reply, DOCUMENTS_STATE_HEADER);
-
-    return stated != NULL && strcmp(stated, state) == 0;
+    return text_same(http_reply_header(reply, DOCUMENTS_STATE_HEADER), state);
 }
 
 /* The quota's 429 has no Retry-After, because it lasts for hours. */
@@ -724,15 +722,10 @@ static enum tally_err server_purge(const struct documents *store, const struct d
     return kept ? TALLY_E_CONFLICT : TALLY_OK;
 }
 
-static const struct documents_backend *server_backend(void)
-{
-    static const struct documents_backend backend = {server_get,
-                                                     server_probe,
-                                                     server_put,
-                                                     server_purge,
-                                                     .find = server_find,
-                                                     .verify = server_verify,
-                                                     .out_of_scope = server_out_of_scope};
-
-    return &backend;
-}
+static const struct documents_backend server_backend = {server_get,
+                                                        server_probe,
+                                                        server_put,
+                                                        server_purge,
+                                                        .find = server_find,
+                                                        .verify = server_verify,
+                                                        .out_of_scope = server_out_of_scope};

@@ -42,26 +42,17 @@ enum tally_err history_decode(const struct tally_bytes *leaf, struct arena *aren
     return record_event(record, arena, &ret_event->event, diag);
 }
 
-static enum tally_err append_event(struct reading *reading, const struct tally_bytes *leaf,
-                                   struct tally_diag *diag)
+static enum tally_err take_record(struct reading *reading, const struct tally_bytes *leaf,
+                                  struct tally_diag *diag)
 {
     struct history *history = reading->history;
     struct history_event event;
-    const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
 
+    if (reading->visit != NULL) arena_reset(reading->arena, 0);
+    const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    if (reading->visit != NULL) return reading->visit(reading->context, &event);
     return ARENA_APPEND(reading->arena, history->events, history->count, event);
-}
-
-static enum tally_err pass_on(struct reading *reading, const struct tally_bytes *leaf,
-                              struct tally_diag *diag)
-{
-    struct history_event event;
-
-    arena_reset(reading->arena, 0);
-    const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
-    if (err == TALLY_OK) return reading->visit(reading->context, &event);
-    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 
 enum tally_err history_read(struct cluster cluster, const char *subject, uint32_t type,
@@ -86,8 +77,7 @@ static enum tally_err read_pages(struct cluster cluster, struct tally_log_query 
         err = cluster.calls->log(cluster.client, &query, &result, diag);
         if (err != TALLY_OK) break;
         for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
-            err = (reading->visit != NULL ? pass_on : append_event)(reading,
-                                                                    &result->records[i], diag);
+            err = take_record(reading, &result->records[i], diag);
         is_end = result->next >= result->size || result->next <= query.from ||
                  (query.to != 0 && result->next >= query.to);
         query.from = result->next;

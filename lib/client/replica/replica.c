@@ -205,13 +205,6 @@ static bool is_recorded(const struct plan *plan, const struct tally_hash *root)
     return false;
 }
 
-static bool is_among(const uint8_t *root, const struct tally_hash *roots, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(root, roots[i].bytes, TALLY_HASH_BYTES) == 0) return true;
-    return false;
-}
-
 /* ---- the memory ------------------------------------------------------------------------ */
 
 /* A server that stops before its start was recorded must not take the name from a successor. */
@@ -240,7 +233,8 @@ static void remember(const struct plan *plan, const struct tally_append_result *
         const struct tally_serving *item = &plan->recorded->items[i];
 
         if (is_own(plan, item) && is_remembered(plan->memory, item) &&
-            is_among(item->manifest_root, replica->roots, replica->roots_count) &&
+            hash_among((const void *)item->manifest_root, replica->roots,
+                       replica->roots_count) &&
             next.count < TALLY_REPLICA_ROOTS_MAX)
             next.records[next.count++] = item->index;
     }
@@ -288,7 +282,8 @@ static enum tally_err add_differences(struct plan *plan)
 
         if (is_own(plan, item) &&
             (plan->memory == NULL || takes_over(plan) || is_remembered(plan->memory, item)) &&
-            !is_among(item->manifest_root, replica->roots, replica->roots_count))
+            !hash_among((const void *)item->manifest_root, replica->roots,
+                        replica->roots_count))
             add_event(plan, item->manifest_root, true);
     }
     for (size_t i = 0; i < replica->roots_count; i++) {
@@ -299,7 +294,7 @@ static enum tally_err add_differences(struct plan *plan)
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
         if ((takes_over(plan) || !is_recorded(plan, root)) &&
-            !is_among(root->bytes, replica->roots, i))
+            !hash_among(root, replica->roots, i))
             add_event(plan, root->bytes, false);
     }
     return plan->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;

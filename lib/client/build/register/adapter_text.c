@@ -9,12 +9,8 @@
 
 static void set_set(json_t *object, const char *key, const struct object_set *set)
 {
-    json_t *list = json_array();
-
     for (uint32_t i = 0; i < set->count; i++)
-        (void)json_array_append_new(list, json_string(set->texts[i]));
-    if (set->count > 0) (void)json_object_set(object, key, list);
-    json_decref(list);
+        out_append(object, key, json_string(set->texts[i]));
 }
 
 /* value * 10^exponent; absent and zero parts are the same. */

@@ -120,8 +120,9 @@ static size_t data_files_find(const struct data_files *files, const struct tally
 
 enum { OVERLAPS_LISTED_MAX = 64 };
 
-/* The JSON objects are sets of subjects; the caller creates and releases them. */
-struct overlaps {
+/* The JSON objects are sets of subjects, unless noted. connect_data_set() owns them. */
+struct search {
+    struct workflow_run *run;
     struct data_files files;   /* of the new data set */
     struct tally_hash primary; /* its primary digest, or zeros */
     struct tally_hash root;
@@ -131,11 +132,7 @@ struct overlaps {
     struct json_t *related;    /* all that have a file in common with it */
     struct json_t *to_name;    /* those that the registration must name */
     struct json_t *uncompared; /* those of `flagged` that may have one, as far as is known */
-};
 
-struct search {
-    struct workflow_run *run;
-    struct overlaps *found;
     uint32_t listed_count;
     struct documents store;
     bool has_store;
@@ -146,17 +143,17 @@ struct search {
 enum comparison { UNKNOWN, APART, OVERLAP };
 
 /* The position of a file that the other data set lists, preferably one that is chosen. */
-static size_t common_file(const struct overlaps *found, const struct event_artifact *other)
+static size_t common_file(const struct search *search, const struct event_artifact *other)
 {
-    size_t best = found->files.count;
+    size_t best = search->files.count;
 
     for (uint32_t i = 0; i < other->files_count + other->primary_count; i++) {
         const size_t at = data_files_find(
-            &found->files, i < other->files_count ? &other->files[i]
-                                                  : &other->digests[i - other->files_count]);
+            &search->files, i < other->files_count ? &other->files[i]
+                                                   : &other->digests[i - other->files_count]);
 
-        if (at == found->files.count) continue;
-        if (found->listed[at]) return at;
+        if (at == search->files.count) continue;
+        if (search->listed[at]) return at;
         if (at < best) best = at;
     }
     return best;
@@ -197,7 +194,7 @@ static enum tally_err compare_unlisted(const struct search *search, const struct
                                        enum comparison *ret_comparison)
 {
     const struct event_artifact *other = event_artifact(event, "data");
-    const struct data_files *own = &search->found->files;
+    const struct data_files *own = &search->files;
     const struct tally_manifest_file *files = NULL;
     struct arena *arena = NULL;
     size_t count = 0;
@@ -217,34 +214,33 @@ static enum tally_err compare_unlisted(const struct search *search, const struct
 }
 
 /* Returns 0, or -1 without memory. */
-static int add_related(const struct overlaps *found, const char *subject, bool named)
+static int add_related(const struct search *search, const char *subject, bool named)
 {
-    if (json_object_get(found->related, subject) != NULL) return 0;
-    return json_object_set(found->related, subject, json_true()) |
-           (named ? json_object_set(found->to_name, subject, json_true()) : 0);
+    if (json_object_get(search->related, subject) != NULL) return 0;
+    return json_object_set(search->related, subject, json_true()) |
+           (named ? json_object_set(search->to_name, subject, json_true()) : 0);
 }
 
 static enum tally_err compare_registration(void *context, const struct history_event *item)
 {
     struct search *search = context;
-    struct overlaps *found = search->found;
     const char *subject = item->event.subject;
     const struct event_artifact *other = event_artifact(&item->event, "data");
     const struct tally_hash *primary =
         other->primary_count > 0 ? &other->digests[0] : &other->manifest_root;
-    const size_t at = common_file(found, other);
+    const size_t at = common_file(search, other);
     enum comparison comparison = OVERLAP;
     char hex[OUT_HEX_SIZE];
     int status = 0;
 
     if (strcmp(subject, search->run->subject) == 0) return TALLY_OK;
-    bool connected =
-        hash_equal(primary, &found->primary) || hash_equal(&other->manifest_root, &found->root);
+    bool connected = hash_equal(primary, &search->primary) ||
+                     hash_equal(&other->manifest_root, &search->root);
 
-    if (!connected && at < found->files.count) {
-        connected = found->listed[at] || search->listed_count < OVERLAPS_LISTED_MAX;
-        search->listed_count += connected && !found->listed[at];
-        found->listed[at] = connected;
+    if (!connected && at < search->files.count) {
+        connected = search->listed[at] || search->listed_count < OVERLAPS_LISTED_MAX;
+        search->listed_count += connected && !search->listed[at];
+        search->listed[at] = connected;
     } else if (!connected && compare_unlisted(search, &item->event, &comparison) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
@@ -253,14 +249,13 @@ static enum tally_err compare_registration(void *context, const struct history_e
         status = json_object_set_new(search->unknown, subject, json_string(hex));
     else
         status = json_object_set(search->compared, hex, json_boolean(comparison == OVERLAP));
-    if (comparison == OVERLAP) status |= add_related(found, subject, !connected);
+    if (comparison == OVERLAP) status |= add_related(search, subject, !connected);
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 /* The same data may be registered under another name, with a list of their files. */
 static enum tally_err resolve_unknown(const struct search *search)
 {
-    const struct overlaps *found = search->found;
     const char *subject;
     json_t *primary;
     int status = 0;
@@ -270,36 +265,32 @@ static enum tally_err resolve_unknown(const struct search *search)
         const json_t *overlap = json_object_get(search->compared, json_string_value(primary));
 
         if (json_is_true(overlap))
-            status |= add_related(found, subject, true);
-        else if (overlap == NULL && json_object_get(found->flagged, subject) != NULL)
-            status |= json_object_set(found->uncompared, subject, json_true());
+            status |= add_related(search, subject, true);
+        else if (overlap == NULL && json_object_get(search->flagged, subject) != NULL)
+            status |= json_object_set(search->uncompared, subject, json_true());
     }
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-/* Fill in the second group of members. Errors, reported: those of the client,
+/* Fill in the later groups of members. Errors, reported: those of the client,
  * TALLY_E_NO_MEMORY. */
-static enum tally_err find_overlaps(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err find_overlaps(struct workflow_run *run, struct search *search)
 {
-    struct search search = {
-        .run = run, .found = overlaps, .unknown = json_object(), .compared = json_object()};
 
-    search.has_store = workflow_store(run, &search.store, NULL) == TALLY_OK;
-    overlaps->listed = arena_zalloc(run->arena, overlaps->files.count, sizeof(bool));
-    enum tally_err err = overlaps->listed == NULL
+    search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
+    search->listed = arena_zalloc(run->arena, search->files.count, sizeof(bool));
+    enum tally_err err = search->listed == NULL
                              ? TALLY_E_NO_MEMORY
                              : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
-                                                 compare_registration, &search, &run->diag);
+                                                 compare_registration, search, &run->diag);
 
-    if (err == TALLY_OK) err = resolve_unknown(&search);
+    if (err == TALLY_OK) err = resolve_unknown(search);
     /* Data sets that are registered at the same time then tend to list the same files. */
-    for (size_t i = 0; err == TALLY_OK && i < overlaps->files.count; i++) {
-        if (overlaps->listed[i] || search.listed_count == OVERLAPS_LISTED_MAX) continue;
-        overlaps->listed[i] = true;
-        search.listed_count++;
+    for (size_t i = 0; err == TALLY_OK && i < search->files.count; i++) {
+        if (search->listed[i] || search->listed_count == OVERLAPS_LISTED_MAX) continue;
+        search->listed[i] = true;
+        search->listed_count++;
     }
-    json_decref(search.unknown);
-    json_decref(search.compared);
     return err == TALLY_OK ? workflow_store_failure(run) : find_checked(run, err);
 }
 
@@ -327,19 +318,19 @@ static enum tally_err find_flagged(struct workflow_run *run, json_t *flagged)
 
 /* Print a note for each open finding of a data set that could not be compared. The node's
  * remarks name those that the ledger knows of. */
-static enum tally_err tell_uncompared(struct workflow_run *run, const struct overlaps *overlaps)
+static enum tally_err tell_uncompared(struct workflow_run *run, const struct search *search)
 {
     enum tally_err err = TALLY_OK;
     uint32_t told = 0;
     const char *subject;
     json_t *value;
 
-    json_object_foreach(overlaps->uncompared, subject, value)
+    json_object_foreach(search->uncompared, subject, value)
     {
         struct history history;
 
         if (err != TALLY_OK || told == UNCOMPARED_SHOWN) break;
-        if (json_object_get(overlaps->related, subject) != NULL) continue;
+        if (json_object_get(search->related, subject) != NULL) continue;
         err = find_history(run, subject, 0, &history);
         const struct history_event *finding =
             err == TALLY_OK ? find_open_data_finding(&history) : NULL;
@@ -402,49 +393,45 @@ static enum tally_err take_again(struct workflow_run *run)
     return event_document(&documents, MODEL_CARD_FILES) != NULL ? commit_list(run) : TALLY_OK;
 }
 
-static enum tally_err list_files(struct workflow_run *run, const struct overlaps *overlaps)
+static enum tally_err list_files(struct workflow_run *run, const struct search *search)
 {
     json_t *aliases = json_object_get(artifact_of(run), "aliases");
 
-    for (size_t i = 0; i < overlaps->files.count && run->manifest.files_count != 1; i++)
-        if (overlaps->listed[i] &&
-            json_array_append_new(aliases, workflow_alias(EVENT_ALIAS_DATA_FILE,
-                                                          &overlaps->files.digests[i])) != 0)
+    for (size_t i = 0; i < search->files.count && run->manifest.files_count != 1; i++)
+        if (search->listed[i] &&
+            json_array_append_new(
+                aliases, workflow_alias(EVENT_ALIAS_DATA_FILE, &search->files.digests[i])) != 0)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return overlaps->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
+    return search->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
 }
 
 /* If not all names fit, those that the user gave come first, and then those with findings. */
-static enum tally_err name_data_sets(struct workflow_run *run, const struct overlaps *overlaps)
+static enum tally_err name_data_sets(struct workflow_run *run, const struct search *search)
 {
-    const char *names[LIMIT_REPEATED], *subject;
-    size_t count = 0;
-    json_t *given;
+    json_t *list = json_array(), *given;
+    const char *subject;
+    bool good = true;
 
     for (int pass = 0; pass < 3; pass++) {
-        json_object_foreach(overlaps->to_name, subject, given)
+        json_object_foreach(search->to_name, subject, given)
         {
-            const bool flagged = json_object_get(overlaps->flagged, subject) != NULL;
+            const bool flagged = json_object_get(search->flagged, subject) != NULL;
             const int rank = json_is_string(given) ? 0 : 2 - flagged;
 
-            if (rank == pass && count < LIMIT_REPEATED) names[count++] = subject;
+            if (rank == pass && json_array_size(list) < LIMIT_REPEATED)
+                good &= out_insert_sorted(list, subject);
         }
     }
-    if (count == 0) return TALLY_OK;
-    if (count < json_object_size(overlaps->to_name))
+    const size_t count = json_array_size(list);
+    if (good && count > 0) good = json_object_set(run->payload, shares_field, list) == 0;
+    json_decref(list);
+    if (!good) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (count < json_object_size(search->to_name))
         context_note(run->context,
                      "warning: a registration can name only %d data sets, so findings do not "
                      "pass between this one and %zu others that have some of its files",
-                     LIMIT_REPEATED, json_object_size(overlaps->to_name) - count);
-    qsort(names, count, sizeof *names, text_compare);
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < count; i++)
-        if (json_array_append_new(list, json_string(names[i])) != 0) {
-            json_decref(list);
-            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-        }
-    return workflow_set(run, shares_field, list);
+                     LIMIT_REPEATED, json_object_size(search->to_name) - count);
+    return TALLY_OK;
 }
 
 static void tell_related(const struct workflow_run *run, json_t *related)
@@ -467,21 +454,21 @@ static void tell_related(const struct workflow_run *run, json_t *related)
                      run->subject, line);
 }
 
-static enum tally_err describe_new(struct workflow_run *run, struct overlaps *overlaps)
+static enum tally_err describe_new(struct workflow_run *run, struct search *search)
 {
     const json_t *given = json_object_get(run->payload, shares_field);
     struct weight_digests weights = {.count = 0};
-    enum tally_err err = data_files_of(&run->manifest, run->arena, &overlaps->files);
+    enum tally_err err = data_files_of(&run->manifest, run->arena, &search->files);
 
     if (err == TALLY_OK && run->manifest.files_count > 0)
         err = weights_of_data(&run->manifest, &weights);
-    overlaps->primary = weights.digests[0];
-    (void)out_hash_in(artifact_of(run), "manifest_root", &overlaps->root);
+    search->primary = weights.digests[0];
+    (void)out_hash_in(artifact_of(run), "manifest_root", &search->root);
     for (size_t i = 0; i < json_array_size(given) && err == TALLY_OK; i++) {
         json_t *name = json_array_get(given, i);
 
-        if (json_object_set(overlaps->related, json_string_value(name), name) != 0 ||
-            json_object_set(overlaps->to_name, json_string_value(name), name) != 0)
+        if (json_object_set(search->related, json_string_value(name), name) != 0 ||
+            json_object_set(search->to_name, json_string_value(name), name) != 0)
             err = TALLY_E_NO_MEMORY;
     }
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, NULL);
@@ -489,22 +476,27 @@ static enum tally_err describe_new(struct workflow_run *run, struct overlaps *ov
 
 static enum tally_err connect_data_set(struct workflow_run *run)
 {
-    struct overlaps overlaps = {.flagged = json_object(),
-                                .related = json_object(),
-                                .to_name = json_object(),
-                                .uncompared = json_object()};
-    enum tally_err err = find_flagged(run, overlaps.flagged);
+    struct search search = {.run = run,
+                            .unknown = json_object(),
+                            .compared = json_object(),
+                            .flagged = json_object(),
+                            .related = json_object(),
+                            .to_name = json_object(),
+                            .uncompared = json_object()};
+    enum tally_err err = find_flagged(run, search.flagged);
 
-    if (err == TALLY_OK) err = describe_new(run, &overlaps);
-    if (err == TALLY_OK) err = find_overlaps(run, &overlaps);
-    if (err == TALLY_OK) err = list_files(run, &overlaps);
-    if (err == TALLY_OK) err = name_data_sets(run, &overlaps);
-    if (err == TALLY_OK) tell_related(run, overlaps.related);
-    if (err == TALLY_OK) err = tell_uncompared(run, &overlaps);
-    json_decref(overlaps.flagged);
-    json_decref(overlaps.related);
-    json_decref(overlaps.to_name);
-    json_decref(overlaps.uncompared);
+    if (err == TALLY_OK) err = describe_new(run, &search);
+    if (err == TALLY_OK) err = find_overlaps(run, &search);
+    if (err == TALLY_OK) err = list_files(run, &search);
+    if (err == TALLY_OK) err = name_data_sets(run, &search);
+    if (err == TALLY_OK) tell_related(run, search.related);
+    if (err == TALLY_OK) err = tell_uncompared(run, &search);
+    json_decref(search.unknown);
+    json_decref(search.compared);
+    json_decref(search.flagged);
+    json_decref(search.related);
+    json_decref(search.to_name);
+    json_decref(search.uncompared);
     return err;
 }
 

@@ -19,6 +19,7 @@
 #include "artifact/weights.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/differences.h"
 #include "client/build/remote.h"
@@ -31,17 +32,13 @@ enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 /* Write the leftovers as a comma-separated list, and return their number. */
 static size_t list_leftovers(const struct tally_manifest *manifest, char to[LIST_SIZE])
 {
-    size_t count = 0, at = 0;
+    struct text text = text_begin(to, LIST_SIZE);
+    size_t count = 0;
 
-    to[0] = '\0';
-    for (size_t i = 0; i < manifest->ignored_count; i++) {
-        if (leftover_always(manifest->ignored[i])) continue;
-        if (count++ >= SHOWN_MAX || at >= LIST_SIZE) continue;
-        at += (size_t)snprintf(to + at, LIST_SIZE - at, "%s%.100s", at == 0 ? "" : ", ",
-                               manifest->ignored[i]);
-    }
-    if (count > SHOWN_MAX && at < LIST_SIZE)
-        (void)snprintf(to + at, LIST_SIZE - at, " and %zu more", count - SHOWN_MAX);
+    for (size_t i = 0; i < manifest->ignored_count; i++)
+        if (!leftover_always(manifest->ignored[i]) && count++ < SHOWN_MAX)
+            text_put(&text, "%s%.100s", text.at == 0 ? "" : ", ", manifest->ignored[i]);
+    if (count > SHOWN_MAX) text_put(&text, " and %zu more", count - SHOWN_MAX);
     return count;
 }
 
@@ -330,10 +327,8 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
         context_note(run->context,
                      "the artifact has no behaviour digest, so at feature level 5 a failure "
                      "of any artifact with the same weights counts against it");
-    if (json_object_set_new(run->event, "artifacts", workflow_artifacts(run, role, &weights)) !=
-        0)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return model ? contents_take(run, NULL) : TALLY_OK;
+    err = workflow_put(run, run->event, "artifacts", workflow_artifacts(run, role, &weights));
+    return err == TALLY_OK && model ? contents_take(run, NULL) : err;
 }
 
 enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)

@@ -293,21 +293,28 @@ static enum tally_err fail_absent_base(struct workflow_run *run, const char *bas
         also_directory ? text : "");
 }
 
+/* Looks up a source version or a data set. */
+static enum tally_err find_input(struct workflow_run *run, const char *subject,
+                                 struct found_subject *ret_found)
+{
+    const bool is_data = text_begins(subject, "dataset/");
+    const enum tally_err err = find_subject(run->cluster, subject, ret_found, &run->diag);
+
+    if (err != TALLY_E_NOT_FOUND) return find_checked(run, err);
+    return context_failf(
+        run->context, err, "the %s '%s' is not registered; register it with 'tally %sregister'",
+        is_data ? "data set" : "source version", subject, is_data ? "dataset " : "");
+}
+
 /* Return the base of a registered version. The text is in the run's arena. */
 static enum tally_err base_of(struct workflow_run *run, const char *version,
                               const char **ret_base)
 {
     struct history_event registration;
     struct found_subject found;
-    enum tally_err err = find_subject(run->cluster, version, &found, &run->diag);
+    enum tally_err err = find_input(run, version, &found);
 
-    if (err == TALLY_E_NOT_FOUND)
-        return context_failf(
-            run->context, err,
-            "the source version '%s' is not registered; register it with 'tally register'",
-            version);
-    if (err != TALLY_OK) return find_checked(run, err);
-    err = find_event(run, &found.registered, &registration);
+    if (err == TALLY_OK) err = find_event(run, &found.registered, &registration);
     if (err != TALLY_OK) return err;
     if (registration.event.type != EVENT_VERSION_REGISTERED)
         return context_failf(run->context, TALLY_E_MALFORMED,
@@ -442,9 +449,11 @@ static enum tally_err fail_other_model(const struct command_context *context,
         context_text(context, option), option, model, model);
 }
 
-/* Check that the names are valid and belong to one model. Errors, reported: TALLY_E_INVALID. */
-static enum tally_err register_names_check(const struct command_context *context)
+/* The names must be valid and belong to one model, and a quantised copy has only one source. */
+enum tally_err register_subject(struct workflow_run *run)
 {
+    const struct command_context *context = run->context;
+    const char *source = context_text(context, "quantises");
     const struct register_names names = register_names(context);
 
     if (!event_segment_valid(names.model))
@@ -458,6 +467,12 @@ static enum tally_err register_names_check(const struct command_context *context
         return fail_other_model(context, "run", names.model);
     if (names.run != NULL && !event_segment_valid(names.run))
         return fail_invalid(context, "run", TALLY_E_MALFORMED);
+    if (source != NULL && strchr(source, ',') != NULL)
+        return context_failf(
+            context, TALLY_E_INVALID,
+            "--quantises accepts only one version; name further sources with --merges");
+    (void)snprintf(run->subject, sizeof run->subject, "model/%s/version/%s", names.model,
+                   names.version);
     return TALLY_OK;
 }
 
@@ -480,13 +495,6 @@ static enum tally_err add_base(struct workflow_run *run, const char *base, json_
     return workflow_append(run->context, refs, find_ref("REL_BASE", found.registered.bytes));
 }
 
-/* An option that lists inputs. */
-struct inputs {
-    const char *option, *rel;
-    enum event_subject_kind kind;
-    const char *what, *command; /* for the message about one that is not registered */
-};
-
 static void add_once(json_t *refs, json_t *ref)
 {
     if (!out_has(refs, ref)) (void)json_array_append(refs, ref);
@@ -494,39 +502,21 @@ static void add_once(json_t *refs, json_t *ref)
 }
 
 /* Refer to the registrations of the subjects that the option names. */
-static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *inputs,
-                                 json_t *refs)
+static enum tally_err add_inputs(struct workflow_run *run, const char *option, const char *rel,
+                                 enum event_subject_kind kind, json_t *refs)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *at = context_text(run->context, inputs->option);
+    const char *at = context_text(run->context, option);
 
     while (text_part(&at, name, sizeof name)) {
         struct found_subject found;
-        enum tally_err err =
-            workflow_subject(run->context, inputs->option, inputs->kind, name, subject);
+        enum tally_err err = workflow_subject(run->context, option, kind, name, subject);
 
+        if (err == TALLY_OK) err = find_input(run, subject, &found);
         if (err != TALLY_OK) return err;
-        err = find_subject(run->cluster, subject, &found, &run->diag);
-        if (err == TALLY_E_NOT_FOUND)
-            return context_failf(run->context, err,
-                                 "the %s '%s' is not registered; register it with '%s'",
-                                 inputs->what, subject, inputs->command);
-        if (err != TALLY_OK) return find_checked(run, err);
-        add_once(refs, find_ref(inputs->rel, found.registered.bytes));
+        add_once(refs, find_ref(rel, found.registered.bytes));
     }
     return TALLY_OK;
-}
-
-/* Check the names, and that a quantised copy has only one source. */
-static enum tally_err check_names(const struct command_context *context)
-{
-    const char *source = context_text(context, "quantises");
-    const enum tally_err err = register_names_check(context);
-
-    if (err != TALLY_OK || source == NULL || strchr(source, ',') == NULL) return err;
-    return context_failf(
-        context, TALLY_E_INVALID,
-        "--quantises accepts only one version; name further sources with --merges");
 }
 
 /* ---- the folder and its kind ------------------------------------------------------------- */
@@ -762,30 +752,16 @@ static enum tally_err set_payload(struct workflow_run *run, const char *base,
 static enum tally_err set_refs(struct workflow_run *run, const char *base,
                                const struct tally_hash *source)
 {
-    static const struct inputs inputs[] = {
-        {"trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, "data set", "tally dataset register"},
-        {"merges", "REL_MERGES", SUBJECT_VERSION, "source version", "tally register"},
-        {"quantises", "REL_MERGES", SUBJECT_VERSION, "source version", "tally register"},
-    };
     json_t *refs = json_array();
     enum tally_err err = add_base(run, base, refs);
 
     if (source != NULL) add_once(refs, find_ref("REL_MERGES", source->bytes));
-    for (size_t i = 0; err == TALLY_OK && i < COUNT(inputs); i++)
-        err = add_inputs(run, &inputs[i], refs);
-    return find_set_refs(run, err, refs);
-}
-
-enum tally_err register_subject(struct workflow_run *run)
-{
-    const struct command_context *context = run->context;
-    const struct register_names names = register_names(context);
-    const enum tally_err err = check_names(context);
-
     if (err == TALLY_OK)
-        (void)snprintf(run->subject, sizeof run->subject, "model/%s/version/%s", names.model,
-                       names.version);
-    return err;
+        err = add_inputs(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, refs);
+    if (err == TALLY_OK) err = add_inputs(run, "merges", "REL_MERGES", SUBJECT_VERSION, refs);
+    if (err == TALLY_OK)
+        err = add_inputs(run, "quantises", "REL_MERGES", SUBJECT_VERSION, refs);
+    return find_set_refs(run, err, refs);
 }
 
 /* The provider runs a whole model, however it was tuned. */
