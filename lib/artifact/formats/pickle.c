@@ -648,20 +648,14 @@ enum tally_err pickle_by_content(int fd, uint64_t size, enum pickle_kind *ret_ki
 
 const char *pickle_text(enum pickle_kind kind)
 {
-    switch (kind) {
-    case PICKLE_NONE:
-        return "it is not a pickle";
-    case PICKLE_NAME:
-        return "loaders unpickle files with this extension";
-    case PICKLE_PROTOCOL:
-        return "its content is a pickle";
-    case PICKLE_TEXT:
-        return "its content is a text-protocol pickle";
-    case PICKLE_ZIP:
-        return "it is a zip file that contains a pickle (PyTorch's format), or a zip file that "
-               "cannot be read";
-    case PICKLE_ARRAY:
-        return "it is a NumPy array of Python objects";
-    }
-    return "";
+    static const char *const texts[] = {
+        [PICKLE_NONE] = "it is not a pickle",
+        [PICKLE_NAME] = "loaders unpickle files with this extension",
+        [PICKLE_PROTOCOL] = "its content is a pickle",
+        [PICKLE_TEXT] = "its content is a text-protocol pickle",
+        [PICKLE_ZIP] = ("it is a zip file that contains a pickle (PyTorch's format), or a zip "
+                        "file that cannot be read"),
+        [PICKLE_ARRAY] = "it is a NumPy array of Python objects"};
+
+    return (size_t)kind < COUNT(texts) ? texts[kind] : "";
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "artifact/object.h"
 #include "base/alloc.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -254,12 +255,6 @@ static enum tally_err take_tensor(struct parse *parse, const struct json_item *m
     return add_tensor(parse, name, &fields);
 }
 
-/* Return a NUL-terminated copy, or NULL if out of memory. */
-static const char *text_of(struct parse *parse, struct bytes written)
-{
-    return (const char *)arena_copy(parse->arena, plain(parse, written)).data;
-}
-
 static enum tally_err check_keys(const struct parse *parse)
 {
     const struct safetensors_view *view = parse->view;
@@ -285,8 +280,8 @@ static enum tally_err take_metadata(struct parse *parse, const struct json_item 
     if (member->kind != JSON_KIND_OBJECT)
         return refuse_all(parse, "has a __metadata__ that is not an object");
     while (json_scan_next(&parse->scan, &item) == JSON_KIND_STRING) {
-        const struct safetensors_pair pair = {text_of(parse, item.key),
-                                              text_of(parse, item.text)};
+        const struct safetensors_pair pair = {object_string(item.key, parse->arena),
+                                              object_string(item.text, parse->arena)};
 
         pairs = arena_grow(parse->arena, pairs, view->metadata_count, sizeof pair);
         if (pairs == NULL || pair.key == NULL || pair.value == NULL) return TALLY_E_NO_MEMORY;

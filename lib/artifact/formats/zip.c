@@ -25,8 +25,7 @@ static bool find_directory(int fd, uint64_t size, uint64_t *ret_at, uint64_t *re
     uint8_t large[56];
     bool found = false;
 
-    if (end == NULL) return false;
-    if (end_size < 22 || !file_read_at(fd, end, end_size, size - end_size)) {
+    if (end == NULL || end_size < 22 || !file_read_at(fd, end, end_size, size - end_size)) {
         free(end);
         return false;
     }
@@ -56,8 +55,7 @@ bool zip_open(int fd, uint64_t size, struct zip *ret_zip)
         return false;
     zip.size = (size_t)directory_size;
     zip.directory = malloc(zip.size + 1);
-    if (zip.directory == NULL) return false;
-    if (!file_read_at(fd, zip.directory, zip.size, at)) {
+    if (zip.directory == NULL || !file_read_at(fd, zip.directory, zip.size, at)) {
         zip_close(&zip);
         return false;
     }
