@@ -21,7 +21,7 @@ enum {
 
 bool pending_is(struct bytes file)
 {
-    return file.size >= MAGIC_SIZE && memcmp(file.data, magic, MAGIC_SIZE) == 0;
+    return bytes_begin_with(file, text_bytes(magic));
 }
 
 static const struct event_signer *required(const struct event *event,
@@ -94,12 +94,9 @@ enum tally_err pending_parse(struct bytes file, struct arena *arena,
                     "the file contains %u events, but a .pending file must contain exactly one",
                     events_count);
     err = pending_new(events[0], arena, ret_pending, diag);
-    if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < signers_count; i++) {
+    for (uint32_t i = 0; i < signers_count && err == TALLY_OK; i++)
         err = take_signer(ret_pending, &signers[i], diag);
-        if (err != TALLY_OK) return err;
-    }
-    return TALLY_OK;
+    return err;
 }
 
 enum tally_err pending_read(const char *path, struct arena *arena, struct pending *ret_pending,

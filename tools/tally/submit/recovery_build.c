@@ -269,7 +269,7 @@ static enum tally_err put_recovery(struct recovery_build *build, const struct pe
 }
 
 enum tally_err recovery_build_end(struct recovery_build *build, const struct pending *pending,
-                                  struct bytes *ret_trust, struct tally_diag *diag)
+                                  struct tally_diag *diag)
 {
     const struct new_trust_spec spec = {.source = build->source,
                                         .past = &build->past,
@@ -279,7 +279,6 @@ enum tally_err recovery_build_end(struct recovery_build *build, const struct pen
 
     if (err == TALLY_OK) err = put_recovery(build, pending, diag);
     if (err == TALLY_OK) err = new_trust_make(&spec, &build->trust, diag);
-    *ret_trust = build->trust.text;
     return err == TALLY_OK ? recovered_write_end(build->writer, diag) : err;
 }
 

@@ -52,11 +52,10 @@ TALLY_NODISCARD enum tally_err recovery_build_audit(struct recovery_build *build
 TALLY_NODISCARD enum tally_err recovery_build_event(
     const struct recovery_build *build, uint64_t time_ms, const struct tally_hash *signers,
     uint32_t signers_count, struct bytes *ret_event, struct tally_diag *diag);
-/* Completes the file at `path` with the fully signed event, and returns the text of a trust
+/* Completes the file at `path` with the fully signed event, and sets build->trust to a trust
  * file for the new members. Errors: TALLY_E_IO, and those of new_trust_make(). */
 TALLY_NODISCARD enum tally_err recovery_build_end(struct recovery_build *build,
                                                   const struct pending *pending,
-                                                  struct bytes *ret_trust,
                                                   struct tally_diag *diag);
 /* Removes an unfinished file. It accepts a zeroed struct. */
 void recovery_build_close(struct recovery_build *build);

@@ -128,11 +128,13 @@ void signers_close(struct signers *signers)
 enum tally_err signers_draft(struct submit *submit, enum event_type type, struct json_t *event)
 {
     struct signers signers = {0};
-    enum tally_err err = signers_open(submit, type, event, &signers);
+    enum tally_err err = event == NULL ? output_fail(submit->output, TALLY_E_NO_MEMORY, NULL)
+                                       : signers_open(submit, type, event, &signers);
 
     if (err == TALLY_OK) err = submit_draft(submit, event);
     if (err == TALLY_OK) err = signers_sign(&signers);
     signers_close(&signers);
+    json_decref(event);
     return err;
 }
 

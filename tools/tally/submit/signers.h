@@ -49,7 +49,8 @@ TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit,
 TALLY_NODISCARD enum tally_err signers_sign(struct signers *signers);
 void signers_close(struct signers *signers); /* also accepts a zeroed struct */
 
-/* Loads the keys, calls submit_draft() and signs. Errors: those of these steps. */
+/* Loads the keys, calls submit_draft() and signs. It releases `event`. Errors: those of
+ * these steps, and TALLY_E_NO_MEMORY if `event` is NULL. */
 TALLY_NODISCARD enum tally_err signers_draft(struct submit *submit, enum event_type type,
                                              struct json_t *event);
 /* Calls signers_draft(), then sends the event. */

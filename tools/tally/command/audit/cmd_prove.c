@@ -50,13 +50,11 @@ static enum tally_err refresh(struct cli *cli)
     struct tally_diag diag = {""};
 
     if (cli_text(cli, "index") != NULL || cli_text(cli, "out") != NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--refresh replaces its own file, and takes neither --index nor --out");
+        return cli_invalid(
+            cli, "--refresh replaces its own file, and takes neither --index nor --out");
     if (cli_text(cli, "trust") == NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--refresh needs the trust file that the receipt must satisfy; pass --trust");
+        return cli_invalid(
+            cli, "--refresh needs the trust file that the receipt must satisfy; pass --trust");
     enum tally_err err = options_read_trust(cli, &trust);
     if (err != TALLY_OK) return err;
     err = disk_read(path, LIMIT_PROOF_FILE_SIZE, cli->arena, &old, &diag);
@@ -78,8 +76,8 @@ static enum tally_err refresh(struct cli *cli)
         return err;
     }
     if (cli_flag(cli, "json"))
-        return out_json(cli->output, json_pack("{s:s, s:b, s:b}", "proof", path, "checked", 1,
-                                               "changed", changed));
+        return cli_json(cli, "{s:s, s:b, s:b}", "proof", path, "checked", 1, "changed",
+                        changed);
     (void)fprintf(cli->output->out, "%s %s, verified\n", path,
                   changed ? "refreshed" : "kept, because the log has no better checkpoint");
     return TALLY_OK;
@@ -151,9 +149,8 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client)
     if (err != TALLY_OK) return err;
     const bool checked = cli_text(cli, "trust") != NULL;
     if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:o, s:s, s:b}", "index", out_json_number(index), "proof",
-                                  out, "checked", checked));
+        return cli_json(cli, "{s:o, s:s, s:b}", "index", out_json_number(index), "proof", out,
+                        "checked", checked);
     (void)fprintf(cli->output->out, "proof of record %llu written to %s%s\n",
                   (unsigned long long)index, out,
                   checked ? ", verified" : ", not verified (no --trust)");
@@ -166,7 +163,7 @@ static enum tally_err run_prove(struct cli *cli)
 
     if (cli_text(cli, "refresh") != NULL) return refresh(cli);
     if (cli_text(cli, "from-log") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--from-log applies only to --refresh");
+        return cli_invalid(cli, "--from-log applies only to --refresh");
     enum tally_err err = options_open_cluster(cli, false, &client);
 
     if (err != TALLY_OK) return err;

@@ -298,9 +298,11 @@ enum {
 static json_t *make_draft(const char *subject, uint64_t pad)
 {
     struct tally_hash digest;
-    json_t *artifacts = json_array();
 
     hash_sha256("tally bench", 11, &digest);
+    json_t *draft = json_pack("{s:s, s:{s:s, s:o}}", "subject", subject, "annotation_added",
+                              "kind", "bench", "digest", out_json_hash(digest.bytes));
+
     for (uint32_t i = 0; pad > 0 && i < ARTIFACTS_MAX; i++) {
         char text[PAD_MAX + 1], role[16];
         const size_t size = pad < PAD_MAX ? (size_t)pad : PAD_MAX;
@@ -309,13 +311,10 @@ static json_t *make_draft(const char *subject, uint64_t pad)
         text[size] = '\0';
         pad -= size;
         (void)snprintf(role, sizeof role, "pad-%02u", (unsigned)i);
-        out_push_pack(artifacts, "{s:s, s:o, s:s}", "role", role, "manifest_root",
-                      out_json_hash(digest.bytes), "media_type", text);
+        out_append(draft, "artifacts",
+                   json_pack("{s:s, s:o, s:s}", "role", role, "manifest_root",
+                             out_json_hash(digest.bytes), "media_type", text));
     }
-    json_t *draft = json_pack("{s:s, s:{s:s, s:o}}", "subject", subject, "annotation_added",
-                              "kind", "bench", "digest", out_json_hash(digest.bytes));
-    if (json_array_size(artifacts) > 0) (void)json_object_set(draft, "artifacts", artifacts);
-    json_decref(artifacts);
     return draft;
 }
 
@@ -475,18 +474,14 @@ static void print_text(struct cli *cli, const struct bench_load *load,
 
 static enum tally_err ask_ledger(struct cli *cli, struct tally_hash *ret_ledger_id)
 {
-    const struct tally_status_result *status = NULL;
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
     enum tally_err err = options_open_cluster(cli, false, &client);
 
     if (err != TALLY_OK) return err;
-    err = tally_client_status(client, &status, &diag);
+    err = cluster_ledger_id(cluster_of(client), ret_ledger_id, &diag);
     tally_client_close(client);
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    memcpy(ret_ledger_id->bytes, status->ledger_id, TALLY_HASH_BYTES);
-    tally_client_result_free(status);
-    return TALLY_OK;
+    return err == TALLY_OK ? err : cluster_fail(cli->output, err, &diag);
 }
 
 static enum tally_err measure(struct cli *cli, const struct bench_load *load,

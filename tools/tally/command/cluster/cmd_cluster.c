@@ -219,13 +219,12 @@ static enum tally_err show_frame(struct screen *screen, const struct nodes *node
 static enum tally_err print_change(struct cli *cli, const struct health *health,
                                    struct health *last)
 {
-    char time[OUT_TIME_SIZE];
+    const char *time = OUT_TIME_MS(clock_wall_ms());
     enum tally_err err = TALLY_OK;
 
     if (strcmp(health->why, last->why) == 0 && strcmp(health->todo, last->todo) == 0)
         return TALLY_OK;
     *last = *health;
-    (void)out_time_ms(clock_wall_ms(), time);
     if (cli_flag(cli, "json"))
         err = cli_json(cli, "{s:s, s:b, s:s, s:s}", "time", time, "takes_events",
                        health->err == TALLY_OK, "why", health->why, "do", health->todo);

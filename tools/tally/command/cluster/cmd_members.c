@@ -140,7 +140,7 @@ static void change_margin(const struct change *change, struct publication_margin
     publication_margin(&change->next, change->stolen_keys, down, ret_margin);
 }
 
-/* Appends the event. A dry run also shows the margin that would result. */
+/* Appends the event, and releases it. A dry run also shows the margin that would result. */
 static enum tally_err append(struct change *change, json_t *draft)
 {
     struct submit *submit = &change->submit;
@@ -174,16 +174,12 @@ static enum tally_err change_carry_out(struct change *change, const char *action
             change->cli,
             "--new-log-key requires feature level 3; at lower levels each member has its own "
             "log key, which is retired with the member, so omit the option");
-    json_t *draft =
-        json_pack("{s:s+, s:{s:s, s:o, s:s, s:o}}", "subject", "ledger/", now->status->ledger,
-                  "ledger_member_changed", "action", action, "member", member_json(member),
-                  "publication_policy", change->next.publication, "config_version",
-                  out_json_number(now->config.version + 1));
-    if (draft == NULL) return cli_fail(change->cli, TALLY_E_NO_MEMORY, NULL);
-    if (new_log_key)
-        out_put(json_object_get(draft, "ledger_member_changed"), "new_log_key", json_true());
-    err = append(change, draft);
-    json_decref(draft);
+    err = append(change, json_pack("{s:s+, s:{s:s, s:o, s:s, s:o, s:o*}}", "subject", "ledger/",
+                                   now->status->ledger, "ledger_member_changed", "action",
+                                   action, "member", member_json(member), "publication_policy",
+                                   change->next.publication, "config_version",
+                                   out_json_number(now->config.version + 1), "new_log_key",
+                                   new_log_key ? json_true() : NULL));
     if (err != TALLY_OK) return err;
     /* A removed leader is an exception, because the command should wait for its successor. */
     const bool disconnects =

@@ -478,7 +478,6 @@ static enum tally_err sign_and_write(struct recover *recover)
 {
     struct cli *cli = recover->cli;
     struct tally_diag diag = {""};
-    struct bytes trust = {0};
     enum tally_err err = sign_event(recover, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
@@ -493,8 +492,9 @@ static enum tally_err sign_and_write(struct recover *recover)
                          "--key=FILE %s', and you then repeat this command",
                          recover->pending_path);
     }
-    err = recovery_build_end(&recover->build, &recover->pending, &trust, &diag);
-    if (err == TALLY_OK) err = file_create(recover->trust_path, trust, 0644, &diag);
+    err = recovery_build_end(&recover->build, &recover->pending, &diag);
+    if (err == TALLY_OK)
+        err = file_create(recover->trust_path, recover->build.trust.text, 0644, &diag);
     if (err == TALLY_OK) err = disk_remove(recover->pending_path, &diag);
     return err == TALLY_OK ? print(recover, true) : cli_fail(cli, err, &diag);
 }

@@ -244,27 +244,27 @@ static enum tally_err upgrade(struct cli *cli, struct submit *submit, const stru
                               struct changes *changes)
 {
     struct voices voices = {.level = now->status->feature_level + 1, .config = &now->config};
-    json_t *draft = NULL, *support;
-    enum tally_err err;
 
     cluster_each(&submit->options.cluster, ONE_MS, take_voice, &voices);
-    support = support_of(cli, &voices);
+    json_t *support = support_of(cli, &voices);
+
     for (uint32_t i = 0; i < now->config.members_count; i++) json_decref(voices.signatures[i]);
     if (support == NULL)
         return cli_failf(cli, TALLY_E_LEVEL,
                          "the upgrade was not submitted because not every voter has confirmed "
                          "support for feature level %u",
                          (unsigned)voices.level);
-    draft =
-        json_pack("{s:s+, s:{s:i, s:o}}", "subject", "ledger/", now->status->ledger,
-                  "ledger_upgraded", "feature_level", (int)voices.level, "support", support);
-    if (draft == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = list_changes(cli, submit->client, now->status, changes);
+    enum tally_err err = list_changes(cli, submit->client, now->status, changes);
+
     submit->effects_told = voices.level == LEVEL_NEWEST && !changes->unknown;
     submit->extra = level_json(cli, now->status->feature_level, false, changes);
-    if (err == TALLY_OK) err = signers_append(submit, EVENT_LEDGER_UPGRADED, draft);
+    if (err == TALLY_OK)
+        err = signers_append(submit, EVENT_LEDGER_UPGRADED,
+                             json_pack("{s:s+, s:{s:i, s:O}}", "subject", "ledger/",
+                                       now->status->ledger, "ledger_upgraded", "feature_level",
+                                       (int)voices.level, "support", support));
     json_decref(submit->extra);
-    json_decref(draft);
+    json_decref(support);
     return err == TALLY_OK ? say_level(cli, voices.level, false, changes, submit->effects)
                            : err;
 }

@@ -61,7 +61,7 @@ static enum tally_err put(struct adding *adding, const struct inventory_entry *e
 {
     struct cli *cli = adding->cli;
     struct tally_diag diag = {""};
-    char hex[OUT_HEX_SIZE];
+    const char *hex = OUT_HEX(entry->id.hash.bytes);
     const bool checked = !entry->withheld && workflow_word_in(CONTENTS_KINDS, entry->role);
     enum tally_err err = TALLY_OK;
 
@@ -70,7 +70,6 @@ static enum tally_err put(struct adding *adding, const struct inventory_entry *e
     if (err == TALLY_OK) err = documents_put(adding->store, document, &diag);
     if (err != TALLY_OK)
         return cli_failf(cli, err, "cannot store '%s': %s", adding->path, diag.text);
-    (void)out_hex(entry->id.hash.bytes, hex);
     if (!cli_flag(cli, "json"))
         cli_line(cli, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
                  entry->role, (unsigned long long)entry->index);
@@ -475,9 +474,8 @@ static enum tally_err run(struct cli *cli)
         "file of 'tally serve', whose store is then used directly, in place of --documents"),  \
         CLI_DOCUMENTS_AND_KEY, SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CLIENT
 static const struct cli_option options[] = {SHARED_OPTIONS};
-#define COMMON(exits_)                                                                         \
-    CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run
-#define AUDITS "The command audits the log first, and can fail as 'tally audit' does."
+#define COMMON(exits_) CLI_OPTIONS(options), CLI_EXITS(exits_), .run = run
+#define AUDITS         "The command audits the log first, and can fail as 'tally audit' does."
 
 static const struct cli_exit check_exits[] = {
     {TALLY_E_CORRUPT, "a document is damaged"},

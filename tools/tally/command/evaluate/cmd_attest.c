@@ -191,8 +191,7 @@ static json_t *json_result(const struct attest_found *found)
         out_json_number(found->result.verified), "files", json_files(found));
 
     if (object == NULL) return NULL;
-    if (view->statement.predicate[0] != '\0')
-        out_put(object, "predicate", json_string(view->statement.predicate));
+    out_set_text(object, "predicate", view->statement.predicate);
     if (found->trust_option != NULL) {
         out_put(object, "trust", json_string(found->trust_option));
         out_put(object, "trust_digest", out_json_hash(found->trust_digest.bytes));
@@ -490,8 +489,7 @@ static json_t *make_draft(struct cli *cli, const struct attest_found *found,
     if (found->trust_option != NULL)
         out_put(payload, "trust_digest", out_json_hash(found->trust_digest.bytes));
     if (root != NULL) out_put(payload, "manifest_root", out_json_hash(root));
-    if (found->view.statement.predicate[0] != '\0')
-        out_put(payload, "predicate", json_string(found->view.statement.predicate));
+    out_set_text(payload, "predicate", found->view.statement.predicate);
     return json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"), "attestation_attached",
                      payload);
 }
@@ -503,10 +501,8 @@ static enum tally_err append_event(struct cli *cli, struct submit *submit,
     enum tally_err err = fetch_root(cli, cluster_of(submit->client), found, &subject);
 
     if (err != TALLY_OK) return err;
-    json_t *draft = make_draft(cli, found, subject.has_root ? subject.root.bytes : NULL);
-    if (draft == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED, draft);
-    json_decref(draft);
+    err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED,
+                        make_draft(cli, found, subject.has_root ? subject.root.bytes : NULL));
     if (err != TALLY_OK) return err;
     if (!cli_flag(cli, "json")) print_result(cli->output, found);
     submit->extra = json_result(found);

@@ -138,9 +138,8 @@ static const char *joined(const json_t *list, const char *between, char *to, siz
 {
     struct text text = text_begin(to, size);
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        text_put(&text, "%s%s", i > 0 ? between : "",
-                 json_string_value(json_array_get(list, i)));
+    JSON_EACH (list, item)
+        text_put(&text, "%s%s", item_at > 0 ? between : "", json_string_value(item));
     return json_array_size(list) == 0 ? "-" : to;
 }
 

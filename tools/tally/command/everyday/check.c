@@ -405,31 +405,28 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     const bool has_roots = cli_text_if_any(cli, "roots") != NULL;
 
     if ((cli_text(cli, "environment") == NULL) == (cli_text(cli, "endpoint") == NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give exactly one of --environment and --endpoint");
+        return cli_invalid(cli, "give exactly one of --environment and --endpoint");
     if (cli_text_if_any(cli, "save-roots") != NULL &&
         (directory == NULL || cli_text(cli, "hosted") != NULL))
-        return cli_failf(cli, TALLY_E_INVALID, "--save-roots requires DIR, and no --hosted");
+        return cli_invalid(cli, "--save-roots requires DIR, and no --hosted");
     if (cli_text_if_any(cli, "report-roots") != NULL &&
         cli_text_if_any(cli, "save-roots") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--report-roots requires --save-roots");
+        return cli_invalid(cli, "--report-roots requires --save-roots");
     if (has_roots && (directory != NULL || base != NULL || cli_text(cli, "root") != NULL ||
                       cli_text(cli, "hosted") != NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--roots identifies the artifact and its base; omit DIR, --root, "
-                         "--base and --hosted");
+        return cli_invalid(cli,
+                           "--roots identifies the artifact and its base; omit DIR, --root, "
+                           "--base and --hosted");
     if (directory == NULL && !has_roots && cli_text(cli, "root") == NULL &&
         cli_text(cli, "version") == NULL && cli_text(cli, "hosted") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "no artifact was given; identify it with DIR, --root or --version, or "
-                         "give --hosted");
+        return cli_invalid(
+            cli, "no artifact was given; identify it with DIR, --root or --version, or "
+                 "give --hosted");
     if (directory == NULL && cli_text(cli, "copy") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--copy requires DIR, the directory to copy from");
+        return cli_invalid(cli, "--copy requires DIR, the directory to copy from");
     if (cli_text(cli, "copy-base") != NULL && (base == NULL || !location_is_given(base)))
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--copy-base requires the directory of the base model; add --base=DIR");
+        return cli_invalid(
+            cli, "--copy-base requires the directory of the base model; add --base=DIR");
     return TALLY_OK;
 }
 
@@ -460,17 +457,15 @@ static enum tally_err read_cache_options(struct check *check, bool watches)
     const char *directory = cli_text(cli, "cache"), *max_age = cli_text(cli, "max-age");
 
     if (directory == NULL && max_age == NULL) return TALLY_OK;
-    if (max_age == NULL) return cli_failf(cli, TALLY_E_INVALID, "--cache requires --max-age");
+    if (max_age == NULL) return cli_invalid(cli, "--cache requires --max-age");
     if (directory == NULL && !watches)
-        return cli_failf(cli, TALLY_E_INVALID, "--max-age requires --cache or --watch");
+        return cli_invalid(cli, "--max-age requires --cache or --watch");
     if (!duration_parse(max_age, &check->gate.max_age_ms) || check->gate.max_age_ms == 0)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--max-age=%s is not a duration above zero, such as 10m or 12h",
-                         max_age);
+        return cli_invalid(cli, "--max-age=%s is not a duration above zero, such as 10m or 12h",
+                           max_age);
     if (directory != NULL && cli_text(cli, "trust") == NULL)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--cache requires a trust file to verify its proofs; add --trust=FILE");
+        return cli_invalid(
+            cli, "--cache requires a trust file to verify its proofs; add --trust=FILE");
     check->gate.cache = directory;
     return TALLY_OK;
 }

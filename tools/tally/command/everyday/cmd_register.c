@@ -1,3 +1,5 @@
+#include <jansson.h>
+
 #include "client/build/register/contents.h"
 #include "client/build/register/prompts.h"
 #include "command/options.h"
@@ -10,9 +12,9 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = submit_workflow_open(cli, &workflow_register, 0, &made);
 
     if (err == TALLY_OK)
-        err = made.run.repeated != NULL
-                  ? submit_workflow_unchanged(cli, &made.run)
-                  : signers_append(&made.submit, EVENT_VERSION_REGISTERED, made.run.event);
+        err = made.run.repeated != NULL ? submit_workflow_unchanged(cli, &made.run)
+                                        : signers_append(&made.submit, EVENT_VERSION_REGISTERED,
+                                                         json_incref(made.run.event));
     submit_workflow_close(&made);
     return err;
 }

@@ -63,7 +63,7 @@ static enum tally_err take_hosted(struct cli *cli, struct question *question)
     struct tally_diag diag = {""};
 
     if (identifier == NULL && cli_flag(cli, "any-prompt"))
-        return cli_failf(cli, TALLY_E_INVALID, "--any-prompt requires --hosted");
+        return cli_invalid(cli, "--any-prompt requires --hosted");
     if (identifier == NULL) return TALLY_OK;
     const enum tally_err err =
         tally_hosted_read(identifier, has_files ? &question->artifact.manifest.root : NULL,
@@ -141,11 +141,10 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
     *question = (struct question){.asked.strict = cli_flag(cli, "strict"),
                                   .artifact.directory = directory};
     if (directory != NULL && root != NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give either DIR or --root to identify the artifact, but not both");
+        return cli_invalid(cli,
+                           "give either DIR or --root to identify the artifact, but not both");
     if (root != NULL && !take_root(root, &question->artifact))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--root must be a manifest root of 64 hexadecimal digits");
+        return cli_invalid(cli, "--root must be a manifest root of 64 hexadecimal digits");
     if (directory != NULL || root != NULL)
         question->asked.check.manifest_root = question->artifact.manifest.root.bytes;
     if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;

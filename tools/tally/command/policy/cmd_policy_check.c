@@ -24,7 +24,7 @@
  * (threshold.h). It knows neither the recorder nor the version, so it ignores all other
  * conditions of a clause. One thread. */
 
-enum { PATHS_SIZE_MAX = 16 * 1024 * 1024, HINT_SIZE = 3 * LIMIT_METRIC_NAME_SIZE };
+enum { ARENA_SIZE_MAX = 16 * 1024 * 1024, HINT_SIZE = 3 * LIMIT_METRIC_NAME_SIZE };
 
 struct measured {
     struct result_values file;
@@ -37,7 +37,6 @@ struct judge {
     struct cli *cli;
     const char *suite, *category;       /* the options, or NULL */
     char model[LIMIT_SUBJECT_SIZE + 1]; /* the subject of --model, or "" */
-    struct arena *arena;
     struct measured result, baseline;
     json_t *rows, *others;
     bool failed, out_of_memory;
@@ -53,7 +52,7 @@ static enum tally_err read_file(struct judge *judge, const char *path, struct me
                                       .remedy = "'tally evaluate --result=inconclusive'",
                                       .level = LEVEL_NEWEST};
     enum tally_err err =
-        report_path_resolve(&judge->cli->context, path, judge->arena, &to->file.path);
+        report_path_resolve(&judge->cli->context, path, judge->cli->arena, &to->file.path);
 
     if (err == TALLY_OK) err = result_values_read(&to->file);
     if (err == TALLY_OK && to->file.results.format == RESULTS_OTHER)
@@ -320,9 +319,7 @@ static enum tally_err policy_result_judge(struct cli *cli, const struct policy *
                           .category = cli_text(cli, "category"),
                           .rows = json_array(),
                           .others = json_array()};
-    enum tally_err err = arena_open(PATHS_SIZE_MAX, &judge.arena) == TALLY_OK
-                             ? take_options(&judge)
-                             : cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = take_options(&judge);
 
     *ret_judgement = NULL;
     if (err == TALLY_OK) err = read_file(&judge, cli_text(cli, "report"), &judge.result);
@@ -340,7 +337,6 @@ static enum tally_err policy_result_judge(struct cli *cli, const struct policy *
     json_decref(judge.baseline.list);
     result_values_close(&judge.result.file);
     result_values_close(&judge.baseline.file);
-    arena_close(judge.arena);
     return err;
 }
 
@@ -774,5 +770,6 @@ const struct cli_command command_policy_check = {
     .examples = "tally policy check --persons=persons.yaml default.yaml\n"
                 "tally policy check --report=results.json acme.yaml",
     CLI_EXITS(exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

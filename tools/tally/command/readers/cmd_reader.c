@@ -69,11 +69,7 @@ static enum tally_err append_event(struct recording *recording, enum event_type 
     json_t *draft = json_pack("{s:s+, s:s*, s:o}", "subject", "ledger/",
                               recording->now.status->ledger, "reason", reason, field, payload);
 
-    if (draft == NULL) return output_fail(recording->submit.output, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = signers_append(&recording->submit, type, draft);
-
-    json_decref(draft);
-    return err;
+    return signers_append(&recording->submit, type, draft);
 }
 
 static enum tally_err end_recording(struct recording *recording, enum tally_err err)

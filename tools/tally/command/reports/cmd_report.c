@@ -58,15 +58,15 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
     if (cli_has(cli, "at") && (cli_text(cli, "at") != NULL || cli_text(cli, "on") != NULL))
         return cli_text(cli, "from") == NULL && cli_text(cli, "to") == NULL
                    ? read_moment(cli, report)
-                   : cli_failf(cli, TALLY_E_INVALID,
-                               "pass either a moment (--at, --on) or an interval (--from, "
-                               "--to), not both");
+                   : cli_invalid(cli,
+                                 "pass either a moment (--at, --on) or an interval (--from, "
+                                 "--to), not both");
     err = read_time(cli, "from", &report->has_from, &report->from_ms);
     if (err == TALLY_OK) err = read_time(cli, "to", &report->has_to, &report->to_ms);
     if (err != TALLY_OK) return err;
     if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
+        return cli_invalid(
+            cli,
             "--to must be later than --from; the interval includes --from and excludes --to");
     return TALLY_OK;
 }
@@ -86,16 +86,14 @@ static enum tally_err read_subject(struct cli *cli, struct report *report)
         count++;
     }
     if (cli_has(cli, "base") && count != 1)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "pass exactly one of --base, --dataset, --code and --version");
+        return cli_invalid(cli, "pass exactly one of --base, --dataset, --code and --version");
     if (count == 0) return TALLY_OK;
     const char *option = event_subject_word(kind), *text = cli_text(cli, option);
     const enum event_subject_kind given = event_subject_kind(text, NULL);
 
     /* Without this check, model/m would be read as version m of a model named "model". */
     if (given != kind && event_subject_fits(SUBJECT_ANY, given))
-        return cli_failf(cli, TALLY_E_INVALID, "'%s' is not %s", text,
-                         event_subject_form(kind));
+        return cli_invalid(cli, "'%s' is not %s", text, event_subject_form(kind));
     report->subject = report->subject_buffer;
     return workflow_subject(&cli->context, option, kind, text, report->subject_buffer);
 }
@@ -121,15 +119,12 @@ static enum tally_err read_scopes(struct cli *cli, struct report *report)
 
 static enum tally_err read_age(struct cli *cli, struct report *report)
 {
-    const char *text = NULL;
-
     if (!cli_has(cli, "max-age")) return TALLY_OK;
-    cli_default(cli, "max-age", REPORT_MAX_AGE);
-    text = cli_text(cli, "max-age");
+    const char *text = cli_text_or(cli, "max-age", REPORT_MAX_AGE);
+
     if (duration_parse(text, &report->max_age_ms)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "--max-age=%s is not a valid duration; use a form such as 90d or 12h",
-                     text);
+    return cli_invalid(
+        cli, "--max-age=%s is not a valid duration; use a form such as 90d or 12h", text);
 }
 
 static enum tally_err read_filters(struct cli *cli, struct report *report)
@@ -151,7 +146,7 @@ static enum tally_err read_filters(struct cli *cli, struct report *report)
 
         if (text != NULL &&
             json_object_set_new(report->filters, names[i], json_string(text)) != 0)
-            return cli_failf(cli, TALLY_E_INVALID, "--%s is not valid UTF-8", names[i]);
+            return cli_invalid(cli, "--%s is not valid UTF-8", names[i]);
     }
     return TALLY_OK;
 }
@@ -179,7 +174,7 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
     if (cli_has(cli, "threshold"))
         report->threshold_ms = cli_duration_ms(cli, "threshold", THRESHOLD_S);
     if (cli_flag(cli, "json") && report->csv)
-        return cli_failf(cli, TALLY_E_INVALID, "pass either --json or --csv, not both");
+        return cli_invalid(cli, "pass either --json or --csv, not both");
     return TALLY_OK;
 }
 
@@ -195,8 +190,7 @@ static enum tally_err print_audit_fault(struct cli *cli, const struct report *re
             "error", tally_err_name(result->err), "message", result->diag.text, "covers",
             "complete", false, "reason", "the log failed the audit, so no report was produced");
 
-        if (object != NULL && result->has_index)
-            (void)json_object_set_new(object, "index", out_json_number(result->index));
+        if (result->has_index) out_put(object, "index", out_json_number(result->index));
         const enum tally_err err = out_json(cli->output, object);
         if (err != TALLY_OK) return err;
     }
@@ -283,11 +277,7 @@ static enum tally_err produce(struct cli *cli)
     struct report report;
     enum tally_err err = report_open(cli->output, kind_of(cli), &report);
 
-    if (err != TALLY_OK) {
-        report_close(&report);
-        return cli_fail(cli, err, NULL);
-    }
-    err = read_options(cli, &report);
+    err = err == TALLY_OK ? read_options(cli, &report) : cli_fail(cli, err, NULL);
     if (err == TALLY_OK && report.kind->begin != NULL) err = report.kind->begin(&report);
     if (err == TALLY_OK) err = options_open_log(cli, &source);
     if (err == TALLY_OK && report.kind == &report_pack && source.found.unwitnessed)
@@ -446,13 +436,11 @@ static const struct cli_exit exits[] = {
     const struct cli_command variable = {                                                      \
         .name = "report " word,                                                                \
         .arguments = "",                                                                       \
-        .options = (table),                                                                    \
-        .options_count = COUNT(table),                                                         \
+        CLI_OPTIONS(table),                                                                    \
         .summary = (line),                                                                     \
         .description = text PASS,                                                              \
         .examples = "tally report " word " --from-log=acme-log --trust=acme.trust" example,    \
-        .exits = exits,                                                                        \
-        .exits_count = COUNT(exits),                                                           \
+        CLI_EXITS(exits),                                                                      \
         .run = run,                                                                            \
     }
 

@@ -24,6 +24,7 @@
 #include "formats/note/trust_edit.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"
+#include "wire/wire.h"
 
 #define SETUP_GENESIS "ledger.genesis"
 #define SETUP_TRUST   "ledger.trust"
@@ -38,7 +39,6 @@ struct made {
 
 struct setup {
     struct cli *cli;
-    struct arena *arena;
     struct text yaml;
     struct made made;
     struct made people;         /* everyone in --people, if they get files besides their key */
@@ -60,14 +60,6 @@ static bool is_restricted(const struct setup *setup)
 /* ---- the result and the next steps ----------------------------------------------------- */
 
 #define NODE_FILES READER_FOLDER "/readers.ca " READER_FOLDER "/readers.crl"
-
-/* Extracts "10.0.0.1" from "tls+tcp://10.0.0.1:7400". */
-static void put_host(struct text *to, const char *url)
-{
-    const char *host = strstr(url, "://") + 3;
-
-    text_put(to, "%.*s", (int)(strrchr(host, ':') - host), host);
-}
 
 static enum tally_err print_json(struct setup *setup)
 {
@@ -91,11 +83,10 @@ static enum tally_err print_json(struct setup *setup)
 /* Was the node set up with `tallyd setup --restrict-reading`? */
 static bool names_authority(const char *path)
 {
-    static const char name[] = "readers.ca";
     uint8_t *text = NULL;
     size_t size = 0;
     const bool found = file_read(path, 1 << 20, &text, &size, NULL) == TALLY_OK &&
-                       memmem(text, size, name, sizeof name - 1) != NULL;
+                       bytes_contain(bytes_of(text, size), "readers.ca");
 
     free(text);
     return found;
@@ -106,20 +97,20 @@ static void print_starts(struct cli *cli, const struct ledger_config *config)
 {
     const bool restricted = cli_flag(cli, "restrict-reading");
     const bool recorded = cli_number(cli, "feature-level", LEVEL_NEWEST) >= LEVEL_READERS;
-    char path[LIMIT_NAME_SIZE + 8], host[LIMIT_URL_SIZE + 1];
+    char path[LIMIT_NAME_SIZE + 8];
 
     (void)fputs(
         "\n"
         "Copy the genesis next to each node's configuration file, and start the node:\n",
         cli->output->out);
     for (uint32_t i = 0; i < config->members_count; i++) {
-        struct text text = text_begin(host, sizeof host);
+        const char *host = wire_url_address(config->members[i].peer_url);
 
         (void)snprintf(path, sizeof path, "%s.yaml", config->members[i].name);
-        put_host(&text, config->members[i].peer_url);
         if (!disk_exists(path))
-            cli_line(cli, NULL, "    scp %s%s %s:", SETUP_GENESIS,
-                     restricted && !recorded ? " " NODE_FILES : "", host);
+            cli_line(cli, NULL, "    scp %s%s %.*s:", SETUP_GENESIS,
+                     restricted && !recorded ? " " NODE_FILES : "",
+                     (int)(strrchr(host, ':') - host), host);
         else if (restricted && (!recorded || names_authority(path)))
             cli_line(cli, NULL, "    cp " NODE_FILES " .");
         cli_line(cli, NULL, "    tallyd run --config=%s", path);
@@ -339,7 +330,7 @@ static enum tally_err plan_server(struct setup *setup)
 
 static enum tally_err name_server(struct setup *setup, struct tally_diag *diag)
 {
-    uint8_t *space = arena_alloc(setup->arena, LIMIT_TRUST_FILE_SIZE);
+    uint8_t *space = arena_alloc(setup->cli->arena, LIMIT_TRUST_FILE_SIZE);
 
     if (space == NULL) return TALLY_E_NO_MEMORY;
     struct bytes_writer writer = bytes_writer(space, LIMIT_TRUST_FILE_SIZE);
@@ -419,7 +410,7 @@ static enum tally_err put_person(struct setup *setup, const char *word)
 static enum tally_err write_yaml(struct setup *setup)
 {
     const char *people = cli_text(setup->cli, "people"),
-               *policy = cli_text(setup->cli, "policy");
+               *policy = cli_text_or(setup->cli, "policy", "default");
     enum tally_err err = make_key(setup, "root");
     char word[SETUP_WORD_SIZE];
 
@@ -429,7 +420,6 @@ static enum tally_err write_yaml(struct setup *setup)
                strlen(cli_text(setup->cli, "name")));
     text_put(&setup->yaml, "\nfeature_level: %u\nroot: {threshold: 1, keys: [root.pub]}",
              (unsigned)cli_number(setup->cli, "feature-level", LEVEL_NEWEST));
-    if (policy == NULL) policy = "default";
     if (strcmp(policy, "none") != 0) {
         text_put(&setup->yaml, "\npolicy: ");
         put_quoted(&setup->yaml, policy, strlen(policy));
@@ -469,7 +459,7 @@ static enum tally_err build_genesis(struct setup *setup)
         config_open_text("setup", bytes_of(setup->yaml.to, setup->yaml.at), &config, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(setup->cli, "stolen-keys", 0),
-                        setup->authority.certificate, clock_wall_ms(), setup->arena,
+                        setup->authority.certificate, clock_wall_ms(), setup->cli->arena,
                         &setup->file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
     config_close(config);
@@ -486,14 +476,15 @@ static enum tally_err seal(struct setup *setup)
 
     enum tally_err err = keyfile_user_load("root", &root, &diag);
     if (err == TALLY_OK)
-        err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
+        err = genesis_decode(setup->file, setup->cli->arena, &setup->genesis, &diag);
     if (err == TALLY_OK)
-        err = genesis_sign(&setup->genesis, &root.signer, setup->arena, &setup->file, &diag);
+        err =
+            genesis_sign(&setup->genesis, &root.signer, setup->cli->arena, &setup->file, &diag);
     keyfile_user_wipe(&root);
     if (err == TALLY_OK)
-        err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
+        err = genesis_decode(setup->file, setup->cli->arena, &setup->genesis, &diag);
     if (err == TALLY_OK)
-        err = genesis_trust_make(&setup->genesis, setup->arena, &setup->trust, &diag);
+        err = genesis_trust_make(&setup->genesis, setup->cli->arena, &setup->trust, &diag);
     if (err == TALLY_OK && setup->server.url != NULL) err = name_server(setup, &diag);
     if (err == TALLY_OK) err = file_create(SETUP_TRUST, setup->trust.text, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
@@ -515,14 +506,13 @@ static enum tally_err run(struct cli *cli)
                          "own directory",
                          SETUP_GENESIS, SETUP_TRUST);
     setup->cli = cli;
-    setup->arena = cli->arena;
     setup->server.url = cli_text(cli, "server");
     setup->yaml = text_begin(yaml, YAML_SIZE);
     enum tally_err err = write_yaml(setup);
 
     if (err == TALLY_OK) err = plan_server(setup);
     if (err == TALLY_OK && is_restricted(setup) &&
-        !issuer_create(clock_wall_ms() / 1000, setup->arena, &setup->authority))
+        !issuer_create(clock_wall_ms() / 1000, setup->cli->arena, &setup->authority))
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK) err = build_genesis(setup);
     if (err == TALLY_OK) err = seal(setup);

@@ -153,7 +153,6 @@ static enum tally_err write_trust(const struct drill *drill, struct tally_diag *
 static enum tally_err recover(struct drill *drill)
 {
     struct tally_diag diag = {""};
-    struct bytes unused = {0};
 
     step(drill, "auditing the snapshot, and writing the genesis of its recovery");
     drill->build.see = see;
@@ -165,8 +164,7 @@ static enum tally_err recover(struct drill *drill)
     if (err != TALLY_OK) return err;
     inventory_finish(&drill->inventory);
     err = sign(drill, &diag);
-    if (err == TALLY_OK)
-        err = recovery_build_end(&drill->build, &drill->pending, &unused, &diag);
+    if (err == TALLY_OK) err = recovery_build_end(&drill->build, &drill->pending, &diag);
     if (err == TALLY_OK) err = write_trust(drill, &diag);
     return err == TALLY_OK ? err : cli_fail(drill->cli, err, &diag);
 }
@@ -242,7 +240,6 @@ static enum tally_err print(const struct drill *drill)
 {
     const struct recovery_build *build = &drill->build;
     struct output *output = drill->cli->output;
-    char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
 
     if (cli_flag(drill->cli, "json"))
         return out_json(
@@ -257,8 +254,8 @@ static enum tally_err print(const struct drill *drill)
                           "documents", reconcile_json(&drill->documents))));
     out_line(output, "ledger", "%s", build->past.name);
     out_line(output, "records", "%llu, the newest dated %s", (unsigned long long)build->size,
-             out_time_ms(build->newest_ms, time));
-    out_line(output, "root", "%s", out_hex(build->root.bytes, hex));
+             OUT_TIME_MS(build->newest_ms));
+    out_line(output, "root", "%s", OUT_HEX(build->root.bytes));
     snapshot_manifest_print(output, &drill->manifest);
     reconcile_print(output, &drill->documents);
     out_line(output, "root keys", "not tested; a real recovery needs %u of %u",
