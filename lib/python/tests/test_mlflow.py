@@ -378,6 +378,41 @@ def test_an_unregistered_environment_hides_no_revocation(server, logged, cluster
     refused("differ from those", store.set_registered_model_alias, name, "other", 1)
 
 
+@pytest.mark.parametrize("stop", ["quarantine", "withdraw", "failure"])
+def test_a_stop_needs_no_registered_environment(
+    server, adapter, ledger, cluster, tmp_path, monkeypatch, stop
+):
+    name, data = f"unplaced-{stop}", tmp_path / "data.txt"
+    folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-4] + stop.encode()[:4])
+    data.write_text(name)
+    ledger.command("dataset register", data, dataset=name)
+    ledger.command("model create", model=name, owner="author", risk_tier="low")
+    ledger.register(folder, model=name, version="1", base="tiny-llama", trained_on=[name])
+    version = SimpleNamespace(source=str(folder), name=name, version="1", status="READY")
+    monkeypatch.setenv("TALLY_STAGES", "")
+
+    def resolves():
+        for environment in ("production", "unregistered"):
+            monkeypatch.setenv("TALLY_ALIASES", f"champion={environment}")
+            with contextlib.suppress(tally_ledger.RefusedError):
+                server.store._gate.demand(version, name, str(folder), None, again=False)
+                yield environment
+
+    assert list(resolves()) == ["production", "unregistered"]
+    with tally_ledger.connect(key=[cluster.key("approver"), cluster.key("admin")]) as two:
+        if stop == "failure":
+            two.evaluate(f"{name}/1", category="safety", suite="s", tests=data, result="failed")
+        else:
+            options = {"cause": "privacy"} if stop == "quarantine" else {"scope": "part"}
+            two.command(f"dataset {stop}", dataset=name, **options)
+        assert list(resolves()) == []
+        if stop == "quarantine":
+            two.command("dataset release", dataset=name, report=data)
+            assert list(resolves()) == ["production", "unregistered"]
+
+
 def test_nothing_resolves_without_the_ledger(server, logged, monkeypatch):
     add_version(server.client, "alone", logged())
     server.client.set_registered_model_alias("alone", "good", "1")

@@ -53,7 +53,6 @@ PROMPT_SOURCES = _PROMPT_SOURCE_PLACEHOLDERS
 TIMEOUT_S = 5  # of one question
 PAUSE_S = 2  # after a failure, questions fail at once, so that a search does not wait for each
 UNAPPROVED = ("not_approved", "approval_expired", "unknown")  # reasons that stop no version
-STOPPING = ("bytes_revoked", "bytes_quarantined", "bytes_tainted", "version_ended", "parent_ended")
 # The reasons for which no version may use an artifact, each with its remedy.
 BANS = {
     "revoked": "use another version",
@@ -67,6 +66,7 @@ BANNING = {  # the rules that deny an event for these reasons
     "bytes_quarantined": ("quarantined", "the version's artifact is in quarantine"),
     "bytes_tainted": ("input_revoked", "the version's artifact is built from a revoked input"),
 }
+STOPPING = (*BANNING, "input_withdrawn", "bytes_failed", "version_ended", "parent_ended")
 WRONG_BEHAVIOUR = (
     "it was registered with another behaviour digest or other primary weight digests than its "
     "files have (wrong_behaviour); create a new version"
@@ -276,6 +276,8 @@ class Gate:
         ledger, model = self._ledger, version.partition("/")[0]
         # MLflow allows no dot in an alias, so this one is never set.
         event = ledger.draft("alias set", model=model, version=version, alias="tally.probe")
+        # The rules apply every finding only in an environment, which need not be registered.
+        event["alias_set"]["environment"] = "tally.probe"
         batch = ledger._sign(event, trusted(setting("TALLY_TRUST")))
         rules = ledger._ask(
             _rules, lib.tally_client_ask, batch.events[0].data, batch.events[0].size
