@@ -16,6 +16,7 @@ except ImportError:
     sys.modules["transformers"] = stand_in
 
 import tally_ledger
+from tally_ledger._loaded import check_base
 from tally_ledger.errors import InvalidError, MismatchError
 from tally_ledger.transformers import Run
 
@@ -161,3 +162,27 @@ def test_the_loaded_model_is_described_and_compared(adapter, ledger, tmp_path):
         Job(lora(ledger, "mistaken"), tmp_path, model=model)
     assert list(ledger.follow(subject="model/scorer/run/mistaken", wait=False)) == []
     Job(lora(ledger, "mistaken", check_base=False), tmp_path, model=model)
+
+
+@pytest.mark.parametrize("has_primary", [True, False])
+def test_a_checkpoint_of_the_base_is_not_the_base(ledger, tmp_path, has_primary):
+    name = f"swapped-{has_primary:d}"
+    final, early = tmp_path / "model.safetensors", tmp_path / "checkpoint-1/model.safetensors"
+    early.parent.mkdir()
+    header = json.dumps({name: {"dtype": "U8", "shape": [1], "data_offsets": [0, 1]}}).encode()
+    start = len(header).to_bytes(8, "little") + header
+    final.write_bytes(start + b"f")
+    early.write_bytes(start + b"e")
+    event = ledger.draft("base register", tmp_path, base=name)
+    if not has_primary:  # as an older release registers it
+        [artifact] = event["artifacts"]
+        artifact["aliases"] = [one for one in artifact["aliases"] if one["kind"] == "weights"]
+    ledger.record(event)
+    model = SimpleNamespace(config=SimpleNamespace(_name_or_path=str(tmp_path)))
+    (tmp_path / "README.md").write_text("the same weights")
+    check_base(ledger, name, model)
+    final.write_bytes(start + b"e")
+    if has_primary:  # the older digest cannot show a swap
+        early.write_bytes(start + b"f")
+    with pytest.raises(MismatchError):
+        check_base(ledger, name, model)

@@ -48,9 +48,8 @@ def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
     return None
 
 
-def weights(artifact: dict[str, Any]) -> set[str]:
-    kinds = ("weights", "weights-primary")
-    return {alias["digest"] for alias in artifact.get("aliases", []) if alias["kind"] in kinds}
+def digests(artifact: dict[str, Any], kind: str) -> set[str]:
+    return {alias["digest"] for alias in artifact.get("aliases", []) if alias["kind"] == kind}
 
 
 def check_base(ledger: Ledger, base: str, model: Any) -> None:
@@ -63,7 +62,9 @@ def check_base(ledger: Ledger, base: str, model: Any) -> None:
         return
     # A snapshot of the hub gains files whenever a program downloads more of them.
     loaded = ledger.draft("base register", folder, base="loaded", dry_run=True)["artifacts"][0]
-    if not weights(loaded) & weights(artifact):
+    # The older digest ignores paths, so it cannot tell the main weights from a checkpoint's.
+    kind = "weights-primary" if digests(artifact, "weights-primary") else "weights"
+    if not digests(loaded, kind) & digests(artifact, kind):
         raise MismatchError(
             f"the run names the base {base}, but the model in {folder} is not that artifact",
             "name the base that was loaded, or register it; if the model came from another "
