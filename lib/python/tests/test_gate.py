@@ -86,6 +86,21 @@ def test_the_returned_path_has_no_link_that_could_move(adapter, ledger, tmp_path
     assert ledger.approved(link, **PRODUCTION, copy=tmp_path / "here/to") == tmp_path / "to"
 
 
+def test_a_link_to_the_base_is_followed_once(adapter, ledger, tmp_path, monkeypatch):
+    link, answer = tmp_path / "current", ledger._answer
+
+    def unlink_and_answer(*arguments):
+        link.unlink(missing_ok=True)
+        return answer(*arguments)
+
+    monkeypatch.setattr(ledger, "_answer", unlink_and_answer)
+    for base in (link, str(link)):
+        link.symlink_to(adapter.folder.parent / "base")
+        copy = tmp_path / type(base).__name__
+        ledger.approved(adapter.folder, **PRODUCTION, base=base, strict=True, copy_base=copy)
+        assert (copy / "weights").read_text() == "w"
+
+
 @pytest.mark.parametrize(
     ("copy", "copy_base"), [("base/in", None), (None, "adapter/in"), ("to/in", "to"), ("to", "to")]
 )

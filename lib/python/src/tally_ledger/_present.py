@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, digest, text, waits
 from ._files import read
-from ._folder import Files, Manifest, base_folder, manifests
+from ._folder import Files, Manifest, Resolved, base_folder, manifests
 from ._hosted import hosted_root, hosted_struct
 from ._receipt import moment, trusted
 from ._tally import ffi, lib
@@ -359,7 +359,7 @@ class Question:
             return answer(self.about(artifact, None if base is None else Files(str(base))).struct)
         if not os.fspath(base):
             raise InvalidError("base is an empty string", "pass a folder or a manifest root")
-        for candidate in manifests(base_folder(base), stage=self._base_stage):
+        for candidate in manifests(Resolved(base_folder(base)).path, stage=self._base_stage):
             self.about(artifact, Files.of(candidate, copied=self.base_copied))
             found = answer(self.struct)
             if found.reason != "other_base":
