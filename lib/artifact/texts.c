@@ -57,7 +57,8 @@ enum text_rank texts_rank(const char *path)
     if (texts_holds_credentials(path)) return TEXT_SETTINGS;
     if (matches(path, ".* */.* ")) return TEXT_LEFT_OUT;
     if (is_data(path, name) && !matches(name, "*example* *shot* ")) return TEXT_LEFT_OUT;
-    if (documentation_path(path) || matches(name, "*.index.json ")) return TEXT_DOCUMENTATION;
+    if (classify_outside_behaviour(path) || matches(name, "*.index.json "))
+        return TEXT_DOCUMENTATION;
     return matches(name, "*.json *.yaml *.yml *.toml ") ? TEXT_SETTINGS : TEXT_OTHER;
 }
 

@@ -184,7 +184,7 @@ static bool is_readme(struct bytes stem)
                      "cn de en es fr it ja ko pt ru zh zh-cn zh_cn ");
 }
 
-bool documentation_path(const char *path)
+bool classify_outside_behaviour(const char *path)
 {
     const char *name = text_last_segment(path), *dot = strrchr(name, '.');
     const struct bytes folder = bytes_of(path, (size_t)(name - path));

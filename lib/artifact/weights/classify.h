@@ -1,7 +1,8 @@
 /* classify - Classifies a file of a model folder by its name and its first bytes.
  *
- * docs/reference/model-folders.md, "Weight digests", lists the names and formats. Thread-safe:
- * no shared state. */
+ * docs/reference/model-folders.md, "Weight digests", lists the names and formats.
+ * classify_outside_behaviour() has a frozen list of its own, which is part of the behaviour
+ * digest's definition. Thread-safe: no shared state. */
 #ifndef ARTIFACT_CLASSIFY_H
 #define ARTIFACT_CLASSIFY_H
 
@@ -27,7 +28,7 @@ bool classify_is_documentation(const char *path);
  * leaves out? This list is narrower, because a file that is wrongly left out lets a changed
  * model keep its passes. docs/reference/formats.md, "Behaviour digest", defines it, and it must
  * not change. */
-bool documentation_path(const char *path);
+bool classify_outside_behaviour(const char *path);
 /* Is it a trainer's intermediate copy, such as a file in checkpoint-500/? */
 bool classify_is_checkpoint(const char *path);
 /* Is it a file that different models can share, such as a tokenizer, a trainer's state, or a

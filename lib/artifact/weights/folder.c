@@ -71,7 +71,7 @@ static void behaviour_add_file(struct behaviour *behaviour,
     struct part *part = &behaviour->parts[file - behaviour->manifest->files];
 
     part->label = text_bytes(file->path);
-    part->omitted = class == CLASS_OTHER && documentation_path(file->path);
+    part->omitted = class == CLASS_OTHER && classify_outside_behaviour(file->path);
     /* Under another name, a loader may read the bytes that the tensor digests leave out. */
     if (tensors != NULL && tensors->count > 0 &&
         (faults_ends(file->path, ".safetensors") || faults_ends(file->path, ".gguf")))
