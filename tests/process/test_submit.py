@@ -198,6 +198,19 @@ def https_needs_a_trusted_certificate(cluster):
         server.wait()
 
 
+def a_proxy_credential_is_neither_printed_nor_saved(cluster):
+    """The mock is the proxy, so the witness's name is never resolved."""
+    witness = mock(cluster, "proxied", lambda *_: Answer(422, b"me:hidden may not post\n"))
+    env = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+    env["http_proxy"] = f"http://me:hidden@127.0.0.1:{witness.server.server_port}"
+    witness.url, folder = "http://witness.invalid/w", Path(cluster.path("proxied"))
+    with tile_server(folder, trust(cluster, "proxied", [witness]), env=env) as server:
+        until(lambda: "status 422" in server.said(), "the conflict is reported")
+        [saved] = folder.glob("evidence/*.txt")
+        written = server.said() + saved.read_text()
+        check("hidden" not in written and written.endswith("response withheld\n"), written)
+
+
 def timeouts_and_unusable_options(cluster):
     stalled = mock(cluster, "silent", lambda *_: Answer(0))
     folder, option = cluster.path("silent"), trust(cluster, "silent", [stalled])
@@ -222,4 +235,5 @@ with Cluster(nodes=1) as ledger:
     slow_witnesses_of_a_fast_log_reach_a_quorum(ledger)
     outage_restart_and_idle_log(ledger)
     https_needs_a_trusted_certificate(ledger)
+    a_proxy_credential_is_neither_printed_nor_saved(ledger)
     timeouts_and_unusable_options(ledger)

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
+from urllib.parse import urlsplit
 
 SIZE_TYPE = {"Content-Type": "text/x.tlog.size"}
 
@@ -124,7 +125,7 @@ def _handler(witness: MockWitness) -> type[http.server.BaseHTTPRequestHandler]:
             request = parse(self.rfile.read(int(self.headers["Content-Length"])))
             with witness.lock:
                 witness.requests.append(request)
-                known = self.path == "/w/add-checkpoint"
+                known = urlsplit(self.path).path == "/w/add-checkpoint"
                 answer = witness.answer(witness, request) if known else Answer(404)
             self.close_connection = True
             if answer.status == 0:

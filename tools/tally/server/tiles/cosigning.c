@@ -123,6 +123,12 @@ static void send_call(struct cosigning_call *call)
     answer->wall_s = clock_wall_ms() / 1000;
 }
 
+/* A proxy can repeat its credential in any body other than a tree size. */
+static bool may_quote(const struct cosigning_call *call)
+{
+    return !call->reply.proxy_login || call->answer.has_size;
+}
+
 /* Saves the request and the response in the folder, and returns the file's path relative to it.
  * Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 static enum tally_err save_call(const struct cosigning_call *call,
@@ -138,8 +144,12 @@ static enum tally_err save_call(const struct cosigning_call *call,
     (void)fprintf(out, "witness %s\ntime %" PRIu64 "\nrequest %zu\n", key, call->answer.wall_s,
                   call->request.at);
     (void)fwrite(call->request.data, 1, call->request.at, out);
-    (void)fprintf(out, "status %u\nresponse %zu\n", call->reply.status, call->reply.size);
-    (void)fwrite(call->reply.body, 1, call->reply.size, out);
+    if (may_quote(call)) {
+        (void)fprintf(out, "status %u\nresponse %zu\n", call->reply.status, call->reply.size);
+        (void)fwrite(call->reply.body, 1, call->reply.size, out);
+    } else {
+        (void)fprintf(out, "status %u\nresponse withheld\n", call->reply.status);
+    }
     (void)snprintf(ret_path, TILES_PATH_SIZE,
                    COSIGNING_EVIDENCE "/%08" PRIx32 "-%" PRIu64 ".txt", call->witness->key.id,
                    call->answer.size);
@@ -210,7 +220,7 @@ static void report_failure(struct output *output, const struct cosigning_call *c
     } else {
         text_put(&text, "it answered size %" PRIu64 " with status %u", answer->size,
                  answer->status);
-        (void)snprintf(excerpt, sizeof excerpt, "%s", call->reply.body);
+        (void)snprintf(excerpt, sizeof excerpt, "%s", may_quote(call) ? call->reply.body : "");
         excerpt[strcspn(excerpt, "\r\n")] = '\0';
         if (excerpt[0] != '\0') delivery_put_quoted(&text, " and ", excerpt);
     }
