@@ -712,14 +712,27 @@ static enum tally_err change_witnesses(struct cli *cli, const struct trust_edit 
                                        struct bytes text, struct trust_chain **chain)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = edit_text(cli, trust_chain_now(*chain), edit, &text);
+    const uint32_t before = trust_outsiders_needed(trust_chain_now(*chain));
+    enum tally_err err = edit_text(cli, trust_chain_now(*chain), edit, &text);
 
     if (err != TALLY_OK) return err;
     trust_chain_close(*chain);
     *chain = NULL;
-    if (trust_chain_open(text, chain, &diag) == TALLY_OK) return write_file(cli, text);
-    return cli_invalid(cli, "nothing was changed, because the result would be an invalid %s",
-                       diag.text);
+    if (trust_chain_open(text, chain, &diag) != TALLY_OK)
+        return cli_invalid(
+            cli, "nothing was changed, because the result would be an invalid %s", diag.text);
+    const struct trust *trust = trust_chain_now(*chain);
+    const uint32_t needed = trust_outsiders_needed(trust);
+    const bool enough = (uint32_t)__builtin_popcount(trust_outsiders(trust)) >= before;
+
+    err = write_file(cli, text);
+    if (err == TALLY_OK && !edit->has_need && needed < before)
+        cli_note(cli,
+                 "warning: this change lowered the number of outside witnesses that must "
+                 "cosign from %u to %u; to restore it, %s with --need=%u",
+                 before, needed, enough ? "run 'tally trust witness'" : "add a witness",
+                 before);
+    return err;
 }
 
 static enum tally_err run_witness(struct cli *cli)
