@@ -35,7 +35,7 @@ from sqlalchemy import update  # noqa: E402
 
 from tally_ledger import Ledger  # noqa: E402
 from tally_ledger._mlflow.files import DESTINATION, Files  # noqa: E402
-from tally_ledger._mlflow.gate import BANS  # noqa: E402
+from tally_ledger._mlflow.gate import BANS, BannedError  # noqa: E402
 from tally_ledger.mlflow import CHANGES, Store, environments, segment  # noqa: E402
 from tally_ledger.mlflow_import import main  # noqa: E402
 
@@ -378,9 +378,9 @@ def test_an_unregistered_environment_hides_no_revocation(server, logged, cluster
     refused("differ from those", store.set_registered_model_alias, name, "other", 1)
 
 
-@pytest.mark.parametrize("stop", ["quarantine", "withdraw", "failure"])
+@pytest.mark.parametrize("stop", ["quarantine", "base", "withdraw", "failure"])
 def test_a_stop_needs_no_registered_environment(
-    server, adapter, ledger, cluster, tmp_path, monkeypatch, stop
+    server, adapter, ledger, logged, cluster, tmp_path, monkeypatch, stop
 ):
     name, data = f"unplaced-{stop}", tmp_path / "data.txt"
     folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
@@ -389,7 +389,10 @@ def test_a_stop_needs_no_registered_environment(
     data.write_text(name)
     ledger.command("dataset register", data, dataset=name)
     ledger.command("model create", model=name, owner="author", risk_tier="low")
-    ledger.register(folder, model=name, version="1", base="tiny-llama", trained_on=[name])
+    base = logged()
+    add_version(server.client, f"{name}-base", base)
+    ledger.command("base register", base.folder, base=name)
+    ledger.register(folder, model=name, version="1", base=name, trained_on=[name])
     version = SimpleNamespace(source=str(folder), name=name, version="1", status="READY")
     monkeypatch.setenv("TALLY_STAGES", "")
 
@@ -404,10 +407,17 @@ def test_a_stop_needs_no_registered_environment(
     with tally_ledger.connect(key=[cluster.key("approver"), cluster.key("admin")]) as two:
         if stop == "failure":
             two.evaluate(f"{name}/1", category="safety", suite="s", tests=data, result="failed")
+        elif stop == "base":
+            quarantine(cluster, f"{name}-base/1")
         else:
             options = {"cause": "privacy"} if stop == "quarantine" else {"scope": "part"}
             two.command(f"dataset {stop}", dataset=name, **options)
         assert list(resolves()) == []
+        ban = {"quarantine": "data_quarantined", "base": "input_quarantined"}.get(stop)
+        for environment in ("production", "unregistered"):
+            monkeypatch.setenv("TALLY_ALIASES", f"champion={environment}")
+            with pytest.raises(BannedError, match=BANS[ban]) if ban else contextlib.nullcontext():
+                server.store._gate.refuse_banned("a copy", f"{name}/1", None)
         if stop == "quarantine":
             two.command("dataset release", dataset=name, report=data)
             assert list(resolves()) == ["production", "unregistered"]

@@ -15,7 +15,7 @@ from mlflow.exceptions import MlflowException
 from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
 from mlflow.protos.databricks_pb2 import PERMISSION_DENIED, TEMPORARILY_UNAVAILABLE
 
-from .._calls import digest, setting, text
+from .._calls import chars, digest, setting, text
 from .._folder import Files as Known
 from .._folder import manifests
 from .._gate import Gate as LedgerGate
@@ -24,7 +24,7 @@ from .._present import Question
 from .._present import subject as subject_of
 from .._receipt import denied, failed, ledger_id, trusted
 from .._signers import SharedKey
-from .._tally import lib
+from .._tally import ffi, lib
 from ..errors import (
     AbsentError,
     DeniedError,
@@ -284,7 +284,24 @@ class Gate:
         )
         stopping = tuple(rule for rule in rules if text(lib.tally_rule(rule).name) in STOPPING)
         root, denial = event["alias_set"]["new_root"], denied(stopping)
-        return _ban_in(denial, root) or Verdict(root, denial.why)
+        if verdict := _ban_in(denial, root):
+            return verdict
+        ban = self._input_ban(version) if "input_withdrawn" in denial.rules else ""
+        return Verdict(root, denial.why, ban)
+
+    def _input_ban(self, version: str) -> str:
+        """The rule input_withdrawn means a quarantine, which is a ban, or only a withdrawal."""
+        keep: list[Any] = []
+        query = ffi.new("struct tally_approvals_query *")
+        query.version = chars(subject_of("version", version), keep)
+        reasons = self._ledger._ask(_input_reasons, lib.tally_client_approvals, query)
+        # The list can omit inputs, so a denial that it does not explain counts as a ban.
+        otherwise = "" if "data_withdrawn" in reasons else "input_quarantined"
+        return next((ban for ban in BANS if ban in reasons), otherwise)
+
+
+def _input_reasons(result: Any) -> set[str]:
+    return {text(result.inputs[n].reason) for n in range(result.inputs_count)}
 
 
 def _ban_in(denial: DeniedError, root: str = "") -> Verdict | None:
