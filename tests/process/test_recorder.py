@@ -45,6 +45,8 @@ def lost_records():
         result = run(*recorder(cluster, outbox, 1, 3, "c"))
         check("failed c-0-0" in result.out and ("has lost records" in result.text or "does not extend the tree" in result.text),
               "a ledger without its last records: %s" % result.text)
+        sent = cluster.tally("outbox", "--send", "--trust=" + cluster.env["TALLY_TRUST"], outbox)
+        check(sent.status == 5 and "still queued" in sent.err and "refused" not in sent.text, sent.text)
         check(run("tally", "outbox", "--accept-loss", outbox).status == 0, "somebody decides that this is right")
         result = run(*recorder(cluster, outbox, 1, 1, "d"))
         check("recorded d-0-0" in result.out and "left recorded" in result.out, "a restored ledger: %s" % result.text)

@@ -8,6 +8,7 @@ import http
 import json
 import os
 import shutil
+import subprocess
 import time
 import uuid
 from pathlib import Path
@@ -58,7 +59,12 @@ def editing(witness, log_url):
     member = next(line for line in Path("members").read_text().splitlines() if line.startswith("witness "))
     edit(f"--add={member}", status=INVALID)
     check(edit("--need=1")["witnesses_needed"] == edit("--remove=w5")["witnesses_needed"] == 1, "--need was not kept")
-    for one in others[:5]:
+    edit("--remove=w4")
+    edit("--remove=w3", "--need=3")
+    for option, warns in (f"--add={others[3].vkey}", False), ("--remove=w3", True), ("--need=1", False):
+        said = tally("trust witness --json --trust=edited", option).err
+        check(("lowered" in said) == ("from 3 to 2" in said) == ("--need=3" in said) == warns, said)
+    for one in others[:3]:
         edit(f"--remove={one.name}")
     check(Path("edited").read_text() == Path("members").read_text(), "removing all does not restore the file")
 
@@ -92,6 +98,27 @@ def without_the_witness(cluster):
     shutil.copy(os.environ["TALLY_TRUST"], "updated")
     check(tally(f"trust update --json --trust=updated {nodes}").json()["outside_witnesses"] == 1, "the count is wrong")
     check(tally("trust witness --json --trust=updated").json() == before | {"trust": "updated"}, "lines were lost")
+
+
+def an_outbox_without_the_witness(cluster):
+    """The command stops waiting before the library does, and the event is recorded by then."""
+    cluster.local("kill", "--node=n1")
+    words = ["recorder", cluster.env["TALLY_CLUSTER"], cluster.env["TALLY_CA"], cluster.key("author"), "members"]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([*words, "outbox", "1", "-", "queued", "post"], **pipes) as process:
+        print(json.dumps(model("queued")), file=process.stdin, flush=True)
+        taken = process.stdout.readline()
+        process.kill()
+    check(taken.startswith("taken"), taken)
+    cluster.local("restart", "--node=n1")
+
+    def send():
+        done = run("tally", "outbox", "--send", "--timeout=1", "outbox")
+        return tally("outbox --json outbox").json()["events"] == 0 and done
+
+    done = until(send, "the outbox is empty")
+    check(done.status == QUORUM and "1 events were recorded and 0 were refused" in done.out, done.text)
+    check("not yet witnessed" in done.err and "refused" not in done.err, done.err)
 
 
 def gives_up():
@@ -212,6 +239,7 @@ def main():
         witness, address = MockWitness(".", "auditor.example"), free_address()
         editing(witness, f"http://{address}")
         without_the_witness(cluster)
+        an_outbox_without_the_witness(cluster)
         with tile_server("tiles", address=address) as log:
             with_the_witness(witness, log)
         a_saved_state(cluster)

@@ -16,7 +16,7 @@
 struct shown {
     struct cli *cli;
     struct json_t *events; /* with --json, or NULL */
-    uint64_t count, refused, oldest_ms;
+    uint64_t count, refused, queued, oldest_ms;
     enum tally_err err; /* of an event that was sent */
 };
 
@@ -86,20 +86,28 @@ static enum tally_err show(struct cli *cli, const char *path)
 static void sent(void *context, const struct tally_recorded *recorded)
 {
     struct shown *shown = context;
+    const enum tally_err err = recorded->err;
 
-    if (recorded->err == TALLY_E_TIMEOUT) return; /* it remains queued */
-    if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
+    if (recorded->receipt.size > 0) {
         shown->count++;
         cli_line(shown->cli, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
                  (unsigned long long)recorded->index,
-                 recorded->err == TALLY_OK ? "" : ", denied");
+                 recorded->failed_rules_count == 0 ? "" : ", denied");
+        if (err != TALLY_OK && err != TALLY_E_DENIED)
+            cli_note(shown->cli, "event %s: %s", OUT_HEX(recorded->event_hash), recorded->why);
+    } else if (err == TALLY_E_TIMEOUT || err == TALLY_E_SPLIT_VIEW ||
+               err == TALLY_E_WRONG_LEDGER) {
+        shown->queued++;
     } else {
         shown->refused++;
         cli_note(shown->cli,
                  "the ledger refused event %s, which is kept in the outbox's .refused file: %s",
                  OUT_HEX(recorded->event_hash), recorded->why);
     }
-    if (recorded->err != TALLY_OK) shown->err = recorded->err;
+    /* A missing cosignature hides no other error, and no error hides a split view. */
+    if (err != TALLY_OK && shown->err != TALLY_E_SPLIT_VIEW &&
+        (err != TALLY_E_QUORUM || shown->err == TALLY_OK))
+        shown->err = err;
 }
 
 static enum tally_err send_all(struct cli *cli, const char *path)
@@ -134,10 +142,14 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     while (tally_service_wait(service, 200) != TALLY_OK && clock_monotonic_ms() < until_ms) {
     }
     tally_service_status(service, &status);
-    tally_service_close(service);
-    if (status.waiting > 0)
-        return cli_failf(cli, TALLY_E_TIMEOUT, "%llu events are still queued%s%.200s",
-                         (unsigned long long)status.waiting,
+    tally_service_close(service); /* this reports the remaining events to sent() */
+    if (shown.queued > 0)
+        return cli_failf(cli,
+                         shown.err == TALLY_E_SPLIT_VIEW || shown.err == TALLY_E_WRONG_LEDGER
+                             ? shown.err
+                             : TALLY_E_TIMEOUT,
+                         "%llu events are still queued%s%.200s",
+                         (unsigned long long)shown.queued,
                          status.trouble[0] == '\0' ? "" : ": ", status.trouble);
     cli_line(cli, NULL, "%llu events were recorded and %llu were refused; no events are queued",
              (unsigned long long)shown.count, (unsigned long long)shown.refused);
@@ -190,6 +202,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "FILE does not exist"},
     {TALLY_E_BUSY, "with --send or --accept-loss: the service that uses FILE is still running"},
     {TALLY_E_TIMEOUT, "with --send: some events are still queued; run the command again"},
+    {TALLY_E_QUORUM, "with --send: the events were recorded, but some are not yet witnessed"},
     {TALLY_E_DENIED, "with --send: the events were recorded, but some were denied"},
 };
 const struct cli_command command_outbox = {
