@@ -140,7 +140,7 @@ def test_questions():
     verify(0, "endpoint one")
 
 
-def test_endpoint_proof(log):
+def test_endpoint_proof(log, witness):
     settle(log)
     path = query("one").replace("environment=production", "endpoint=endpoint/scoring")
     proof = until(lambda: (reply := log.get(path)).status == 200 and reply.body, "a proof for the endpoint")
@@ -148,7 +148,13 @@ def test_endpoint_proof(log):
     good("tally", "verify", "--endpoint=scoring", "scoring.status", "one")
     verify(0, "scoring.status one")
     check(log.get(path.replace("scoring", "later")).status == 503, "an endpoint that is not registered yet")
+    strict = "--endpoint=scoring --strict --cache=strict --max-age=1h two"
+    expect(0, strict)
     record("deployer", "deploy start --endpoint=scoring --version=scorer/one")
+    down = witness.require("members.trust", Path("down.trust"), f"http://{free_address()}")
+    # The cache rightly answers if an overloaded node misses the deadline, so the check is repeated.
+    words = "tally", "check", f"--trust={down}", BRIEF, *strict.split()
+    until(lambda: run(*words).status == TIMEOUT, "the node's warning removes the cached yes")
     expect(30, "--endpoint=scoring --strict --out=mismatch two")  # it waits for the tile server
     check(run("tally", "verify", "--endpoint=scoring", "--strict", "mismatch", "two").status == 30, "a strict yes")
 
@@ -298,7 +304,7 @@ def main(home):
             test_bad_queries(log)
             test_under_load(cluster)
             test_questions()
-            test_endpoint_proof(log)
+            test_endpoint_proof(log, witness)
             test_node_without_proof(cluster)
             test_lying_tile_server(log, witness)
         with tile_server("log", address=address) as log:

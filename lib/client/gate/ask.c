@@ -428,6 +428,13 @@ static enum tally_err take_no(struct asking *asking, struct round *round)
     return TALLY_OK;
 }
 
+/* Returns true if the node's answer or its proof says that the artifact is not deployed. */
+static bool node_warns_of_mismatch(const struct round *round)
+{
+    return mismatch_is_warned(round->reply.answer) ||
+           (round->result != NULL && mismatch_is_warned(&round->result->answer));
+}
+
 static enum tally_err take_witnessed_yes(const struct asking *asking, struct round *round)
 {
     struct gate_memory *memory = asking->memory;
@@ -515,6 +522,8 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
                                     round->defect};
     enum tally_err err = find_contradiction(asking->chain, &yes, &round->why);
 
+    /* A strict check refuses this yes, so the cache must not answer if the call fails. */
+    if (asking->asked->strict && node_warns_of_mismatch(round)) asking->memory->saw_no = true;
     if (err == TALLY_E_SIGNATURE) round->rounds_max = ROUNDS_LINKS;
     if (err == TALLY_E_STALE) round->rounds_max = ROUNDS_STALE;
     if (err != TALLY_OK) return err;

@@ -29,9 +29,10 @@ static struct tally_question question;
 static struct trust trust;
 static struct vkey outsider;
 static struct tally_gate gate;
-static struct tally_answer node_answer; /* without a proof, the node is too busy to make one */
+static struct tally_answer node_answer;
 static struct tally_status_result node_status;
-static struct tally_bytes served; /* by the tile server */
+static struct tally_bytes served;             /* by the tile server */
+static enum tally_err node_error, tile_error; /* of a server that has no proof */
 
 /* ---- the node and the tile server ---- */
 
@@ -39,7 +40,7 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
                              const struct tally_answer **ret_answer, struct tally_diag *diag)
 {
     (void)client, (void)diag;
-    if (asked->check.proof && node_answer.check.proof.size == 0) return TALLY_E_BUSY;
+    if (asked->check.proof && node_answer.check.proof.size == 0) return node_error;
     *ret_answer = &node_answer;
     return TALLY_OK;
 }
@@ -74,7 +75,7 @@ enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
                           struct tally_diag *diag)
 {
     (void)url, (void)asked, (void)timeout_ms, (void)diag;
-    if (served.size == 0) return TALLY_E_NOT_FOUND;
+    if (served.size == 0) return tile_error;
     *ret_proof = malloc(served.size);
     if (*ret_proof == NULL) return TALLY_E_NO_MEMORY;
     memcpy(*ret_proof, served.data, served.size);
@@ -159,9 +160,9 @@ static void write_trust(void)
     gate.trust_size = writer.at;
 }
 
-static void setup(void)
+static void open_level(uint32_t level)
 {
-    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
+    stage_run_open_level(&run, level);
     (void)stage_run_reach(&run, (struct stage_step){0});
     const struct fixture *fixture = &run.run.fixture;
     const struct bytes file = paper_trust_of(&run.run.fixture, 0);
@@ -175,6 +176,13 @@ static void setup(void)
         .check = {.manifest_root = root.bytes, .environment = "production"}};
     gate = (struct tally_gate){0};
     served = (struct tally_bytes){0};
+    node_error = TALLY_E_BUSY;
+    tile_error = TALLY_E_NOT_FOUND;
+}
+
+static void setup(void)
+{
+    open_level(LEVEL_STATUS_PROOFS);
 }
 
 static void teardown(void)
@@ -193,17 +201,22 @@ static int outcome(enum tally_err err, struct tally_gate_result *result)
     return found == TALLY_OK && !verified ? UNVERIFIED_YES : found;
 }
 
-static int check(void)
+static int ask_gate(bool watching)
 {
     static const struct cluster_calls calls = {
         .answer = answer, .status = status, .free_result = free_result, .terms = terms};
     struct tally_gate_result *result = NULL;
 
     write_trust();
-    const enum tally_err err =
-        gate_check((struct cluster){&calls, NULL}, &gate, &question, &result, NULL);
+    const enum tally_err err = (watching ? gate_confirm : gate_check)(
+        (struct cluster){&calls, NULL}, &gate, &question, &result, NULL);
 
     return outcome(err, result);
+}
+
+static int check(void)
+{
+    return ask_gate(false);
 }
 
 static int verify_offline(struct tally_bytes proof)
@@ -382,6 +395,76 @@ START_TEST(a_cached_yes_needs_the_outside_witness)
 }
 END_TEST
 
+static void deploy_another_version(void)
+{
+    const char *version = "model/m/version/2";
+    const struct tally_hash other = fixture_hash(2);
+    const struct fixture_spec spec = {.type = EVENT_VERSION_REGISTERED,
+                                      .subject = version,
+                                      .manifest_root = &other,
+                                      .base = &run.base,
+                                      .who = FIXTURE_AUTHOR};
+
+    ck_assert(ledger_run_event(&run.run, &spec, NULL)->allowed);
+    const struct tally_hash promotion =
+        stage_run_reach(&run, (struct stage_step){.version = version, .root = &other});
+    const char *payload =
+        fixture_payload(&run.run.fixture,
+                        "{\"deployment_started\": {\"deployment\": \"d\", \"version\": "
+                        "\"%s\", \"manifest_root\": \"%H\", \"transition\": \"%H\"}}",
+                        version, &other, &promotion);
+
+    ck_assert_int_eq(stage_run_append(&run, EVENT_DEPLOYMENT_STARTED, FIXTURE_EVERYONE,
+                                      "endpoint/e", NULL, "%s", payload),
+                     0);
+}
+
+enum { TILES_DOWN, TILES_LAG, ONLY_PROOF_WARNS, PROOF_TIMES_OUT, PROOF_BUSY, OUTAGES };
+
+/* Each outage is tried with a strict question and with a plain one. */
+START_TEST(a_strict_mismatch_removes_the_cached_yes)
+{
+    const int outage = _i / 2;
+    const bool strict = _i % 2 == 1;
+    char folder[PATH_MAX];
+
+    teardown();
+    open_level(LEVEL_ENDPOINTS);
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    question = (struct tally_question){
+        .check = {.manifest_root = root.bytes, .endpoint = "endpoint/e"}, .strict = strict};
+    tile_error = TALLY_E_TIMEOUT;
+    node_error = outage == PROOF_BUSY ? TALLY_E_BUSY : TALLY_E_TIMEOUT;
+    if (outage < PROOF_TIMES_OUT) require_outsider();
+    prove(1);
+    served = witnessed(1);
+    ck_assert_int_eq(check(), TALLY_OK);
+    if (outage != TILES_LAG) served.size = 0;
+    ck_assert_int_eq(check(), TALLY_OK);
+
+    deploy_another_version();
+    prove(0);
+    if (outage == ONLY_PROOF_WARNS) node_answer.warnings_count = 0;
+    if (outage >= PROOF_TIMES_OUT) node_answer.check.proof.size = 0;
+    const int failure = outage == TILES_LAG ? TALLY_E_QUORUM : (int)node_error;
+
+    ck_assert_int_eq(check(), strict || outage == PROOF_BUSY ? failure : TALLY_OK);
+    gate.source = TALLY_CACHE_OFFLINE;
+    ck_assert_int_eq(check(), strict ? TALLY_E_TIMEOUT : TALLY_OK);
+
+    /* A watch gets no refusal during the outage, and a yes after it. */
+    gate.source = TALLY_CACHE_ONLINE;
+    if (strict) ck_assert_int_eq(ask_gate(true), failure);
+    prove(0);
+    served = witnessed(0);
+    ck_assert_int_eq(ask_gate(true), TALLY_OK);
+    gate.source = TALLY_CACHE_OFFLINE;
+    ck_assert_int_eq(check(), strict ? TALLY_E_WARNING : TALLY_OK);
+    folder_remove(folder);
+}
+END_TEST
+
 /* Describes the warnings of a yes with one proven warning, after a node has listed these. */
 static const char *warnings_after(const struct tally_warning *listed, size_t count)
 {
@@ -432,6 +515,7 @@ int main(void)
     tcase_add_test(tc, a_yes_needs_the_outside_witness);
     tcase_add_test(tc, the_witness_dates_the_proof);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
+    tcase_add_loop_test(tc, a_strict_mismatch_removes_the_cached_yes, 0, 2 * OUTAGES);
     tcase_add_test(tc, a_node_may_add_warnings_but_not_replace_one);
     suite_add_tcase(suite, tc);
     return check_main(suite);
