@@ -385,10 +385,12 @@ enum tally_err manifest_read(const char *directory, unsigned threads,
                              tally_manifest_progress *progress, void *context,
                              struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {
-        {-1, directory, .threads = threads, .progress = progress, .context = context},
-        .whole = true,
-        .diag = diag};
+    struct walk walk = {.how = {.directory = directory,
+                                .threads = threads,
+                                .progress = progress,
+                                .context = context},
+                        .whole = true,
+                        .diag = diag};
 
     return read_folder(&walk, ret_manifest);
 }
@@ -422,7 +424,10 @@ enum tally_err manifest_read_with(const char *directory, const struct manifest_r
                                   tally_manifest_progress *progress, void *context,
                                   struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
-    struct walk walk = {{-1, directory, reader, .progress = progress, .context = context},
+    struct walk walk = {.how = {.directory = directory,
+                                .reader = reader,
+                                .progress = progress,
+                                .context = context},
                         .diag = diag};
 
     return read_folder(&walk, ret_manifest);
