@@ -2,8 +2,10 @@
  * or an earlier attempt has left its file.
  * Method: commands against a real ledger in memory, whose calls record a rival event. */
 #include <check.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "formats/event/event.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
@@ -156,6 +158,42 @@ START_TEST(a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one)
 }
 END_TEST
 
+/* Each digit rolls back to that version, and each letter deploys that folder. */
+static const struct {
+    const char *later;
+    int status;
+} retries[] = {
+    {"3", TALLY_OK},          {"2", TALLY_E_CONFLICT},  {"32", TALLY_E_CONFLICT},
+    {"21", TALLY_E_CONFLICT}, {"b1", TALLY_E_CONFLICT}, {"a", TALLY_E_CONFLICT},
+};
+
+START_TEST(a_retry_neither_confirms_a_reversed_rollback_nor_rolls_back_twice)
+{
+    static const char line[] =
+        "deploy rollback --endpoint=e --cause=quality --key=ops --cluster=u";
+
+    team_adapter("c", 3, "");
+    team_register("m/3", "c", "");
+    team_approve("m/3");
+    team_deploy("m/3", "c");
+    deploy_two_versions();
+    forget(line);
+    for (const char *at = retries[_i].later; *at != '\0'; at++)
+        if (*at >= 'a')
+            team_deploy(*at == 'a' ? "m/1" : "m/2", *at == 'a' ? "a" : "b");
+        else
+            team_do("ops", "deploy rollback --endpoint=e --cause=safety --to=m/%c", *at);
+    ck_assert_int_eq(cli_run("%s", line), retries[_i].status);
+    if (retries[_i].status == TALLY_OK) {
+        ck_assert_ptr_nonnull(strstr(cli_run_out, "already recorded"));
+        return;
+    }
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "nothing was stopped now"));
+    ck_assert_int_eq(remove("endpoint-e.deployment.rolled_back.tlog-proof.pending"), 0);
+    must_record_again(line);
+}
+END_TEST
+
 START_TEST(a_forgotten_failure_does_not_replace_that_of_a_new_rollout)
 {
     static const char line[] = "deploy fail --endpoint=e --cause=quality --key=ops --cluster=u";
@@ -271,6 +309,9 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_file_of_another_process_does_not_prevent_a_stop, 0, 3);
     tcase_add_loop_test(cases, a_forgotten_stop_at_an_endpoint_does_not_replace_a_new_one, 0,
                         2);
+    tcase_add_loop_test(cases,
+                        a_retry_neither_confirms_a_reversed_rollback_nor_rolls_back_twice, 0,
+                        COUNT(retries));
     tcase_add_test(cases, a_forgotten_failure_does_not_replace_that_of_a_new_rollout);
     tcase_add_loop_test(cases, a_forgotten_withdrawal_does_not_replace_that_of_a_new_request, 0,
                         3);

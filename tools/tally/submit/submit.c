@@ -190,9 +190,12 @@ static bool is_stated_stop(struct event event)
     return event_is_stop(&event);
 }
 
-/* Only a result of the same suite, or a report of the same kind, ends an earlier one. */
+/* Only a result of the same suite, or a report of the same kind, ends an earlier one. A
+ * rollback undoes another only if it restores what that one replaced. */
 static bool may_undo(const struct event *later, const struct event *stop)
 {
+    if (later->type == EVENT_DEPLOYMENT_ROLLED_BACK && stop->type == later->type)
+        return hash_equal(&later->deployment.to_root, &stop->deployment.manifest_root);
     if (later->type == EVENT_MONITORING_REPORTED)
         return later->monitoring.kind == stop->monitoring.kind;
     if (later->type == EVENT_ATTESTATION_ATTACHED)
@@ -224,7 +227,8 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index, bool *
         {EVENT_DELEGATION_REVOKED, EVENT_DELEGATION_GRANTED},
         {EVENT_DEPLOYMENT_FAILED, EVENT_DEPLOYMENT_STARTED},
         {EVENT_DEPLOYMENT_RETIRED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK},
-        {EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_ACTIVATED},
+        {EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_ACTIVATED,
+         EVENT_DEPLOYMENT_ROLLED_BACK},
         {EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED,
          EVENT_CORRECTION_RECORDED},
         {EVENT_HOLD_PLACED, EVENT_HOLD_RELEASED},
@@ -255,6 +259,26 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index, bool *
     }
     *ret_undone = err != TALLY_OK;
     return err == TALLY_E_CONFLICT ? TALLY_OK : err;
+}
+
+/* A new rollback replaces whatever is live. That must be a new deployment, and neither the
+ * pending rollback's target nor the result of another rollback, such as an earlier retry. */
+static bool may_stop_again(struct submit *submit)
+{
+    static const enum event_type types[] = {EVENT_DEPLOYMENT_ACTIVATED,
+                                            EVENT_DEPLOYMENT_ROLLED_BACK, 0};
+    const struct event *stop = &submit->pending.event;
+    struct history history;
+
+    if (stop->type != EVENT_DEPLOYMENT_ROLLED_BACK) return true;
+    if (history_read_types(cluster_of(submit->client), stop->subject, types, submit->arena,
+                           &history, NULL) != TALLY_OK ||
+        history.count == 0)
+        return false;
+    const struct event *last = &history.events[history.count - 1].event;
+
+    return last->type == EVENT_DEPLOYMENT_ACTIVATED &&
+           !hash_equal(&last->deployment.manifest_root, &stop->deployment.to_root);
 }
 
 /* Makes the command start again with another OUT. */
@@ -292,13 +316,15 @@ static enum tally_err check_repeat(struct submit *submit, uint64_t index)
             "'%s' holds a stop that was recorded earlier, and the later events cannot "
             "be read: %s; run the command again, or delete the file to record it once more",
             submit->pending_path, diag.text);
-    if (submit->may_pass_over)
+    if (submit->may_pass_over && may_stop_again(submit))
         return pass_over(submit, "a stop that may have been undone", "delete the file");
     return output_failf(
         submit->output, TALLY_E_CONFLICT,
         "nothing was stopped now, because '%s' holds a stop that is already record %llu and "
-        "may have been undone; to stop again, record a new event with another --out",
-        submit->pending_path, (unsigned long long)index);
+        "may have been undone; check 'tally status', and to stop again, %s",
+        submit->pending_path, (unsigned long long)index,
+        submit->may_pass_over ? "delete that file and repeat the command"
+                              : "record a new event with another --out");
 }
 
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
