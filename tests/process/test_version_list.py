@@ -264,6 +264,26 @@ def several_environments():
     check(states(listed("promote", "carol")) == ["recorded" if row in unvoted else "unchanged" for row in rows], "rest")
 
 
+def withdrawn_approvals():
+    """A list restores no withdrawn approval, not even that of a copy, unless it was requested again."""
+    for version in "back/1", "back/10":
+        add(version)
+    shutil.copytree("folders/back/1", "copy")
+    Path("copy/README.md").write_text("A copy.")
+    tally("register back/copy --key=alice --base=tiny-llama copy")
+    tally("environment register --key=alice --with=bob --environment=staging --kind=staging")
+    tally("promote back/10 --key=carol --environment=staging")
+    Path("list.csv").write_text("version,environment\nback/1,staging\nback/copy,staging\nback/10,staging\n")
+    check(states(listed("promote", "carol")) == ["recorded", "recorded", "unchanged"], "the first run")
+    tally("withdraw back/1 --key=bob --with=carol --environment=staging --approval")
+    before = size()
+    done = listed("promote", "carol", status=DENIED)
+    check(states(done) == ["left out", "left out", "unchanged"] and size() == before, done)
+    tally("request back/1 --key=alice --environment=staging")
+    tally("promote back/copy --key=carol --environment=staging")
+    check(states(listed("promote", "carol")) == ["recorded", "unchanged", "unchanged"], "the remedies")
+
+
 def warned(line, *texts, status=0):
     """The command says the texts in the terminal and in JSON."""
     result = tally(line, "--json", status=status)
@@ -401,6 +421,7 @@ def main():
                 TALLY_DOCUMENTS=f"{home}/s/documents",
             )
             require_evaluations()
+            withdrawn_approvals()
             one_version()
             main_path()
             several_environments()

@@ -191,6 +191,22 @@ static void hear(void *context, enum tally_err err, const char *text)
         out_append(row->facts, "notes", json_string(text));
 }
 
+/* Leaves out a row without an approval or a request if it was promoted before. The withdrawal
+ * itself may be an event of another version, of which this one is a copy. */
+static enum tally_err skip_withdrawn(struct list *list, struct row *row,
+                                     struct tally_diag *diag)
+{
+    struct history history;
+    const enum tally_err err =
+        history_read(cluster_of(list->submit.client), row->subject, EVENT_STAGE_TRANSITIONED,
+                     list->scratch, &history, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        if (strcmp(history.events[i].event.environment, row->environment) == 0)
+            settle(row, LEFT_OUT, "its approval was withdrawn; request it again");
+    return err;
+}
+
 /* Reads what the policy needs, and settles a row that is done or has no request to vote on. */
 static enum tally_err read_standing(struct list *list, struct row *row, struct tally_diag *diag)
 {
@@ -210,6 +226,9 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
     if (err == TALLY_OK && !demands.is_open && demands.was_promoted &&
         !(type == EVENT_APPROVAL_REQUESTED && row->included))
         err = cluster_calls->check(list->submit.client, &check, &answer, diag);
+    if (err == TALLY_OK && !demands.is_open && !demands.was_promoted &&
+        type == EVENT_STAGE_TRANSITIONED)
+        err = skip_withdrawn(list, row, diag);
     row->votes_then = demands.votes_missing_then;
     row->is_new = type == EVENT_APPROVAL_REQUESTED && !demands.is_open;
     /* The new request starts the wait, which its dry run reports to hear(). */
