@@ -27,7 +27,7 @@ from runner.mock_node import CODE, EFFECTS, Silence, forward, mock_node
 from runner.serving_story import record, serve_version
 from support import check, good, run
 
-IO, CONFLICT, DENIED, REVOKED, SIGNERS, ACCESS = 11, 13, 16, 21, 25, 32
+IO, CONFLICT, DENIED, REVOKED, SIGNERS, ACCESS, USAGE = 11, 13, 16, 21, 25, 32, 64
 ADMINS, APPROVERS = "--key=alice --with=bob", "--key=bob --with=carol"
 RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d,
   bases: [tiny-llama], code: [c#], data: [d#],
@@ -212,6 +212,30 @@ def a_kept_comment_is_uploaded_unless_it_is_erased():
     check({b"revoke1", b"base3", b"base4"} <= stored and not {b"revoke3", b"revoke4"} & stored, stored)
 
 
+def a_pasted_key_is_left_out_of_a_stop():
+    key, pem = Path("alice").read_text(), good("openssl", "genpkey", "-algorithm", "ed25519").out
+    seed, body, encoded = key.split("seed ")[1][:64], pem.split("\n")[1], base64.encodebytes(key.encode()).decode()
+    stop = "incident open --key=bob --severity=low --kind=harm --incident=pasted"
+
+    def attempt(line, status, *words):
+        result = run("tally", *line.split(), *words)
+        check(result.status == status and "secret key" in result.err, f"{line}: {result.text}")
+        stored = [path.read_bytes() for path in Path(os.environ["TALLY_DOCUMENTS"]).glob("salted/*/*")]
+        check(not any(part in f"{result.text}{stored}" for part in (seed, body, *encoded.split()[:2])), line)
+        return stored
+
+    for n, text in enumerate((key, " ".join(key.split()), pem, pem + key, encoded)):
+        check(f"{n}a: redacted".encode() in attempt(f"{stop}{n}a", 0, f"--comment={n}a: {text}"), "the text is lost")
+        attempt(f"{stop}{n}b", 0, "--comment", text, "--store-credentials")
+        attempt(f"{stop} --comment {text}", USAGE)  # as the shell splits it without quotes
+        attempt(stop, USAGE, f"--comment={text}", f"--comment-file={text}")
+        attempt("incident update --key=bob --incident=pasted0a", USAGE, f"--comment={text}")
+    attempt(stop, 0, "--comment=" + pem.split("\n", 1)[1])
+    serve_version(9)
+    attempt(f"revoke {APPROVERS} --cause=safety", 0, f"--comment={key}", "scorer/9")
+    check(answer(9) == REVOKED, "the version is not revoked")
+
+
 def a_pending_stop_is_resumed(refusing):
     serve_version(5)
     line = "revoke --key=bob --with=carol.pub --version=scorer/5 --cause=safety --out=five --comment="
@@ -337,6 +361,7 @@ def main():
     with sandbox(), refusing_store() as refusing:
         os.environ["XDG_DATA_HOME"] = str(Path("private").resolve())
         record(f"policy publish {ADMINS} --policy=pipeline")
+        a_pasted_key_is_left_out_of_a_stop()
         commands(refusing)
         a_kept_comment_is_uploaded_unless_it_is_erased()
         a_pending_stop_is_resumed(refusing)

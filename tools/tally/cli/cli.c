@@ -6,7 +6,7 @@
  *
  * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
  * word or variable, and shortens values that may be a seed in every message, so that no key
- * reaches a log or an event. */
+ * reaches a log or an event. A stop is not refused for its comment, which loses the key. */
 #include "cli/cli.h"
 
 #include <popt.h>
@@ -19,6 +19,7 @@
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
+#include "base/text/leak.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
@@ -492,6 +493,20 @@ static int run_command(const struct cli_command *command, int all_count,
     return status;
 }
 
+/* Returns a copy of the word at argv[at], cut where its secret key begins, for free(). NULL: it
+ * is not a comment, or the shell has split the key, whose other words an error would quote. */
+static char *cut_comment(int argc, const char *const *argv, int at)
+{
+    const char *word = argv[at], *key = redact_find(word);
+    const size_t name = text_begins(word, "--comment=") ? strlen("--comment=") : 0;
+    char *cut = NULL;
+
+    if (key == NULL || (name == 0 && !text_same(argv[at - 1], "--comment"))) return NULL;
+    if (at + 1 < argc && argv[at + 1][0] != '-' && redact_suspects(argv[at + 1])) return NULL;
+    if (text_begins(key, "PRIVATE")) key = word + name; /* PEM without its first line */
+    return asprintf(&cut, "%.*s" LEAK_MARKER, (int)(key - word), word) < 0 ? NULL : cut;
+}
+
 int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
 {
     char why[OUTPUT_MESSAGE_SIZE];
@@ -503,6 +518,18 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     }
     const struct cli_command *command = cli_find(argc - 1, argv + 1, &words);
     const int secret = redact_find_word(own_words(command, argc, argv), argv);
+    char *comment = secret > 0 && command != NULL && command->is_stop && argc <= WORDS_MAX
+                        ? cut_comment(argc, argv, secret)
+                        : NULL;
+    if (comment != NULL) {
+        const char *line[WORDS_MAX];
+
+        for (int i = 0; i < argc; i++) line[i] = i == secret ? comment : argv[i];
+        (void)fputs("tally: warning: the comment was cut where a secret key begins\n", err);
+        const int status = cli_main(argc, line, out, err);
+        free(comment);
+        return status;
+    }
     if (secret >= 0)
         return usage(err, NULL, "argument %d contains the text of a secret key; %s", secret,
                      REDACT_REMEDY);

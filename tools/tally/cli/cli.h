@@ -78,6 +78,7 @@ struct cli_command {
     const char *name;      /* "genesis new": one or two words */
     const char *arguments; /* as in the usage line, which cli_arity() reads; "" for none */
     bool takes_program;    /* "--" and the command line of another program must follow */
+    bool is_stop;          /* it always records a stop, so no key in --comment refuses it */
     const struct cli_option *options;
     size_t options_count;
     const char *summary;     /* one line, without a full stop */

@@ -524,6 +524,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
         .arguments = arguments == 0  ? ""
                      : may_be_hosted ? "[DIR|ROOT]"
                                      : "DIR|ROOT",
+        .is_stop = event_is_stop(&(struct event){.type = row->type}),
         .options = own,
         .options_count = make_options(row, own),
         .summary = row->summary,
