@@ -352,9 +352,12 @@ static const char *help_of_field(const struct event_message *message,
 /* Expands the {option} placeholders in the row's next-step hint. */
 static void fill_next(struct workflow_run *run)
 {
-    size_t size = 0;
+    struct text next = text_begin(run->next, sizeof run->next);
+    const char *at = run->row->next;
 
-    for (const char *at = run->row->next; *at != '\0' && size < sizeof run->next;) {
+    if (run->row->type == EVENT_BASE_MODEL_REGISTERED && register_is_hosted(run->context))
+        at = "tally register MODEL/VERSION --base={subject} --hosted=PROVIDER:ID [PROMPTS_DIR]";
+    while (*at != '\0') {
         const size_t plain = strcspn(at, "{"), name = strcspn(at + plain, "}");
         char option[WORKFLOW_OPTION_SIZE] = "";
         const char *value = "";
@@ -364,8 +367,7 @@ static void fill_next(struct workflow_run *run)
             value = strcmp(option, "subject") == 0 ? run->subject
                                                    : context_text(run->context, option);
         }
-        size += (size_t)snprintf(run->next + size, sizeof run->next - size, "%.*s%s",
-                                 (int)plain, at, value == NULL ? "..." : value);
+        text_put(&next, "%.*s%s", (int)plain, at, value == NULL ? "..." : value);
         at += plain + (name > 0 ? name + 1 : 0);
     }
 }
