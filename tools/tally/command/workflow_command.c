@@ -130,13 +130,6 @@ static const struct {
     {"attest", EVENT_ATTESTATION_ATTACHED},
 };
 
-static bool is_about(const struct policy_rule *rule, uint32_t event)
-{
-    const uint64_t *events = rule->match.events;
-
-    return (events[0] | events[1]) == 0 || (events[event / 64] >> event % 64 & 1) != 0;
-}
-
 /* Add "a, b" for the roles in a set that `to` does not name yet. */
 static void add_roles(const struct policy *policy, uint64_t roles, uint64_t *done,
                       char to[ROLES_SIZE])
@@ -164,7 +157,8 @@ static const char *who_may(const struct policy *policy, uint32_t event, char to[
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
-        if (rule->effect != POLICY_EFFECT_PERMIT || !is_about(rule, event)) continue;
+        if (rule->effect != POLICY_EFFECT_PERMIT || !policy_names_event(&rule->match, event))
+            continue;
         permitted = true;
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (rule->clauses[k].type == POLICY_CLAUSE_ACTOR_ROLE)
@@ -190,7 +184,7 @@ static const char *signatures(const struct policy *policy, uint32_t event, char 
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
-        if (!is_about(rule, event)) continue;
+        if (!policy_names_event(&rule->match, event)) continue;
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];
 
