@@ -124,7 +124,7 @@ void value_put_thresholds(struct bytes_writer *writer, const struct thresholds *
 
 /* ---- results --------------------------------------------------------------------------- */
 
-enum { RESULT_VERSION = 3 };
+enum { RESULT_VERSION = 3, HAS_FORMER = 8 };
 enum { INCONCLUSIVE = 2, MEASURED = 4 }; /* stored verdicts: enum policy_verdict, or MEASURED */
 
 static bool decode_count(struct bytes value, void *ret)
@@ -167,7 +167,8 @@ void value_result(struct value_reader *reader, void *ret)
     const uint8_t flags = bytes_get_u8(bytes);
 
     result->has_roles = (flags & 1) != 0;
-    result->standing = (enum result_standing)(flags >> 1);
+    result->standing = (enum result_standing)((flags & ~HAS_FORMER) >> 1);
+    result->has_former = (flags & HAS_FORMER) != 0;
     if (result->standing > RESULT_NO_PASS) bytes->bad = true;
     value_names(reader, &result->roles);
     result->retractor = value_string(reader);
@@ -192,7 +193,8 @@ void value_put_result(struct bytes_writer *writer, const void *from)
     parties_encode(writer, &result->by);
     bytes_put_sized(writer, result->suite, 2);
     if (!result->has_roles && retractor[0] == '\0') return;
-    bytes_put_u8(writer, (uint8_t)(result->standing << 1 | result->has_roles));
+    bytes_put_u8(writer, (uint8_t)(result->standing << 1 | result->has_roles |
+                                   (result->has_former ? HAS_FORMER : 0)));
     value_put_names(writer, &result->roles);
     value_put_string(writer, retractor);
     bytes_put_u8(writer, !hash_is_zero(&result->reuses));
@@ -211,6 +213,26 @@ enum tally_err result_get(const struct entries *entries, const struct tally_hash
     const enum tally_err err = value_get(entries, key, what, value_result, ret_result);
 
     return err != TALLY_OK || ret_result->verdict != 0 ? err : entry_damaged(entries, what);
+}
+
+enum tally_err result_keep_former(const struct entries *entries, uint32_t number,
+                                  struct result *newer)
+{
+    struct measurement measurement;
+    struct result old;
+    uint32_t count = 0;
+    enum tally_err err = results_count(entries, &newer->list, &count);
+
+    if (err != TALLY_OK || number == count) return err;
+    err = result_get(entries, &newer->list, number, &old);
+    newer->has_former = old.has_former || !old.has_roles;
+    if (err != TALLY_OK || old.has_roles) return err;
+    err = measurement_get(entries, &old, number, &measurement);
+    if (err == TALLY_OK && measurement.index != 0)
+        err = measurement_put(entries, &old.list, RESULTS_MAX + number, &measurement);
+    if (err != TALLY_OK) return err;
+    return value_put(entries, KEY_OF_HASH_AND('v', &old.list, RESULTS_MAX + number, 2),
+                     value_put_result, &old);
 }
 
 enum tally_err result_put(const struct entries *entries, const struct tally_hash *root,

@@ -33,6 +33,7 @@ struct result {
     bool may_coincide; /* the reused report is so short that it still counts for a recipe */
     /* Could it clear a failure when it was recorded? That is stored from level 6 on. */
     enum result_standing { RESULT_UNKNOWN, RESULT_PASS, RESULT_NO_PASS } standing;
+    bool has_former; /* see result_keep_former() */
 };
 enum { RESULTS_MAX = 256 };
 TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,
@@ -46,6 +47,12 @@ TALLY_NODISCARD enum tally_err result_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err result_put(const struct entries *entries,
                                           const struct tally_hash *root, uint32_t number,
                                           const struct result *result);
+
+/* Call it before `newer` is stored as `number`. If that would replace a result from below
+ * feature level 5, on which an old approval may depend, it copies that result and its metrics
+ * to RESULTS_MAX + number. It sets newer->has_former if the slot has such a copy. */
+TALLY_NODISCARD enum tally_err result_keep_former(const struct entries *entries,
+                                                  uint32_t number, struct result *newer);
 
 /* A struct result. Inside another entry it must have roles. */
 value_decode value_result;

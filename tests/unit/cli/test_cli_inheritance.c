@@ -1,6 +1,7 @@
 /* Goal: at feature level 5, a derived version inherits from its sources and its code, and an
  * approval from before the upgrade is judged by the new rules. Method: as
  * test_cli_evidence.c. */
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "formats/event/level.h"
@@ -8,6 +9,8 @@
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
 static void setup(void)
 {
@@ -92,6 +95,47 @@ START_TEST(an_old_approval_gets_its_clauses_and_its_late_pass)
 }
 END_TEST
 
+static void record_pass(bool measured)
+{
+    static int count;
+    char auc[16];
+
+    (void)snprintf(auc, sizeof auc, "0.9%03d", count++);
+    if (measured)
+        evidence_measured("m/4", auc);
+    else
+        evidence_typed("eve", "m/4", "passed");
+}
+
+/* Other suites fill eve's share of the list, so each new pass takes the slot of the old one. */
+START_TEST(an_old_approval_keeps_a_pass_that_leaves_the_list)
+{
+    const bool level_6 = (_i & 1) != 0, measured = (_i & 2) != 0;
+
+    evidence_open_at(LEVEL_ELIGIBILITY);
+    evidence_publish(measured ? AUC : ANY);
+    team_do("ann", REQUEST "m/4");
+    record_pass(measured);
+    team_do("ops", PROMOTE "m/4");
+    team_do("eve", RETRACT "m/4");
+    evidence_upgrade();
+    if (level_6) policy_run_upgrade(&ledger_cluster.run, LEVEL_APPLICATIONS);
+    team_answer("b", "evidence_retracted");
+    for (int i = 0; i < 63; i++)
+        team_do("eve",
+                "evaluate --version=m/4 --category=safety --suite=s%d --tests=report "
+                "--result=passed",
+                i);
+    for (int i = 0; i < 2; i++) {
+        record_pass(measured);
+        team_do("eve", RETRACT "m/4");
+    }
+    team_answer("b", level_6 ? "evidence_retracted" : "yes");
+    record_pass(measured);
+    team_answer("b", "yes");
+}
+END_TEST
+
 START_TEST(a_newer_threshold_does_not_stop_an_old_approval)
 {
     evidence_open_at(_i == 0 ? LEVEL_ELIGIBILITY : LEVEL_EVIDENCE);
@@ -117,6 +161,7 @@ int main(void)
     tcase_add_test(upgraded, an_old_approval_gets_its_clauses_and_its_late_pass);
     tcase_add_loop_test(upgraded, a_newer_threshold_does_not_stop_an_old_approval, 0, 2);
     tcase_add_loop_test(upgraded, training_code_passes_on_its_authors_and_incidents, 0, 3);
+    tcase_add_loop_test(upgraded, an_old_approval_keeps_a_pass_that_leaves_the_list, 0, 4);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, upgraded);
     return check_main(suite);

@@ -154,14 +154,19 @@ enum tally_err legacy_terms_complete(const struct entries *entries, const char *
     if (err == TALLY_OK) err = results_count(entries, &registration->root, &count);
     for (uint32_t i = 0; i < 2 * count && err == TALLY_OK; i++) {
         struct result result;
+        uint32_t number = i % count;
 
-        err = result_get(entries, &registration->root, i % count, &result);
+        err = result_get(entries, &registration->root, number, &result);
+        if (err == TALLY_OK && result.has_former) {
+            number += RESULTS_MAX;
+            err = result_get(entries, &registration->root, number, &result);
+        }
         if (err != TALLY_OK || result.owning_subject != model ||
             result.index > terms->changed_index ||
             (result.verdict != POLICY_VERDICT_PASSED && !result.measured))
             continue;
-        err = i < count ? complete_recipe(entries, &result, i, terms, stored_count)
-                        : add_result(entries, &result, i - count, terms);
+        err = i < count ? complete_recipe(entries, &result, number, terms, stored_count)
+                        : add_result(entries, &result, number, terms);
     }
     forget_baselines(terms);
     return err;

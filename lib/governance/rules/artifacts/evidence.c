@@ -511,13 +511,16 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct result result = facts->result;
+    struct result result = facts->result;
     struct tally_hash weights;
     struct test_data data;
     uint32_t number;
     bool full;
-    enum tally_err err = result_put(entries, &result.list, facts->result_slot, &result);
+    enum tally_err err = TALLY_OK;
 
+    if (facts->governance.level >= LEVEL_APPLICATIONS)
+        err = result_keep_former(entries, facts->result_slot, &result);
+    if (err == TALLY_OK) err = result_put(entries, &result.list, facts->result_slot, &result);
     if (err == TALLY_OK && event->metrics.count > 0)
         err = measurement_put(entries, &result.list, facts->result_slot,
                               &(struct measurement){govern->index, event->judged.suite_digest,
