@@ -107,6 +107,10 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
     *ret_tier = assessed_tier(concerns);
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         if (!is_ancestor(inquiry, provenance, i)) continue;
+        for (uint32_t k = 0; k < provenance->items[i].registration.keys.count; k++)
+            if (provenance->items[i].contents[k].claims_count == CONTENT_FIRST_CLAIMS_MAX &&
+                *ret_tier < POLICY_TIER_HIGH)
+                *ret_tier = POLICY_TIER_HIGH;
         err =
             add_claimants(arena, &provenance->items[i], provenance->items[0].subject, &models);
         if (err == TALLY_OK && i > 0)

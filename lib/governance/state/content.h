@@ -19,6 +19,9 @@
 enum {
     CONTENT_VERSIONS_MAX = 4,
     CONTENT_CLAIMS_MAX = 256,
+    /* From feature level 6 on, the first claim of a model is stored up to this count, because
+     * it carries the model's tier. Weights with so many claims have the highest tier. */
+    CONTENT_FIRST_CLAIMS_MAX = CONTENT_CLAIMS_MAX + 64,
 };
 
 /* A version or a run of a model named an input for these weights. */

@@ -356,6 +356,35 @@ START_TEST(the_longest_lineage_is_followed)
 }
 END_TEST
 
+/* Sixteen models name 16 inputs each for the same weights. With _i == 0 the next model has a
+ * high tier, and with _i == 1 more models follow than can be stored. */
+START_TEST(many_inputs_hide_no_tier)
+{
+    char inputs[512] = "", name[32];
+
+    for (int i = 0; i < 15; i++) {
+        (void)snprintf(name, sizeof name, "d%d", i);
+        team_whole(name, 500 + (unsigned)i);
+        team_do("ria", "dataset register --dataset=%s %s", name, name);
+        (void)snprintf(inputs + strlen(inputs), 32, "%sd%d", i == 0 ? "--trained-on=" : ",", i);
+    }
+    team_adapter("b", 2, "");
+    for (int i = 0; i < (_i == 0 ? 16 : 80); i++) {
+        if (i == 79) team_approve("n1/1");
+        team_do("ann", "model create --model=n%d --owner=ann --risk-tier=low", i);
+        (void)snprintf(name, sizeof name, "n%d/1", i);
+        team_register(name, "b", inputs);
+    }
+    if (_i == 0) team_approve("n1/1");
+    team_do("ann", "model create --model=risky --owner=ann --risk-tier=low");
+    team_register("risky/1", "b", "");
+    team_do("ann+ria", "model update --model=risky --risk-tier=high");
+    team_do("ann", REQUEST "n0/1");
+    team_denied("ops", "fairness", "promote --version=n0/1 --environment=production");
+    team_answer("b", _i == 0 ? "yes stricter_tier" : "yes");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli findings");
@@ -383,6 +412,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, an_override_takes_two_and_names_one_version);
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
     tcase_add_test(all, the_longest_lineage_is_followed);
+    tcase_add_loop_test(all, many_inputs_hide_no_tier, 0, 2);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -279,6 +279,7 @@ struct statement {
     const char *model; /* NULL: it is a base or a data set, which names no inputs */
     struct names authors, inputs;
     uint64_t index;
+    uint32_t level;
 };
 
 static enum tally_err add_run_authors(const struct entries *entries, const char *run,
@@ -293,16 +294,20 @@ static enum tally_err add_run_authors(const struct entries *entries, const char 
 }
 
 static enum tally_err add_claim(struct arena *arena, struct content *content,
-                                const struct input_claim *claim)
+                                const struct input_claim *claim, uint32_t level)
 {
+    uint32_t limit =
+        level >= LEVEL_APPLICATIONS ? CONTENT_FIRST_CLAIMS_MAX : CONTENT_CLAIMS_MAX;
+
     for (uint32_t i = 0; i < content->claims_count; i++) {
         const struct input_claim *known = &content->claims[i];
 
-        if (strcmp(known->input, claim->input) == 0 &&
-            strcmp(known->model, claim->model) == 0 && (known->by_maker || !claim->by_maker))
+        if (strcmp(known->model, claim->model) != 0) continue;
+        limit = CONTENT_CLAIMS_MAX;
+        if (strcmp(known->input, claim->input) == 0 && (known->by_maker || !claim->by_maker))
             return TALLY_OK;
     }
-    if (content->claims_count == CONTENT_CLAIMS_MAX) return TALLY_OK;
+    if (content->claims_count >= limit) return TALLY_OK;
     return ARENA_APPEND(arena, content->claims, content->claims_count, *claim);
 }
 
@@ -338,7 +343,7 @@ static enum tally_err add_statement(struct arena *arena, struct content *content
 
     for (uint32_t i = 0; claim.model != NULL && i < statement->inputs.count; i++) {
         claim.input = statement->inputs.items[i];
-        if (err == TALLY_OK) err = add_claim(arena, content, &claim);
+        if (err == TALLY_OK) err = add_claim(arena, content, &claim, statement->level);
     }
     return err;
 }
@@ -346,7 +351,7 @@ static enum tally_err add_statement(struct arena *arena, struct content *content
 /* A run names its output by the manifest root. Once the weights are known, the run's makers and
  * inputs apply to them. */
 static enum tally_err add_from_output(struct arena *arena, struct content *content,
-                                      const struct content *output)
+                                      const struct content *output, uint32_t level)
 {
     enum tally_err err = add_makers(arena, content, &output->makers);
 
@@ -354,7 +359,7 @@ static enum tally_err add_from_output(struct arena *arena, struct content *conte
         struct input_claim claim = output->claims[i];
 
         claim.by_maker = claim.by_maker && has_maker(content, &output->makers);
-        err = add_claim(arena, content, &claim);
+        err = add_claim(arena, content, &claim, level);
     }
     return err;
 }
@@ -409,7 +414,7 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
         if (hash_equal(key, &registration->root)) continue;
         err = content_get(entries, key, &content);
         if (err == TALLY_OK && artifact.first[0] == '\0')
-            err = add_from_output(arena, &content, &artifact);
+            err = add_from_output(arena, &content, &artifact, statement->level);
         if (err == TALLY_OK) err = add_statement(arena, &content, statement);
         if (err == TALLY_OK) err = add_subject(arena, &content, event);
         if (err == TALLY_OK) err = content_put(entries, key, &content);
@@ -424,7 +429,9 @@ static enum tally_err put_registered(const struct govern *govern, const struct e
                                      const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    struct statement statement = {.inputs = facts->registration.inputs, .index = govern->index};
+    struct statement statement = {.inputs = facts->registration.inputs,
+                                  .index = govern->index,
+                                  .level = facts->governance.level};
     char run[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = names_add_copies(entries->arena, &statement.authors,
                                           facts->parties.items, facts->parties.count);
@@ -442,11 +449,13 @@ static enum tally_err put_registered(const struct govern *govern, const struct e
                            : err;
 }
 
-static enum tally_err put_output(const struct govern *govern, const struct event *event)
+static enum tally_err put_output(const struct govern *govern, const struct event *event,
+                                 uint32_t level)
 {
     const struct entries *entries = &govern->entries;
     struct statement statement = {.model = subject_top(entries->arena, event->subject),
-                                  .index = govern->index};
+                                  .index = govern->index,
+                                  .level = level};
     struct hashes keys = {.count = 0};
     struct registration run;
     enum tally_err err = registration_get(entries, event->subject, &run);
@@ -510,7 +519,8 @@ enum tally_err registrations_change(const struct govern *govern, const struct ev
         return put_archived(govern, event->subject);
     if (event->type == EVENT_ENVIRONMENT_REGISTERED)
         return put_grade(entries, event->subject, event->environment_registered.kind);
-    if (event->type == EVENT_RUN_COMPLETED) return put_output(govern, event);
+    if (event->type == EVENT_RUN_COMPLETED)
+        return put_output(govern, event, facts->governance.level);
     if (!registrations_about(event->type)) return TALLY_OK;
     err = registration_put(entries, event->subject, &facts->registration);
     if (err == TALLY_OK &&
