@@ -565,6 +565,34 @@ START_TEST(a_revocation_reaches_weights_beside_other_weights)
 }
 END_TEST
 
+START_TEST(a_revocation_reaches_weights_that_were_data_first)
+{
+    team_whole("teacher", 2);
+    team_do("ria", "dataset register --dataset=first teacher");
+    team_do("ria", "base register --base=teacher teacher");
+    team_whole("mixed", 2);
+    write_file("mixed", "other.bin", "other weights");
+    team_do("ria", "dataset register --dataset=mixed mixed");
+    approve_trained_on("mixed");
+    team_do("ria+rob", "base status --base=teacher --status=revoked");
+    team_answer("a", _i == 6 ? "input_revoked" : "yes");
+}
+END_TEST
+
+START_TEST(an_outsider_stops_nothing_through_weights_in_data)
+{
+    team_whole("teacher", 2);
+    team_do("ria", "dataset register --dataset=first teacher");
+    team_whole("mixed", 2);
+    write_file("mixed", "other.bin", "other weights");
+    team_do("ria", "dataset register --dataset=mixed mixed");
+    approve_trained_on("mixed");
+    team_do("oda", "register --model=other --version=1 --base=base/b teacher");
+    team_do("oda+ole", "revoke --version=other/1 --cause=safety");
+    team_answer("a", "yes outside_finding");
+}
+END_TEST
+
 START_TEST(level_5_refuses_a_generator)
 {
     static const char *const cases[][2] = {{"base/b", "requires feature level 6"},
@@ -641,6 +669,8 @@ int main(void)
     tcase_add_loop_test(all, one_file_of_a_training_set_is_training_data, 6, 7);
     tcase_add_loop_test(all, a_revocation_reaches_weights_beside_other_weights, 6, 7);
     tcase_add_loop_test(all, data_derived_from_a_contained_set_are_training_data, 6, 7);
+    tcase_add_loop_test(all, a_revocation_reaches_weights_that_were_data_first, 6, 7);
+    tcase_add_test(all, an_outsider_stops_nothing_through_weights_in_data);
     suite_add_tcase(suite, all);
     cli_shared_fixture(level_5, setup_level_5, team_close);
     tcase_add_loop_test(level_5, level_5_compares_with_every_file_of_a_source, 0,
@@ -653,6 +683,7 @@ int main(void)
     tcase_add_loop_test(level_5, one_file_of_a_training_set_is_training_data, 5, 6);
     tcase_add_loop_test(level_5, a_revocation_reaches_weights_beside_other_weights, 5, 6);
     tcase_add_loop_test(level_5, data_derived_from_a_contained_set_are_training_data, 5, 6);
+    tcase_add_loop_test(level_5, a_revocation_reaches_weights_that_were_data_first, 5, 6);
     suite_add_tcase(suite, level_5);
     cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);

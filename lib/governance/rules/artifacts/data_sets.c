@@ -79,7 +79,8 @@ static enum tally_err add_named(const struct entries *entries, const struct even
 }
 
 /* The weight digest of a tensor file is not its SHA-256, but a model with no other weight file
- * also owns the older digest, which follows from that (docs/reference/formats.md). */
+ * also owns the older digest, which follows from that (docs/reference/formats.md). A data set
+ * may have been its first owner, and the content does not list a base that followed. */
 static enum tally_err add_model(const struct entries *entries, const struct tally_hash *file,
                                 struct registration *data)
 {
@@ -90,10 +91,7 @@ static enum tally_err add_model(const struct entries *entries, const struct tall
     content_key(&digest, &key);
     const enum tally_err err = content_get(entries, &key, &content);
 
-    if (err != TALLY_OK || !needs_key(data, &key) ||
-        (content.versions.count == 0 &&
-         event_subject_kind(content.first, NULL) != SUBJECT_BASE))
-        return err;
+    if (err != TALLY_OK || !needs_key(data, &key) || content.first[0] == '\0') return err;
     return hashes_add(entries->arena, &data->overlaps, &key);
 }
 
