@@ -438,7 +438,7 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     enum tally_err err = TALLY_OK;
 
     put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
-    if (evidence->terms->tier == 0 || evidence->terms->proposed)
+    if (!evidence->terms->approved)
         err = stopped_data_find(evidence->inquiry, version, &data.sets, false, &stop);
     else /* data that were stopped after the pass give an existing approval only a warning */
         err = stopped_data_before(evidence->inquiry, version, pass, &stop);

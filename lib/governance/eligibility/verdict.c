@@ -199,6 +199,7 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
     err = stage_get(entries, verdict->version, environment, &verdict->stage);
     if (err == TALLY_OK)
         err = terms_get(entries, verdict->version, environment, &verdict->terms);
+    verdict->terms.approved = verdict->stage.approved;
     if (err == TALLY_OK && inquiry_at_level_5(inquiry) && verdict->stage.approved)
         err = legacy_terms_complete(entries, verdict->version, &verdict->registration,
                                     verdict->stage.policy, &verdict->terms);

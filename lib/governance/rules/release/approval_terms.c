@@ -170,7 +170,6 @@ enum tally_err approval_terms_make(const struct govern *govern, const struct eve
     enum tally_err err = TALLY_OK;
 
     *terms = (struct terms){.changed_index = govern->index,
-                            .proposed = true,
                             .by_kind = facts->governance.level >= LEVEL_ELIGIBILITY,
                             .complete = facts->governance.level >= LEVEL_EVIDENCE};
     if (governed->policy != NULL) {
