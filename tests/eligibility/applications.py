@@ -79,7 +79,8 @@ class Applications(Model):
         if answer is None:  # the documentation does not say which of several versions explains the no
             named = (each for each in self.lineage.subjects.values() if each.hosted == carrier_of(question.root))
             return answers[0] if answers and sum(each.is_version for each in named) == 1 else Answer(UNSPECIFIED, "")
-        stopped = (self.is_stopped(each, environment, bool(deployed)) for each in versions)
+        running = {each.root for each in deployed if not self.judge(each, environment)[0]}
+        stopped = (self.is_stopped(each, environment, bool(deployed) and each.root not in running) for each in versions)
         if self.level < 6 or not self.reach("any prompt includes a stopped version", any(stopped)):
             return answer
         if question.strict:

@@ -336,6 +336,27 @@ def split_beside_another_part_of_converted_data(script: Script) -> None:
     script.expect(Question(FILES.root, "production"), "", "tested_on_training_data")
 
 
+def retired_twin_at_an_endpoint(script: Script) -> None:
+    """A retired version causes a warning only while no other version lets its artifact run."""
+    script.set_up()
+    session, twins = script.session, ("model/a/version/v3", "model/a/version/v4")
+    app = host(script, A2, "p1")
+    script.approve(A2)
+    deploy(script, app, "endpoint/web")
+    if session.model.level < 6:
+        script.generator.upgrade(6)
+    for each in twins:
+        host(script, each, "p1")
+        script.approve(each)
+    host(script, B1, "p2")
+    script.do("deploy start", "endpoint/web", ("ops",), other=B1, target=script.approve(B1))
+    either = Question(f"{ANY}@{GPT}", "production", hosted=True)
+    for each in (A2, twins[1], twins[0]):
+        script.do("retire", each, word="replaced")
+        answer = session.ask_at(session.history.steps[-1], "endpoint/web", either)
+        assert answer.warnings == ({"stopped_application"} if each == twins[0] else set())
+
+
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
@@ -361,4 +382,6 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), split_beside_another_part_of_converted_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
+    (5, Policy(), retired_twin_at_an_endpoint),
+    (6, Policy(), retired_twin_at_an_endpoint),
 ]

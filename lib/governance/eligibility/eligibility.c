@@ -382,7 +382,8 @@ static enum tally_err judge_each(struct inquiry *inquiry,
         err =
             judge_version(inquiry, question, versions->items[i], question->environment, &next);
         if (err == TALLY_OK && relatives != NULL)
-            hosted_note_stopped(inquiry, &next.verdict, relatives);
+            err = ARENA_APPEND(inquiry->entries->arena, relatives->verdicts,
+                               relatives->verdicts_count, next.verdict);
         if (best->verdict.version == NULL || rank(&next) > rank(best)) *best = next;
     }
     return err;
@@ -399,11 +400,7 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
         err = judge_each(inquiry, question, &relatives.versions, &relatives, best);
     if (err != TALLY_OK) return err;
     if (best->reason == REASON_NONE || best->reason == REASON_WARNING) {
-        for (uint32_t i = 0; i < relatives.stopped.count; i++) {
-            const struct tally_warning *one = &relatives.stopped.items[i];
-
-            warnings_add(inquiry, &best->warnings, one->type, one->index, one->text);
-        }
+        hosted_warn_stopped(inquiry, &relatives, &best->warnings);
         apply_conditions(inquiry, question, best);
     }
     if (best->verdict.version != NULL) return TALLY_OK;

@@ -117,22 +117,34 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     return err;
 }
 
-void hosted_note_stopped(struct inquiry *inquiry, const struct verdict *verdict,
-                         struct hosted_relatives *relatives)
+static bool may_run(const struct hosted_relatives *relatives, const struct tally_hash *root)
 {
-    uint32_t reasons = verdict->reasons;
+    for (uint32_t i = 0; i < relatives->verdicts_count; i++)
+        if (relatives->verdicts[i].reasons == 0 &&
+            hash_equal(&relatives->verdicts[i].registration.root, root))
+            return true;
+    return false;
+}
 
-    /* What is deployed is still in use, even if its use was meant to have ended. */
-    if (!relatives->deployed) {
-        if ((reasons & REASON(RETIRED)) != 0) reasons &= ~REASON(NOT_APPROVED);
-        reasons &= ~(REASON(RETIRED) | REASON(APPROVAL_EXPIRED) | REASON(MODEL_ARCHIVED));
+void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives *relatives,
+                         struct warnings *warnings)
+{
+    for (uint32_t i = 0; i < relatives->verdicts_count && inquiry_at_level_6(inquiry); i++) {
+        const struct verdict *verdict = &relatives->verdicts[i];
+        uint32_t reasons = verdict->reasons;
+
+        /* An ordinary end matters only for a deployed artifact that no version lets run. */
+        if (!relatives->deployed || may_run(relatives, &verdict->registration.root)) {
+            if ((reasons & REASON(RETIRED)) != 0) reasons &= ~REASON(NOT_APPROVED);
+            reasons &= ~(REASON(RETIRED) | REASON(APPROVAL_EXPIRED) | REASON(MODEL_ARCHIVED));
+        }
+        if (reasons == 0 || verdict->stage.index == 0) continue;
+        WARNINGS_PRINTF(inquiry, warnings, "stopped_application", verdict->registration.index,
+                        "the prompts were not compared, so the caller may be %s, which may not "
+                        "run: %s",
+                        verdict->version,
+                        verdict_text(inquiry, verdict, reason_first(reasons)));
     }
-    if (reasons == 0 || verdict->stage.index == 0 || !inquiry_at_level_6(inquiry)) return;
-    WARNINGS_PRINTF(inquiry, &relatives->stopped, "stopped_application",
-                    verdict->registration.index,
-                    "the prompts were not compared, so the caller may be %s, which may not "
-                    "run: %s",
-                    verdict->version, verdict_text(inquiry, verdict, reason_first(reasons)));
 }
 
 void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,

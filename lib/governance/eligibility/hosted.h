@@ -18,7 +18,8 @@ struct hosted_relatives {
     const char *first;       /* the first subject with its weight digest, or "" */
     const char *why;         /* the text of the reason `unknown` */
     bool deployed;           /* `versions` are those at the question's endpoint */
-    struct warnings stopped; /* of hosted_note_stopped() */
+    uint32_t verdicts_count; /* the caller adds one for each version that it judges */
+    struct verdict *verdicts;
 };
 TALLY_NODISCARD enum tally_err hosted_relatives(struct inquiry *inquiry,
                                                 const struct eligibility_question *question,
@@ -30,9 +31,9 @@ TALLY_NODISCARD enum tally_err hosted_deployed(const struct entries *entries,
                                                const struct eligibility_question *question,
                                                struct names *ret_versions);
 /* A question about any prompt cannot tell applications apart. Adds the warning that its yes
- * gets if the verdict is of one that was approved and is stopped. */
-void hosted_note_stopped(struct inquiry *inquiry, const struct verdict *verdict,
-                         struct hosted_relatives *relatives);
+ * gets for each one that was approved and is stopped. */
+void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives *relatives,
+                         struct warnings *warnings);
 
 /* Tells the approvers of a hosted version what its identity rests on. */
 void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,
