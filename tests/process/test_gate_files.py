@@ -23,7 +23,7 @@ from typing import Any
 from runner.http_api import Client, serve, token
 from runner.status_world import Cosigner
 from runner.tile_server import free_address, tile_server
-from support import Cluster, check, digest, good, run
+from support import Cluster, check, digest, good, run, until
 
 POLICY = """
 name: open
@@ -397,6 +397,35 @@ def test_witnessed(sidecar: Client, home: Path) -> None:
             check(log.get(path, **{"Tally-Weights": bad}).status == 400, f"{bad} is accepted")
 
 
+def test_tiles_down(sidecar: Client, home: Path) -> None:
+    """While only the tile server is down, the node gets every question of a cached check."""
+    version = original("tiles")
+    folder("tiles", "tiles")
+    approve(sidecar, "tiles")
+    Path("texts").mkdir()
+    Path("texts/system.txt").write_text("Be brief.", encoding="ascii")
+    weights = original("under").removeprefix("--version=")
+    record(f"register --model=scorer --version=bound --prompts-for={weights} texts")
+    for step in "request", "promote":
+        record(f"{step} --version=scorer/bound --environment=production")
+    witness, address = Cosigner(Path(tempfile.mkdtemp(dir=home))), free_address()
+    witness.up = True
+    witness.require(os.environ["TALLY_TRUST"], home / "down", f"http://{address}")
+    cases = {"tiles": version, "--base=under-0 texts": "--version=scorer/bound"}
+    with tile_server("down-log", "--trust=down", address=address):
+        for files in cases:
+            expect(0, f"check --trust=down {CACHE} --timeout=100 {files}")
+    # The node's yes for the files alone cannot be witnessed, so the cache answers the first question.
+    record("base register --base=under under-0")
+    approve(sidecar, "texts", "under")
+    for files, revoked in cases.items():
+        words = f"check --trust=down {CACHE} --timeout=1 {files}"
+        check(expect(0, words)["cached"], "the answer is not cached")
+        record(f"revoke {revoked} --cause=safety")
+        # The cache rightly answers if an overloaded node misses the deadline.
+        until(lambda w=words: run("tally", *w.split(), "--environment=production").status == REVOKED, f"no: {files}")
+
+
 def test_cache(cluster: Cluster) -> None:
     """A yes for the root alone never answers for the files, and does not displace theirs."""
     roots = [f"--root={described(name)['manifest_root']}" for name in "ab"]
@@ -464,6 +493,7 @@ def main(home: Path) -> None:
         test_kept_digests(sidecar)
         test_wrong_entry()
         test_witnessed(sidecar, home / "newest")
+        test_tiles_down(sidecar, home / "newest")
         test_cache(cluster)
     with ledger(home / "released", "--feature-level=5") as (_, sidecar):
         test_indexed(sidecar, listed=False)

@@ -440,7 +440,8 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
     struct gate_memory *memory = asking->memory;
     struct gate_result *witnessed = NULL;
     const enum tally_err err =
-        fetch_witnessed(asking, round, FETCH_MS_MAX, &witnessed, &round->why);
+        memory->brief ? fail(&round->why, TALLY_E_TIMEOUT, "the tile server did not answer")
+                      : fetch_witnessed(asking, round, FETCH_MS_MAX, &witnessed, &round->why);
 
     if (err == TALLY_OK || err == TALLY_E_QUORUM || err == TALLY_E_STALE ||
         err == TALLY_E_TIMEOUT)
@@ -522,6 +523,7 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
                                     round->defect};
     enum tally_err err = find_contradiction(asking->chain, &yes, &round->why);
 
+    asking->memory->saw_yes = true;
     /* A strict check refuses this yes, so the cache must not answer if the call fails. */
     if (asking->asked->strict && node_warns_of_mismatch(round)) asking->memory->saw_no = true;
     if (err == TALLY_E_SIGNATURE) round->rounds_max = ROUNDS_LINKS;
@@ -590,6 +592,7 @@ static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret
             reported = err;
             tally_diag_set(diag, "%s", round.why.text);
         }
+        if (err == TALLY_E_TIMEOUT && asking->memory->brief) break;
         if (number >= round.rounds_max || left_ms(asking, UINT32_MAX) < pause_ms + ROUND_MS_MIN)
             break;
         if (err != TALLY_E_QUORUM || number > 1) cluster_next_node(asking->cluster);
@@ -669,7 +672,8 @@ enum tally_err gate_ask(struct cluster cluster, const struct tally_gate *gate,
         .asked = question,
         .memory = memory,
         .keeps_proof = question->check.proof || gate->cache != NULL,
-        .deadline_ms = clock_monotonic_ms() + usual.timeout_ms,
+        .deadline_ms = clock_monotonic_ms() +
+                       min_u64(usual.timeout_ms, memory->brief ? PROOF_MS : UINT32_MAX),
     };
     const enum tally_err err = gate->trust == NULL
                                    ? ask_without_trust(&asking, ret_result, diag)

@@ -99,7 +99,7 @@ enum tally_err tally_gate_read_staged(const char *directory, struct tally_stage 
 
 /* ---- a gate whose only source is one proof --------------------------------------------- */
 
-static enum tally_err decide_from_proof(const void *context, const struct tally_gate *gate,
+static enum tally_err decide_from_proof(void *context, const struct tally_gate *gate,
                                         const struct tally_question *question,
                                         struct gate_result **ret_result,
                                         struct tally_diag *diag)
@@ -121,7 +121,7 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
                                  size_t proof_size, const struct tally_question *question,
                                  struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    const struct bytes bytes = bytes_of(proof, proof_size);
+    struct bytes bytes = bytes_of(proof, proof_size);
     struct gate_result *result = NULL;
 
     if (gate->trust == NULL)
@@ -164,19 +164,37 @@ static enum tally_err check_arguments(const struct tally_gate *gate,
     return TALLY_E_INVALID;
 }
 
-/* A call can fail after it has seen a no, and an answer whose proof is too large may be one. */
-static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_gate *gate,
-                                     const struct tally_question *question,
-                                     struct gate_result **ret_result, struct tally_diag *diag)
+/* The nodes, during the questions of one check. */
+struct nodes {
+    struct cluster cluster;
+    bool reachable; /* one answered the last question, if only with an unproven yes */
+};
+
+/* Answers one question, from the nodes or from the cache. A reachable node is asked even after
+ * the check has turned to the cache, because it may know a no.
+ *
+ * A call can fail after it has seen a no, and an answer whose proof is too large may be one. */
+static enum tally_err decide_from_nodes(void *context, const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag)
 {
+    struct nodes *nodes = context;
+
+    if (gate->cache == NULL)
+        return gate_ask(nodes->cluster, gate, question, &(struct gate_memory){0}, ret_result,
+                        diag);
     struct cache cache = {gate, question};
-    struct gate_memory memory = {.is_reversed = cache_is_reversed, .context = &cache};
+    struct gate_memory memory = {.is_reversed = cache_is_reversed,
+                                 .context = &cache,
+                                 .brief = gate->source == TALLY_CACHE_OFFLINE};
     struct tally_diag why = {"the nodes are taken to be unreachable"};
     struct gate_result *result = NULL;
-    enum tally_err err = gate->source == TALLY_CACHE_OFFLINE
+    enum tally_err err = memory.brief && !nodes->reachable
                              ? TALLY_E_TIMEOUT
-                             : gate_ask(cluster, gate, question, &memory, &result, &why);
+                             : gate_ask(nodes->cluster, gate, question, &memory, &result, &why);
 
+    nodes->reachable = memory.saw_yes || memory.saw_no;
     if (err == TALLY_OK) {
         err = cache_store(&cache, result, diag);
         if (err == TALLY_OK)
@@ -193,24 +211,12 @@ static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_
     return fail(diag, err, "%s", why.text);
 }
 
-/* Answers one question, from the nodes or from the cache. */
-static enum tally_err decide_from_nodes(const void *context, const struct tally_gate *gate,
-                                        const struct tally_question *question,
-                                        struct gate_result **ret_result,
-                                        struct tally_diag *diag)
-{
-    const struct cluster cluster = *(const struct cluster *)context;
-    struct gate_memory none = {0};
-
-    return gate->cache != NULL ? ask_with_cache(cluster, gate, question, ret_result, diag)
-                               : gate_ask(cluster, gate, question, &none, ret_result, diag);
-}
-
 enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
                             const struct tally_question *question,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    const struct gate_source source = {decide_from_nodes, &cluster, .has_nodes = true};
+    struct nodes nodes = {.cluster = cluster};
+    const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true};
     struct tally_question asked = *question;
     struct gate_result *result = NULL;
 

@@ -17,7 +17,10 @@ struct gate_memory {
      * It is NULL for a caller that remembers nothing. */
     bool (*is_reversed)(void *context, const struct gate_result *yes);
     void *context;
-    bool saw_no; /* set by the call, even if it fails: a server gave or proved a no */
+    bool saw_no;  /* set by the call, even if it fails: a server gave or proved a no */
+    bool saw_yes; /* likewise: a node gave a yes, with or without a proof */
+    /* An earlier call waited in vain for a proof, so this one only asks a node, and briefly. */
+    bool brief;
 };
 
 /* Works like tally_gate_check(), without the cache and the files. The names in `question` are
@@ -31,10 +34,10 @@ TALLY_NODISCARD enum tally_err gate_ask(struct cluster cluster, const struct tal
 /* Where the answers come from. */
 struct gate_source {
     /* Answers one question, without looking at the gate's files. */
-    enum tally_err (*decide)(const void *context, const struct tally_gate *gate,
+    enum tally_err (*decide)(void *context, const struct tally_gate *gate,
                              const struct tally_question *question,
                              struct gate_result **ret_result, struct tally_diag *diag);
-    const void *context;
+    void *context;
     bool has_nodes; /* `decide` also answers for a gate without a trust file */
 };
 
