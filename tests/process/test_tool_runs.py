@@ -143,6 +143,13 @@ def inspect_coverage() -> None:
     ]:
         refused(edited("inspect-other-model.json", {path: value}), text)
     draft(edited("inspect-other-model.json", {"samples/0/limit": {"type": "token"}}))
+    first, second = (f"samples/{n}/scores/match/value" for n in (0, 3))
+    epochs = {"samples/0/id": "twice", "samples/3/id": "twice", "samples/3/epoch": 2}
+    for gap in float("nan"), None:
+        for part, whole in ({"a": 1, "b": gap}, {"a": 1, "b": 1}), ([1, gap], [1, 1]):
+            refused(edited("inspect-other-model.json", epochs | {first: part, second: whole}), "some of its epochs")
+            draft(edited("inspect-other-model.json", epochs | {first: part, second: part}))
+            draft(edited("inspect-other-model.json", {first: part, second: whole}))
     log = json.loads((FILES / "inspect-other-model.json").read_text())
     samples = log.pop("samples")
     with zipfile.ZipFile("retried.eval", "w") as file:

@@ -17,7 +17,8 @@
 
 /* One epoch of one sample. */
 struct inspect_sample {
-    struct tally_hash key;            /* of its id and epoch */
+    struct tally_hash key[2];         /* of its id, and of its epoch */
+    struct tally_hash gaps;           /* of the positions in its scores that have no value */
     uint32_t order;                   /* in the log; a later entry replaces an earlier one */
     struct tally_hash digest, legacy; /* of its question and answer */
     const char *fault; /* why its score is not the model's, to follow "samples"; or NULL */
@@ -229,18 +230,17 @@ static void legacy_hash_test(struct reader *reader, struct elements log,
 
 /* ---- coverage of the samples ----------------------------------------------------------- */
 
+/* Some releases write NaN as null. */
 static bool is_nan(struct element value)
 {
-    return value.kind == JSON_KIND_NUMBER && bytes_equal(value.text, bytes_of("NaN", 3));
+    return value.kind == JSON_KIND_NULL ||
+           (value.kind == JSON_KIND_NUMBER && bytes_equal(value.text, bytes_of("NaN", 3)));
 }
 
-/* Some releases write NaN as null. Older model graders give "incorrect" if the grader named no
- * grade. */
+/* Older model graders give "incorrect" if the grader named no grade. */
 static bool is_unscored(struct reader *reader, struct elements score)
 {
-    const struct element value = element_get(score, "value");
-
-    return is_nan(value) || value.kind == JSON_KIND_NULL ||
+    return is_nan(element_get(score, "value")) ||
            reader_word_in("grader_failed scoring_failed",
                           element_text_in(reader, score, "reason")) ||
            text_begins(element_text_in(reader, score, "explanation"),
@@ -278,10 +278,19 @@ static void parse_sample(struct reader *reader, struct bytes json, const char *m
     const struct elements scores = element_enter(reader, sample, "scores");
     struct hash_state state;
 
+    element_digest(reader, element_get(sample, "id"), &to->key[0]);
+    element_digest(reader, element_get(sample, "epoch"), &to->key[1]);
+    if (!element_has(sample, "id")) hash_sha256(&to->order, sizeof to->order, &to->key[0]);
     hash_begin(&state);
-    element_hash_members(reader, &state, sample, "id epoch", "");
-    if (!element_has(sample, "id")) hash_update(&state, &to->order, sizeof to->order);
-    hash_finish(&state, &to->key);
+    for (uint32_t i = 0; i < scores.count; i++) {
+        const struct elements parts =
+            element_enter(reader, element_open(reader, scores.items[i]), "value");
+
+        for (uint32_t n = 0; n < parts.count; n++)
+            if (is_nan(parts.items[n]))
+                element_hash_text(&state, reader_text(reader, "%u/%u", i, n));
+    }
+    hash_finish(&state, &to->gaps);
     hash_sample(reader, sample, &to->digest);
     legacy_hash_sample(reader, sample, &to->legacy);
     to->fault = fault_of(reader, sample, scores, model);
@@ -308,7 +317,7 @@ static void add_sample(struct reader *reader, struct inspect_samples *samples,
 static int compare_samples(const void *first, const void *second)
 {
     const struct inspect_sample *a = first, *b = second;
-    const int order = memcmp(&a->key, &b->key, sizeof a->key);
+    const int order = memcmp(a->key, b->key, sizeof a->key);
 
     return order != 0 ? order : a->order < b->order ? -1 : a->order > b->order;
 }
@@ -321,7 +330,8 @@ static void settle_samples(struct inspect_samples *samples)
 
     if (samples->count > 0) qsort(items, samples->count, sizeof *items, compare_samples);
     for (uint32_t i = 0; i < samples->count; i++)
-        if (i + 1 == samples->count || !hash_equal(&items[i].key, &items[i + 1].key))
+        if (i + 1 == samples->count ||
+            memcmp(items[i].key, items[i + 1].key, sizeof items->key) != 0)
             items[kept++] = items[i];
     samples->count = kept;
 }
@@ -341,9 +351,15 @@ static const char *why_samples(struct reader *reader, const struct inspect_sampl
         if (first == NULL) first = fault;
         count += fault != NULL && strcmp(fault, first) == 0 ? 1 : 0;
     }
-    return first == NULL
-               ? NULL
-               : reader_text(reader, "%u of %u samples %s", count, samples->count, first);
+    if (first != NULL)
+        return reader_text(reader, "%u of %u samples %s", count, samples->count, first);
+    /* A reducer skips NaN in a dictionary or list. If every epoch has it, the metric sees
+     * it, and may read it as "not applicable". */
+    for (uint32_t i = 1; i < samples->count; i++)
+        if (hash_equal(&samples->items[i - 1].key[0], &samples->items[i].key[0]) &&
+            !hash_equal(&samples->items[i - 1].gaps, &samples->items[i].gaps))
+            return "a sample is partly unscored in some of its epochs";
+    return NULL;
 }
 
 /* ---- coverage according to the header -------------------------------------------------- */
