@@ -195,6 +195,8 @@ def promptfoo():
     refused(edited(gradingResult={"pass": True, "componentResults": [partly]}), "error")
     given = Draft(edited(testCase={"vars": {"a": 1}, "providerOutput": "2"}))
     check(given.model == "" and "providerOutput" in given.said, given.said)
+    refused(edited(gradingResult=None, response={}), "1 of 6 tests ended in an error")  # as 0.110 writes it
+    same(Draft(edited(gradingResult=None)).samples, 6)  # PROMPTFOO_STRIP_GRADING_RESULT
     refused(edited(promptIdx=1), "promptIdx")
     same(Draft(edited(provider={"id": "https://example.com/?key=secret"})).model, "")
     file = load("promptfoo.json")
@@ -291,6 +293,33 @@ def promptfoo_filters():
         report = saved(file | {"config": config | {"tests": tests, "defaultTest": default}})
         refused(report, "only 3 of 4 tests", "--suite=first.prompt-1")
         same(Draft(report, f"--suite={other}").samples, 3)
+
+
+def promptfoo_repeats():
+    """Repetitions do not replace missing tests in a file without runtimeOptions, as 0.110 writes it."""
+    file = load("promptfoo-repeated.json")
+    del file["runtimeOptions"]
+    tests, rows = file["config"]["tests"], file["results"]["results"]
+    tests.append(tests[0] | {"description": "the same test again"})
+    same(Draft(saved(file)).samples, 6)
+    for n, row in enumerate(rows):
+        row["testCase"] = rows[n % 4]["testCase"]
+    refused(saved(file), "only 2 of 6 tests")
+    for row in rows:
+        row["testCase"].pop("vars", None)  # PROMPTFOO_STRIP_TEST_VARS
+    Draft(saved(file))
+
+
+def selected_rows():
+    """A row of a long table that shows an incomplete run applies to the other rows of that run."""
+    for name, value in ("partial", True), ("completed", False), ("limit", 5), ("status", "error"):
+        auc, sign = {"metric": "auc", "value": 0.5}, {"metric": name, "value": value}
+        for at, file in ("", [auc, sign]), ("metrics/", {"metrics": [auc, sign]}):
+            refused(saved(file), f"'{name}' is", f"--select=auc={at}0/value", "--tool=t")
+        for key in "suite", "run":
+            report = saved([auc | {key: "a"}, auc | {key: "b"}, sign | {key: "b"}])
+            Draft(report, "--select=auc=0/value", "--tool=t")
+            refused(report, f"'{name}' is", "--select=auc=1/value", "--tool=t")
 
 
 def flags():
@@ -418,6 +447,8 @@ def main():
             os.chdir(sandbox["directory"])
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
+            for test in (promptfoo_repeats, selected_rows):
+                test()
             for test in (trainer_selected, promptfoo_filters, flags, status_column, truncated):
                 test()
             for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):

@@ -1,6 +1,8 @@
 /* Parses the JSON output of promptfoo (results version 3). Each pair of a provider and a
  * prompt, which promptfoo shows as a column, is a task. */
 
+#include <stdlib.h>
+
 #include "artifact/results/reader.h"
 #include "base/text/text.h"
 
@@ -12,10 +14,11 @@ struct column {
     const char *provider; /* its label, or else its ID */
     const char *model;    /* its ID */
     uint32_t passed, errors, unchecked;
-    bool given;               /* a test supplied its own output */
-    struct tally_hash *tests; /* a digest for each row */
-    uint32_t rows;
-    uint64_t planned; /* rows that it must have at least */
+    bool given;                /* a test supplied its own output */
+    struct tally_hash *tests;  /* a digest for each row */
+    struct tally_hash *listed; /* and for each test that the configuration lists for it */
+    uint32_t rows, listed_count;
+    bool stripped; /* its rows lack their variables, so different tests can look alike */
 };
 
 struct promptfoo {
@@ -50,6 +53,28 @@ static bool grader_failed(struct reader *reader, struct elements grading)
     return failed;
 }
 
+static void add_digest(struct reader *reader, struct tally_hash **list, uint32_t *count,
+                       struct tally_hash digest)
+{
+    struct tally_hash *grown = reader_grow(reader, *list, *count, sizeof digest);
+
+    if (grown == NULL) return;
+    *list = grown;
+    grown[(*count)++] = digest;
+}
+
+static struct tally_hash hash_test(struct reader *record, struct elements test)
+{
+    struct tally_hash digest;
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash_members(record, &state, test, "vars assert threshold options",
+                         "sessionId _conversation __evalId __evalStepId __repeatIndex");
+    hash_finish(&state, &digest);
+    return digest;
+}
+
 static void read_row(struct promptfoo *run, struct reader *record, struct elements row)
 {
     struct reader *reader = run->reader;
@@ -57,7 +82,6 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
     const struct elements grading = element_enter(record, row, "gradingResult");
     const struct elements test = element_enter(record, row, "testCase");
     const struct element success = element_get(row, "success");
-    struct hash_state state;
 
     if (!(index >= 0 && index < run->count) ||
         (success.kind != JSON_KIND_TRUE && success.kind != JSON_KIND_FALSE)) {
@@ -77,6 +101,8 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
             ? tool_count(tool_member(record, row, "failureReason")) == REASON_ERROR
             : success.kind == JSON_KIND_FALSE && grading.count == 0)
         column->errors++;
+    else if (grading.count == 0) /* older releases report no error for a missing output */
+        column->errors += element_has(element_enter(record, row, "response"), "output") ? 0 : 1;
     else
         column->errors += grader_failed(record, grading) ? 1 : 0;
     if (strcmp(element_text_in(record, grading, "reason"), "No assertions") == 0)
@@ -84,11 +110,8 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
     const struct element output = element_get(test, "providerOutput");
 
     column->given |= element_is_set(output) && output.text.size > 0;
-    hash_begin(&state);
-    element_hash_members(record, &state, test, "vars assert threshold options",
-                         "sessionId _conversation __evalId __evalStepId __repeatIndex");
-    column->tests = reader_grow(reader, column->tests, column->rows, sizeof *column->tests);
-    if (column->tests != NULL) hash_finish(&state, &column->tests[column->rows++]);
+    column->stripped |= !element_has(test, "vars");
+    add_digest(reader, &column->tests, &column->rows, hash_test(record, test));
 }
 
 /* A pattern is a whole name, its part before a colon, or a prefix followed by "*". */
@@ -108,9 +131,9 @@ static bool filter_allows(struct reader *record, struct element filter, const ch
     return !element_is_set(filter);
 }
 
-static void plan_test(struct promptfoo *run, struct reader *record, struct elements test,
-                      uint64_t repeat)
+static void plan_test(struct promptfoo *run, struct reader *record, struct elements test)
 {
+    const struct tally_hash digest = hash_test(record, test);
     const struct element providers =
         element_get(element_has(test, "providers") ? test : run->defaults, "providers");
     const struct element prompts =
@@ -122,7 +145,7 @@ static void plan_test(struct promptfoo *run, struct reader *record, struct eleme
         if ((filter_allows(record, providers, column->provider) ||
              filter_allows(record, providers, column->model)) &&
             filter_allows(record, prompts, column->label))
-            column->planned += repeat == 0 || repeat > UINT32_MAX ? 1 : repeat;
+            add_digest(run->reader, &column->listed, &column->listed_count, digest);
     }
 }
 
@@ -133,7 +156,6 @@ static void read_rows(struct promptfoo *run, struct elements rows)
     const struct elements tests = element_get(run->config, "tests").kind == JSON_KIND_ARRAY
                                       ? element_enter(reader, run->config, "tests")
                                       : (struct elements){0};
-    const uint64_t repeat = tool_count(tool_member(reader, run->options, "repeat"));
     struct arena *scratch = NULL;
 
     for (uint32_t i = 0; reader->err == TALLY_OK && i < rows.count + tests.count; i++) {
@@ -142,13 +164,24 @@ static void read_rows(struct promptfoo *run, struct elements rows)
         if (i < rows.count)
             read_row(run, &record, element_open(&record, rows.items[i]));
         else
-            plan_test(run, &record, element_open(&record, tests.items[i - rows.count]), repeat);
+            plan_test(run, &record, element_open(&record, tests.items[i - rows.count]));
         tool_end_record(reader, &record);
     }
     arena_close(scratch);
 }
 
 /* ---- columns ------------------------------------------------------------------------- */
+
+/* Sorts the digests. */
+static uint32_t count_distinct(struct tally_hash *digests, uint32_t count)
+{
+    uint32_t distinct = 0;
+
+    if (count > 0) qsort(digests, count, sizeof *digests, hash_compare);
+    for (uint32_t i = 0; i < count; i++)
+        distinct += i == 0 || !hash_equal(&digests[i - 1], &digests[i]) ? 1 : 0;
+    return distinct;
+}
 
 static const char *why_incomplete(const struct promptfoo *run, const struct column *column,
                                   struct elements metrics)
@@ -157,15 +190,22 @@ static const char *why_incomplete(const struct promptfoo *run, const struct colu
     const uint64_t passed = tool_count(tool_member(reader, metrics, "testPassCount"));
     const uint64_t failed = tool_count(tool_member(reader, metrics, "testFailCount"));
     const uint64_t errors = tool_count(tool_member(reader, metrics, "testErrorCount"));
+    const uint64_t repeat = tool_count(tool_member(reader, run->options, "repeat"));
+    const unsigned long long planned =
+        column->listed_count * (repeat == 0 || repeat > UINT32_MAX ? 1 : repeat);
+    const uint32_t ran = count_distinct(column->tests, column->rows);
+    const uint32_t listed = count_distinct(column->listed, column->listed_count);
 
     if (errors > 0 || column->errors > 0)
         return reader_text(
             reader, "%llu of %u tests ended in an error",
             (unsigned long long)(errors > column->errors ? errors : column->errors),
             column->rows);
-    if (column->rows < column->planned)
-        return reader_text(reader, "only %u of %llu tests were run", column->rows,
-                           (unsigned long long)column->planned);
+    if (column->rows < planned)
+        return reader_text(reader, "only %u of %llu tests were run", column->rows, planned);
+    /* Older releases do not record --repeat, so repetitions could hide missing tests. */
+    if (repeat == 0 && !column->stripped && ran <= column->rows / 2 && ran < listed)
+        return reader_text(reader, "only %u of %u tests were run", ran, listed);
     if (element_has(run->options, "filterRange")) return "it was run with --filter-range";
     if (column->rows == 0) return "no test was run";
     if (passed != column->passed || passed + failed != column->rows)
@@ -234,12 +274,11 @@ static void add_column(const struct promptfoo *run, uint32_t index)
     struct hash_state state = element_hash_begin("tally/tests/promptfoo/1");
 
     element_hash_members(reader, &state, column->prompt, "raw", "");
-    element_hash_set(&state, column->tests, column->rows); /* which sorts them */
+    element_hash_set(&state, column->tests, column->rows);
     hash_finish(&state, &task->digest);
     if (column->rows == 0) return;
-    for (uint32_t i = 0; column->errors + column->unchecked == 0 && i < column->rows; i++)
-        task->samples +=
-            i == 0 || !hash_equal(&column->tests[i - 1], &column->tests[i]) ? 1 : 0;
+    if (column->errors + column->unchecked == 0)
+        task->samples = count_distinct(column->tests, column->rows);
     reader_add(reader, task, "pass_rate", "",
                tool_number(reader, (double)column->passed / column->rows));
     reader_add(reader, task, "mean_score", "",
