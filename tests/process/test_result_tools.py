@@ -310,18 +310,6 @@ def promptfoo_repeats():
     Draft(saved(file))
 
 
-def selected_rows():
-    """A row of a long table that shows an incomplete run applies to the other rows of that run."""
-    for name, value in ("partial", True), ("completed", False), ("limit", 5), ("status", "error"):
-        auc, sign = {"metric": "auc", "value": 0.5}, {"metric": name, "value": value}
-        for at, file in ("", [auc, sign]), ("metrics/", {"metrics": [auc, sign]}):
-            refused(saved(file), f"'{name}' is", f"--select=auc={at}0/value", "--tool=t")
-        for key in "suite", "run":
-            report = saved([auc | {key: "a"}, auc | {key: "b"}, sign | {key: "b"}])
-            Draft(report, "--select=auc=0/value", "--tool=t")
-            refused(report, f"'{name}' is", "--select=auc=1/value", "--tool=t")
-
-
 def flags():
     """A flag in a row applies to the suite of that row."""
     for flag in ("partial", "dry_run"):
@@ -447,8 +435,7 @@ def main():
             os.chdir(sandbox["directory"])
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
-            for test in (promptfoo_repeats, selected_rows):
-                test()
+            promptfoo_repeats()
             for test in (trainer_selected, promptfoo_filters, flags, status_column, truncated):
                 test()
             for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):

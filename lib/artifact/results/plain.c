@@ -268,54 +268,6 @@ static const char *find_sign(struct reader *reader, struct elements items, uint3
     return sign;
 }
 
-/* Returns whether a value has a number inside an object. A plain list of numbers has none. */
-static bool has_named_numbers(struct element value)
-{
-    struct json_scan scan = json_scan(value.text);
-    struct json_item item;
-
-    if (value.kind != JSON_KIND_OBJECT && value.kind != JSON_KIND_ARRAY) return false;
-    scan.python = true;
-    while (json_scan_next(&scan, &item) != JSON_KIND_DONE && !scan.bad)
-        if (item.kind == JSON_KIND_NUMBER && memchr(scan.objects, true, item.depth) != NULL)
-            return true;
-    return false;
-}
-
-/* A record of a long table names its value, whatever else it contains. Returns the value with
- * that name as its key, which is NULL for another record. */
-static struct element named_value(struct reader *reader, struct elements record)
-{
-    struct element value = {0};
-    const char *name = NULL;
-
-    for (uint32_t i = 0; i < record.count; i++) {
-        const struct element item = record.items[i];
-
-        if (name == NULL && item.kind == JSON_KIND_STRING &&
-            reader_word_in("metric metrics metric_name metrik name key", item.key))
-            name = element_text(reader, item);
-        if (reader_word_in("value metric_value wert score result", item.key) &&
-            !has_named_numbers(item))
-            value = item;
-    }
-    value.key = value.kind == JSON_KIND_BAD ? NULL : name;
-    return value;
-}
-
-/* Returns the sign in `row` of a long table, unless `selected` belongs to another run. */
-static const char *long_row_sign(struct reader *reader, struct elements row,
-                                 struct elements selected)
-{
-    const struct element value = named_value(reader, row);
-
-    for (uint32_t i = 0; i < row.count; i++)
-        if (reader_word_in("suite task model run run_id", row.items[i].key) &&
-            !element_equal(reader, row.items[i], element_get(selected, row.items[i].key)))
-            return NULL;
-    return value.key == NULL ? NULL : plain_sign(reader, value.key, scalar_text(reader, value));
-}
-
 /* Reads an object on a selected path as a row among its `siblings`. Nested objects may be other
  * runs or data, so only settings count. Errors in these unselected parts are discarded, because
  * they must not prevent the recording of a failure. */
@@ -343,12 +295,6 @@ static const char *record_sign(struct reader *reader, struct elements record,
         else if (reader_word_in("config args arguments settings", item.key))
             sign = find_sign(&trial, element_open(&trial, item), SIGN_DEPTH_MAX);
         trial.err = TALLY_OK;
-    }
-    const bool is_long = reader->err == TALLY_OK && named_value(&trial, record).key != NULL;
-
-    for (uint32_t i = 0; is_long && sign == NULL && i < siblings.count; i++) {
-        trial.err = TALLY_OK;
-        sign = long_row_sign(&trial, element_open(&trial, siblings.items[i]), record);
     }
     if (sign != NULL) sign = reader_text(reader, "%s", sign);
     arena_close(scratch);
@@ -535,6 +481,20 @@ bool plain_has_form(struct elements document)
     return kind == JSON_KIND_OBJECT || kind == JSON_KIND_ARRAY;
 }
 
+/* Returns whether a value has a number inside an object. A plain list of numbers has none. */
+static bool has_named_numbers(struct element value)
+{
+    struct json_scan scan = json_scan(value.text);
+    struct json_item item;
+
+    if (value.kind != JSON_KIND_OBJECT && value.kind != JSON_KIND_ARRAY) return false;
+    scan.python = true;
+    while (json_scan_next(&scan, &item) != JSON_KIND_DONE && !scan.bad)
+        if (item.kind == JSON_KIND_NUMBER && memchr(scan.objects, true, item.depth) != NULL)
+            return true;
+    return false;
+}
+
 static bool is_flat(struct elements object)
 {
     for (uint32_t i = 0; i < object.count; i++)
@@ -544,13 +504,29 @@ static bool is_flat(struct elements object)
     return true;
 }
 
+/* A record of a long table names its number, whatever else it contains. */
+static bool names_its_value(struct elements record)
+{
+    bool name = false, value = false;
+
+    for (uint32_t i = 0; i < record.count; i++) {
+        const struct element item = record.items[i];
+
+        name |= item.kind == JSON_KIND_STRING &&
+                reader_word_in("metric metrics metric_name metrik name key", item.key);
+        value |= !has_named_numbers(item) &&
+                 reader_word_in("value metric_value wert score result", item.key);
+    }
+    return name && value;
+}
+
 static bool are_records(struct reader *reader, struct elements list)
 {
     for (uint32_t i = 0; i < list.count && i < RESULTS_VALUES_MAX; i++) {
         const struct elements record = element_open(reader, list.items[i]);
 
         if (list.items[i].kind != JSON_KIND_OBJECT ||
-            (!is_flat(record) && named_value(reader, record).key == NULL))
+            (!is_flat(record) && !names_its_value(record)))
             return false;
     }
     return true;
